@@ -137,6 +137,15 @@ export {
   readSealedStretch,
   stretchesIn,
 } from './5-store/followed-objects.ts';
+export {
+  followedSince,
+  hasFallen,
+  pathHead,
+  type PathHead,
+  pathHeads,
+  pathTowards,
+  SKEW_MS,
+} from './5-store/followed-path.ts';
 export { readFollowed, readRowsOf, readRowsOfAll } from './5-store/followed-rows.ts';
 export { keepRoots, removeKeyFiles } from './5-store/keep-roots.ts';
 export { keepKeyList, readKeyList, readKeySection } from './5-store/key-list.ts';

@@ -1,8 +1,12 @@
 import { type StoredKey } from '@etcd-kloset/etcd';
-import { type Cluster, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  followedSince,
+  pathHead,
+  pathTowards,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
-import { pathHead, pathTowards } from '../restore/followed-path.ts';
-import { followedSince } from '../restore/followed-since.ts';
 import { rowOf } from './living-keys.ts';
 import { UnknownOrder } from './needs-whole.ts';
 

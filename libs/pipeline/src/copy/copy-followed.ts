@@ -7,16 +7,16 @@ import {
   isJoined,
   KEEP_FOLLOWED_MS,
   KlosetStoreError,
-  listFollowedObjects,
   type ListedStretch,
+  listFollowedObjects,
   putObject,
   readSealedStretch,
+  SKEW_MS,
   type Store,
   stretchesIn,
   timeOfId,
 } from '@etcd-kloset/kloset';
 import { abortableStore, abortedOr } from '../abortable.ts';
-import { SKEW_MS } from '../restore/followed-since.ts';
 
 export interface FollowedOptions {
   /** Find out what would be carried, and change nothing. Default: false. */

@@ -13,11 +13,11 @@ import {
   openChunk,
   putFollowed,
   readRowsOf,
+  SKEW_MS,
   timeOfId,
   unlessOfObject,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, abortedOr } from '../abortable.ts';
-import { SKEW_MS } from '../restore/followed-since.ts';
 import { type FollowedOptions } from './copy-followed.ts';
 
 const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: FollowedHead) => rows.size };

@@ -5,13 +5,14 @@ import {
   isAside,
   latestOfCluster,
   listCluster,
+  pathHeads,
+  pathTowards,
   readFound,
   readSummary,
   requireCurrentEpoch,
   unlessOfObject,
 } from '@etcd-kloset/kloset';
 import { type FollowedRow } from './followed-rows.ts';
-import { pathHeads, pathTowards } from '../restore/followed-path.ts';
 import { lastRowOf } from '../restore/key-rows.ts';
 
 /** How far a store has all that was written to a cluster. */

@@ -1,6 +1,12 @@
-import { type Cluster, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { hasFallen, type PathHead, pathHeads, pathTowards } from '../restore/followed-path.ts';
-import { SKEW_MS } from '../restore/followed-since.ts';
+import {
+  type Cluster,
+  hasFallen,
+  type PathHead,
+  pathHeads,
+  pathTowards,
+  SKEW_MS,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { type Stretch, stretchOf } from '../restore/opened-snapshot.ts';
 
 /** Revisions without a gap, each of which can be restored. */

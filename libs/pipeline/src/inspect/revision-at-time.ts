@@ -1,10 +1,8 @@
-import { timeOfId } from '@etcd-kloset/kloset';
+import { followedSince, hasFallen, timeOfId } from '@etcd-kloset/kloset';
 import { decodeObject, type Json } from '@etcd-kloset/kubernetes';
 import { PipelineError } from '../errors.ts';
 import { type KeyEntry, type KeyVersion, type KeyView } from '../look/key-view.ts';
 import { viewSnapshot } from '../look/view-snapshot.ts';
-import { hasFallen } from '../restore/followed-path.ts';
-import { followedSince } from '../restore/followed-since.ts';
 import { type OpenedSnapshot, stretchOf } from '../restore/opened-snapshot.ts';
 
 /** The state of a time, as far as the store tells when revisions were written. */

@@ -1,13 +1,16 @@
 import {
   chunkName,
   type Cluster,
+  followedSince,
   openChunk,
+  type PathHead,
+  pathHead,
+  pathTowards,
   readRowsOfAll,
   rowsOfKey,
+  SKEW_MS,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { pathHead, type PathHead, pathTowards } from '../restore/followed-path.ts';
-import { followedSince, SKEW_MS } from '../restore/followed-since.ts';
 import { storageWith } from '../restore/followed-storage.ts';
 import { latin1 } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';

@@ -1,6 +1,5 @@
-import { type Cluster, readRowsOf } from '@etcd-kloset/kloset';
+import { type Cluster, type PathHead, readRowsOf } from '@etcd-kloset/kloset';
 import { type Storage, throughStorage } from '@etcd-kloset/storage';
-import { type PathHead } from './followed-path.ts';
 
 /**
  * The storage of a cluster, in which the chunks of stretches are as well: whoever reads a chunk need not know where it is.

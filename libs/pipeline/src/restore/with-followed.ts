@@ -6,6 +6,9 @@ import {
   decodeRowsPayload,
   markLive,
   openChunk,
+  type PathHead,
+  pathHeads,
+  pathTowards,
   readRowsOfAll,
   type RowChunk,
   sealTable,
@@ -17,7 +20,6 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { PipelineError } from '../errors.ts';
-import { type PathHead, pathHeads, pathTowards } from './followed-path.ts';
 import { storageWith } from './followed-storage.ts';
 import { lastRowOf } from './key-rows.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';

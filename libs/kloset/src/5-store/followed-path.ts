@@ -1,5 +1,24 @@
-import { type Cluster, type FollowedHead, type SnapshotSummary, timeOfId } from '@etcd-kloset/kloset';
-import { followedSince, SKEW_MS } from './followed-since.ts';
+import { timeOfId } from '../2-format/names.ts';
+import { type SnapshotSummary } from '../2-format/summary.ts';
+import { type Cluster } from './cluster.ts';
+import { type FollowedHead, followedHeads } from './followed-heads.ts';
+
+/** By so much clocks of hosts may differ. */
+export const SKEW_MS = 5 * 60_000;
+
+/**
+ * What stretches that were written since a time say of themselves, in that order. Damaged ones do not count, nor what came in under keys
+ * that had ended: another follower may have the same rows.
+ *
+ * @throws StorageError; the signal's reason
+ */
+export function followedSince(
+  cluster: Cluster,
+  time: Date,
+  signal?: AbortSignal,
+): AsyncGenerator<FollowedHead> {
+  return followedHeads(cluster, new Date(time.getTime() - SKEW_MS), signal);
+}
 
 /** Which revision was the last one at a time, in seconds since 1970. */
 type Noted = readonly [revision: number, at: number];
