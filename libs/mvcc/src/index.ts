@@ -6,7 +6,7 @@
 export { combineCrc32c, crc32c } from './crc32c.ts';
 export { MvccError, type MvccErrorCode } from './errors.ts';
 export { hashKV, hashKVInSteps, newestOfLiveKeys, type PositionSet } from './hash-kv.ts';
-export { keyHasher, type KeyHasher } from './key-hash.ts';
+export { keyHasher, type KeyHasher, KeyMap } from './key-hash.ts';
 export {
   emptyFields,
   findUserKey,

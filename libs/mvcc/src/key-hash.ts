@@ -42,6 +42,37 @@ export function keyHasher(seed: Uint8Array = randomBytes(16)): KeyHasher {
   };
 }
 
+/** A map whose keys are user keys, known by 53 bits of such a hash: neither they nor strings of them are held. */
+export class KeyMap<Value> {
+  readonly #hasher = keyHasher();
+  readonly #values = new Map<number, Value>();
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  set(key: Uint8Array, value: Value): void {
+    this.#values.set(this.#idOf(key, 0, key.length), value);
+  }
+
+  delete(key: Uint8Array): void {
+    if (this.size > 0) this.#values.delete(this.#idOf(key, 0, key.length));
+  }
+
+  has(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    return this.size > 0 && this.#values.has(this.#idOf(bytes, start, end));
+  }
+
+  values(): Iterable<Value> {
+    return this.#values.values();
+  }
+
+  #idOf(bytes: Uint8Array, start: number, end: number): number {
+    this.#hasher.hash(bytes, start, end);
+    return this.#hasher.high * 2 ** 21 + (this.#hasher.low >>> 11);
+  }
+}
+
 function rotate(x: number, by: number): number {
   return (x << by) | (x >>> (32 - by));
 }

@@ -132,6 +132,8 @@ export class EtcdClient {
   readonly #hashTimeoutMs: number;
   readonly #received: ReceivedBytes;
   readonly #close: () => void;
+  /** What is asked during a watch goes where that goes: one connection is all that it takes. */
+  #watched: Endpoint | undefined;
 
   /** Made by {@link connectEtcd}. */
   constructor(
@@ -192,8 +194,36 @@ export class EtcdClient {
   }
 
   /** The cluster's revision, agreed on by a quorum after this call began. */
-  linearizableRevision(): Promise<bigint> {
-    return this.#revision();
+  async linearizableRevision(): Promise<bigint> {
+    const { header } = await this.#session.callAny(
+      'read the current revision',
+      RANGE_ONE,
+      { key: ANY_KEY },
+      { requireLeader: true },
+      this.#watched,
+    );
+    return header.revision;
+  }
+
+  /**
+   * The oldest revision between two that can still be read: where etcd has compacted last. Only a HashKV tells that by itself, for which a
+   * member reads its whole database. This takes one small read where `from` is still there, else some twenty.
+   *
+   * @param to has been reached; it is the answer where etcd has compacted further
+   */
+  async oldestRevision(from: number, to: number): Promise<number> {
+    let [least, most] = [from, to];
+    for (let revision = from; least < most; revision = Math.floor((least + most) / 2)) {
+      const query = { key: ANY_KEY, revision: BigInt(revision), keysOnly: true };
+      try {
+        await this.#session.callAny('read a revision', RANGE, query, { requireLeader: true }, this.#watched);
+        most = revision;
+      } catch (error) {
+        if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
+        least = revision + 1;
+      }
+    }
+    return least;
   }
 
   /** How many keys there are at `revision`, or at the current one if that is 0. Needs a quorum. */
@@ -364,30 +394,16 @@ export class EtcdClient {
 
   /** All changes of all keys from a revision on: see {@link watchCluster}. */
   watch(options: WatchOptions): AsyncGenerator<WatchedRevision, void, undefined> {
-    // What is asked meanwhile goes where the watch goes: one connection is all that it takes.
-    let watched: Endpoint | undefined;
     const start = async (member: Member, from: bigint): Promise<WatchCall> => {
       const { endpoint, call } = await this.#startWatch(member, from);
-      watched = endpoint;
+      this.#watched = endpoint;
       this.#directory.rest();
       return call;
     };
-    const revision = () => this.#revision(watched);
+    const revision = () => this.linearizableRevision();
     const watch = (member: Member, rest: WatchOptions) =>
       watchMember((from) => start(member, from), revision, rest);
     return watchCluster({ members: () => chooseMembers(this), watch }, options);
-  }
-
-  /** @param first is asked before all others */
-  async #revision(first?: Endpoint): Promise<bigint> {
-    const { header } = await this.#session.callAny(
-      'read the current revision',
-      RANGE_ONE,
-      { key: ANY_KEY },
-      { requireLeader: true },
-      first,
-    );
-    return header.revision;
   }
 
   async #startWatch(member: Member, from: bigint): Promise<{ endpoint: Endpoint; call: WatchCall }> {

@@ -29,13 +29,15 @@ export function sectionOf(
  */
 export function columnsOf(rows: DecodedRows, hashRow?: HashRowInto): RowColumns {
   const columns = newRowColumns(rows.count);
+  let room = new Uint8Array(0);
   for (let row = 0; row < rows.count; row++) {
-    const bytes = Buffer.alloc(rows.size(row));
-    rows.write(row, bytes, 0);
+    const size = rows.size(row);
+    if (size > room.length) room = new Uint8Array(size * 2);
+    rows.write(row, room, 0);
     columns.main[row] = rows.main(row);
     columns.sub[row] = rows.sub(row);
     columns.tombstone[row] = rows.isTombstone(row) ? 1 : 0;
-    addBytes(columns, row, bytes, hashRow);
+    addBytes(columns, row, room.subarray(0, size), hashRow);
   }
   return { ...columns, count: rows.count };
 }

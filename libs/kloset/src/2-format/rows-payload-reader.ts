@@ -60,9 +60,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   }
   if (values !== undefined && valueStart[count] !== values.length) throw valuesDoNotFit();
 
-  const order = Array.from({ length: count }, (_, i) => i).sort(
-    (a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!,
-  );
+  const order = byRevision(main, sub);
   const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
   const numbersOf = (i: number) => {
     const put = (flags[i]! & ~ROW_LEASE) === 0;
@@ -104,6 +102,26 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
       return writeKeyValue(out, at, keys.of(i), numbersOf(i), value);
     },
   };
+}
+
+/** The places of rows in the order of their revisions. */
+function byRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
+  const count = main.length;
+  let [first, last, subs] = [Infinity, 0, 1];
+  for (let i = 0; i < count; i++) {
+    first = Math.min(first, main[i]!);
+    last = Math.max(last, main[i]!);
+    subs = Math.max(subs, sub[i]! + 1);
+  }
+  const order = new Uint32Array(count);
+  if ((last - first + 1) * subs * count > Number.MAX_SAFE_INTEGER)
+    return order.map((_, i) => i).sort((a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!);
+  // Revision and place in one number: a sort that calls no function takes a fifth of the time.
+  const numbers = new Float64Array(count);
+  for (let i = 0; i < count; i++) numbers[i] = ((main[i]! - first) * subs + sub[i]!) * count + i;
+  numbers.sort();
+  for (let i = 0; i < count; i++) order[i] = numbers[i]! % count;
+  return order;
 }
 
 /**

@@ -38,6 +38,10 @@ const schema = z.looseObject({
   several: z.array(z.array(z.int().nonnegative())).optional(),
   /** CRC-32C of the first row of revision `after`, as far as the follower has seen it: what this goes on from has the same. */
   before: z.int().nonnegative().optional(),
+  /** When the cluster was at the first revision, etcd had compacted it up to the other. */
+  compacted: z.tuple([revision, revision]).optional(),
+  /** Between these two revisions, which earlier stretches have, etcd has left out a change: the version of a key showed it later. */
+  missed: z.tuple([revision, revision]).optional(),
   /** SHA-256 of the chunk. */
   chunk: z.string(),
 });
@@ -45,7 +49,7 @@ const schema = z.looseObject({
 /** What was written to a cluster between two revisions, as a follower saw it. */
 export type FollowedStretch = Pick<
   z.infer<typeof schema>,
-  'etcdCluster' | 'after' | 'to' | 'times' | 'before'
+  'etcdCluster' | 'after' | 'to' | 'times' | 'before' | 'compacted' | 'missed'
 >;
 
 /** What a stretch in a store says of itself. */
@@ -81,7 +85,7 @@ export const FOLLOWED_BYTES: SizeRange = { usual: SMALL_BYTES, most: 256 * 1024 
  */
 export async function putFollowed(
   { ring, id: cluster, store }: Cluster,
-  { etcdCluster, after, to, times, before }: FollowedStretch,
+  { etcdCluster, after, to, times, before, compacted, missed }: FollowedStretch,
   rows: RawRows,
   now: Date,
   id = newId(now),
@@ -98,7 +102,7 @@ export async function putFollowed(
   const last = lastRowHash(ring.idKey(cluster, epoch), rows, to);
   const crc = crc32c(rows.bytes);
   const several = severalIn(rows);
-  const told = { etcdCluster, after, to, times, last, crc, several, before };
+  const told = { etcdCluster, after, to, times, last, crc, several, before, compacted, missed };
   const says = { format: 1, ...told, chunk: hash('sha256', chunk, 'hex') };
   const head = sealMetadata(
     { key: ring.metadataKey(cluster, epoch), context: contextOf(ring.store, cluster, id, epoch) },
@@ -202,8 +206,20 @@ export function openStretchHead(
     head,
   );
   const says = parseAs(schema, unpack(plain, name), name);
-  const { etcdCluster, after, to, times, last, crc, several, before, chunk: digest } = says;
-  return { etcdCluster, after, to, times, last, crc, several, before, id, epoch, digest };
+  const {
+    etcdCluster,
+    after,
+    to,
+    times,
+    last,
+    crc,
+    several,
+    before,
+    compacted,
+    missed,
+    chunk: digest,
+  } = says;
+  return { etcdCluster, after, to, times, last, crc, several, before, compacted, missed, id, epoch, digest };
 }
 
 function contextOf(store: string, cluster: string, id: string, epoch: number): SealContext {

@@ -47,8 +47,10 @@ export async function checkFollowed(
     opened(check, () => {
       for (const found of openStretches(cluster, each, bytes))
         if (options.readData === true) readRows(cluster, found);
-      for (const { etcdCluster, after, to } of countingIn(cluster, listedAs.get(each)!, bytes))
+      for (const { etcdCluster, after, to, missed } of countingIn(cluster, listedAs.get(each)!, bytes)) {
         stretches.push({ etcdCluster, after, to });
+        if (missed !== undefined) report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
+      }
     });
   };
   for (const [magic, objects] of Map.groupBy(due, (each) => (isJoined(each.id) ? 'KLJ' : 'KLF'))) {

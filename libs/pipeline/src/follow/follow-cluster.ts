@@ -7,7 +7,13 @@ import {
   EtcdError,
   type WatchedRevision,
 } from '@etcd-kloset/etcd';
-import { type Cluster, putFollowed, requireStillCurrent, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  type FollowedStretch,
+  putFollowed,
+  requireStillCurrent,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { requireSaneClock } from '../5-commit/commit.ts';
 import { PipelineError } from '../errors.ts';
 import { type Observer } from '../progress.ts';
@@ -91,12 +97,14 @@ class Watcher {
   /** Undefined until it is known from where on. */
   #position: Position | undefined;
   /** What nothing but a new snapshot leads over. */
-  #gap: FollowedGap | undefined;
+  #gap: (FollowedGap & Pick<FollowedStretch, 'missed'>) | undefined;
   /** KeyValues of the revision there: a cluster that was restored has others. */
   #last: readonly Uint8Array[] | undefined;
   /** Of the revision that the store has last, until that was seen. */
   #isKnown: Held['isFirstOfIt'];
   #isAway = false;
+  /** Up to where stretches say that etcd has compacted, and when it was asked last. */
+  #compacted = { revision: 1, askedAt: 0 };
 
   constructor(
     options: FollowOptions,
@@ -152,7 +160,7 @@ class Watcher {
       isSame || before === undefined
         ? this.#gap
         : { after: before.revision, reason: 'Another cluster is there now, or it was restored.' };
-    if (gap !== undefined) onGap?.(gap);
+    if (gap !== undefined) onGap?.({ after: gap.after, reason: gap.reason });
     if (!isSame) {
       const held = await inTurn(() =>
         inStore(async (cluster) => {
@@ -172,7 +180,7 @@ class Watcher {
     const revision = Number(await client.linearizableRevision());
     const position = { etcdCluster, revision };
     // Its row tells this history from others. There is none in an empty cluster, and none to be had where etcd has compacted what is before.
-    const isThere = revision > 1 && (await hasRevision(client, revision - 1));
+    const isThere = revision > 1 && (await client.oldestRevision(revision - 1, revision)) < revision;
     this.#isKnown = isThere ? () => true : undefined;
     note?.(`${why} A full backup is made, and what comes after revision ${position.revision} is followed`);
     // A backup may take longer than etcd keeps what is written meanwhile.
@@ -180,10 +188,12 @@ class Watcher {
   }
 
   #beginAt(position: Position, isLed: Promise<boolean>): Position {
-    this.#gap = undefined;
     this.#position = position;
     this.#last = undefined;
+    this.#compacted = { revision: 1, askedAt: 0 };
     this.#waiting.begin(position, isLed);
+    this.#waiting.tell({ missed: this.#gap?.missed });
+    this.#gap = undefined;
     this.#times.begin(position.revision, isLed);
     return position;
   }
@@ -206,7 +216,7 @@ class Watcher {
 
   /** Returns when something is missing. */
   async #follow(client: EtcdClient, from: Position): Promise<void> {
-    const { signal, note } = this.#options;
+    const { signal, note, everyMs } = this.#options;
     const first = BigInt(from.revision + 1);
     let begun = first;
     let newest = await client.linearizableRevision();
@@ -228,10 +238,11 @@ class Watcher {
         continue;
       }
       if (gap !== undefined) {
-        const after = Number(gap.after);
+        const [after, before] = [Number(gap.after), Number(gap.before)];
         this.#waiting.cutBack(after);
-        const reason = `etcd has left something out between the revisions ${after} and ${gap.before}.`;
-        this.#gap = { after, reason };
+        const reason = `etcd has left something out between the revisions ${after} and ${before}.`;
+        // What is stored cannot be taken back.
+        this.#gap = { after, reason, missed: after < this.#position!.revision ? [after, before] : undefined };
         return;
       }
       if (rows.length === 0) continue;
@@ -239,6 +250,9 @@ class Watcher {
       const isNew = revision > newest || (revision === newest && revision > begun);
       this.#waiting.add(followed, new Date(), isNew);
       this.#position = { ...from, revision: Number(revision) };
+      // Beside the watch, which tells what ails the cluster.
+      if (Date.now() - this.#compacted.askedAt >= everyMs)
+        this.#noteCompaction(client, Number(revision)).catch(() => undefined);
       if (!this.#waiting.isFull) continue;
       await this.#waiting.hasRoom(signal);
       begun = revision + 1n;
@@ -246,21 +260,23 @@ class Watcher {
     }
   }
 
+  /** A restore leaves out what etcd had compacted by then. */
+  async #noteCompaction(client: EtcdClient, reached: number): Promise<void> {
+    const known = this.#compacted;
+    known.askedAt = Date.now();
+    const oldest = await client.oldestRevision(known.revision, reached);
+    if (oldest <= known.revision) return;
+    const by = Number(await client.linearizableRevision());
+    if (known !== this.#compacted) return;
+    known.revision = oldest;
+    this.#waiting.tell({ compacted: [by, oldest] });
+  }
+
   async *#remembered(watched: AsyncIterable<WatchedRevision>): AsyncGenerator<WatchedRevision> {
     for await (const each of watched) {
       if (each.events.length > 0) this.#last = each.events.map(({ keyValue }) => keyValue);
       yield each;
     }
-  }
-}
-
-async function hasRevision(client: EtcdClient, revision: number): Promise<boolean> {
-  try {
-    await client.readKeys({ key: Buffer.of(0), revision: BigInt(revision) });
-    return true;
-  } catch (error) {
-    if (error instanceof EtcdError && error.code === 'etcd.compacted') return false;
-    throw error;
   }
 }
 

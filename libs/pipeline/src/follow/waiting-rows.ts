@@ -27,6 +27,8 @@ interface WaitingRevision {
   readonly tombstones: readonly number[];
 }
 
+type Told = Pick<FollowedStretch, 'compacted' | 'missed'>;
+
 /** Revisions without a gap. */
 export class WaitingStretch {
   readonly from: Position;
@@ -34,6 +36,8 @@ export class WaitingStretch {
   readonly isLed: Promise<boolean>;
   /** CRC-32C of the first row of the revision that it begins behind, if that was seen. */
   before: number | undefined;
+  /** What else it is to tell. */
+  told: Told = {};
   revisions: WaitingRevision[] = [];
   bytes = 0;
 
@@ -63,7 +67,7 @@ export class WaitingStretch {
       else times.push([revision, second]);
     }
     const { etcdCluster, revision: after } = this.from;
-    return { etcdCluster, after, to: this.end.revision, times, before: this.before };
+    return { etcdCluster, after, to: this.end.revision, times, before: this.before, ...this.told };
   }
 
   get rows(): Parameters<typeof putFollowed>[2] {
@@ -143,6 +147,11 @@ export class WaitingRows {
     this.#open!.before = crc32c(Buffer.concat([key, value]));
   }
 
+  /** Has the next stretch say it. */
+  tell(told: Told): void {
+    Object.assign(this.#open!.told, told);
+  }
+
   /** @param isNew whether it was written just now, as far as anybody knows */
   add({ revision, rows }: FollowedRevision, seen: Date, isNew: boolean): void {
     // Of a stretch without times whoever looks for one knows that nobody was there.
@@ -156,7 +165,7 @@ export class WaitingRows {
     });
     open.bytes += bytes.length + REVISION_BYTES;
     if (open.bytes >= MANY_BYTES) this.close();
-    this.#tell();
+    this.#changed();
   }
 
   /** Takes back what is behind a revision and was not stored. */
@@ -165,7 +174,7 @@ export class WaitingRows {
     for (const each of this.#closed)
       each.revisions = each.revisions.filter((row) => row.revision <= revision);
     this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
-    this.#tell();
+    this.#changed();
   }
 
   /** Has all that waits stored at once. */
@@ -185,7 +194,7 @@ export class WaitingRows {
 
   remove(stretch: WaitingStretch): void {
     this.#closed = this.#closed.filter((each) => each !== stretch);
-    this.#tell();
+    this.#changed();
   }
 
   /** Returns after a time, sooner when much waits, and later when nothing does; at once when the signal comes. */
@@ -214,7 +223,7 @@ export class WaitingRows {
     return this.#until(() => this.#bytes === 0, signal);
   }
 
-  #tell(): void {
+  #changed(): void {
     this.#room?.hold(this, this.#bytes);
     this.wake();
   }

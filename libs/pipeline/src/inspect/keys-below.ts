@@ -64,9 +64,9 @@ function notInRows(id: string, why: string): PipelineError {
 }
 
 /** @param before the last revision before they were deleted */
-function noneBelow({ summary }: OpenedSnapshot, prefix: Uint8Array, before: number): PipelineError {
+function noneBelow({ summary, whole }: OpenedSnapshot, prefix: Uint8Array, before: number): PipelineError {
   const { id, revision } = summary;
-  const isHeld = before >= stretchOf(summary).from;
+  const isHeld = before >= stretchOf(whole?.summary ?? summary).from;
   return new PipelineError(
     'look.no-such-key',
     `no key begins with ${keyText(latin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: they were deleted from revision ${before + 1} on` : ''}`,

@@ -48,10 +48,17 @@ export class LiveKeys {
   /** How many keys of each group are alive. */
   counts(groups: number): Float64Array {
     const counts = new Float64Array(groups);
-    for (const state of this.#state) {
-      if ((state & TAKEN) !== 0 && (state & TOMBSTONE) === 0) counts[state >>> 2]!++;
-    }
+    for (const group of this.aliveGroups()) counts[group]!++;
     return counts;
+  }
+
+  /** The group of each key that is alive, in no order. */
+  aliveGroups(): Uint32Array {
+    const groups = new Uint32Array(this.#count);
+    let count = 0;
+    for (const state of this.#state)
+      if ((state & (TAKEN | TOMBSTONE)) === TAKEN) groups[count++] = state >>> 2;
+    return groups.subarray(0, count);
   }
 
   /** @param there has the same seed; two versions are the same if they came with the same number */

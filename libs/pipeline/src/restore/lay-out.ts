@@ -12,6 +12,7 @@ import { bumpedRevision, bumpedRow, isMetaBucket, noMeta, withScheduledCompactio
 import { isLeaseBucket } from './lease-rows.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
 import { PipelineError } from '../errors.ts';
+import { laterCompaction } from './other-state.ts';
 
 const KEY_BUCKET = Buffer.from('key');
 
@@ -53,7 +54,7 @@ export async function layOut(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<LaidOut> {
-  const { summary, map, below, whole = snapshot } = snapshot;
+  const { summary, map, below, whole } = snapshot;
   const sequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
   const stored = [...others, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
     Buffer.compare(a.name, b.name),
@@ -72,7 +73,7 @@ export async function layOut(
     for (const status of [backedUp, written]) status.bucket(name);
     if (isKeyBucket(name)) {
       const planned = await passRows(map.rowChunks, loadTable, planner);
-      const found = whole === snapshot ? planned : await passRows(whole.map.rowChunks, loadTable);
+      const found = whole === undefined ? planned : await passRows(whole.map.rowChunks, loadTable);
       total = found.count;
       backedUp.crc(found.crc, found.bytes);
       written.crc(planned.crc, planned.bytes);
@@ -84,7 +85,8 @@ export async function layOut(
     } else {
       for (const { key, value } of rows) backedUp.row(key, value);
       // It comes after `key`, as names do.
-      if (bumped !== undefined && isMetaBucket(name)) rows = withScheduledCompaction(rows, bumped);
+      const compacted = bumped ?? laterCompaction(snapshot);
+      if (compacted !== undefined && isMetaBucket(name)) rows = withScheduledCompaction(rows, compacted);
       if (isLeaseBucket(name)) rows = leases ?? rows;
       if (below !== undefined && isOfUsers(name)) rows = [];
     }
@@ -96,7 +98,7 @@ export async function layOut(
   }
   // Of what has lost rows nobody knows the hash.
   const isWhole = snapshot.loss === undefined;
-  const { statusHash, rows: stated } = whole.summary;
+  const { statusHash, rows: stated } = whole?.summary ?? summary;
   if (isWhole && (total !== stated.total || backedUp.value() !== statusHash)) {
     throw notEqual(
       summary.id,

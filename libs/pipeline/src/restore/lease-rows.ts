@@ -1,6 +1,5 @@
-import { type LoadTable, type PlainBucketRow } from '@etcd-kloset/kloset';
-import { eachKeyRow } from './key-rows.ts';
-import { type OpenedSnapshot } from './opened-snapshot.ts';
+import { type PlainBucketRow } from '@etcd-kloset/kloset';
+import { KeyMap } from '@etcd-kloset/mvcc';
 
 /**
  * How long a lease lives that is made again. etcd never deletes a key whose lease is missing, and a lock of somebody who is gone
@@ -15,41 +14,39 @@ export function isLeaseBucket(name: Uint8Array): boolean {
 }
 
 /** The bucket `lease` of a file that does not have all that was backed up. */
-interface LeaseRows {
+export interface LeaseRows {
   readonly rows: readonly PlainBucketRow[];
   /** How many of them were gone when the snapshot was taken. */
   readonly made: number;
 }
 
-/**
- * Leases that keys of another state have: some had ended when the snapshot was taken, and are made again; of some keys alone others are not there.
- * Made of the keys of the chunks; no value is read.
- *
- * @param snapshot as `atRevision` or `keysBelow` gives it
- * @param own rows of that bucket, as they were backed up
- * @throws KlosetStoreError
- */
-export async function leaseRows(
-  snapshot: OpenedSnapshot,
-  own: readonly PlainBucketRow[],
-  loadTable: LoadTable,
-): Promise<LeaseRows> {
-  const known = new Set(own.map(({ key }) => leaseOf(key)));
-  const seen = new Set<bigint>();
-  /** By key. Each was written again or deleted before the snapshot was taken, so they are few. */
-  const lost = new Map<string, bigint>();
-  await eachKeyRow(snapshot, loadTable, (rows, row) => {
-    const lease = rows.lease(row);
-    if (lease !== 0n) seen.add(lease);
-    const isLost = lease !== 0n && !known.has(lease);
-    if (!isLost && lost.size === 0) return;
-    const key = Buffer.from(rows.userKey(row) ?? []).toString('latin1');
-    if (isLost) lost.set(key, lease);
-    else lost.delete(key);
-  });
-  const kept = snapshot.below === undefined ? own : own.filter(({ key }) => seen.has(leaseOf(key)));
-  const made = [...new Set(lost.values())].map((lease) => leaseRow(lease, LEASE_SECONDS));
-  return { rows: [...kept, ...made].sort((a, b) => Buffer.compare(a.key, b.key)), made: made.length };
+/** Leases that keys of another state have: some had ended when the snapshot was taken, and are made again; of some keys alone others are not there. */
+export class KeyLeases {
+  readonly #own: readonly PlainBucketRow[];
+  readonly #known: ReadonlySet<bigint>;
+  readonly #seen = new Set<bigint>();
+  /** Those that the snapshot does not have, by key. */
+  readonly #lost = new KeyMap<bigint>();
+
+  /** @param own rows of that bucket, as they were backed up */
+  constructor(own: readonly PlainBucketRow[]) {
+    this.#own = own;
+    this.#known = new Set(own.map(({ key }) => leaseOf(key)));
+  }
+
+  /** To be told of each row, in the order of their revisions. */
+  take(key: Uint8Array, lease: bigint): void {
+    if (lease !== 0n) this.#seen.add(lease);
+    if (lease !== 0n && !this.#known.has(lease)) this.#lost.set(key, lease);
+    else this.#lost.delete(key);
+  }
+
+  /** @param isPart whether leases stay out that none of these keys had */
+  rows(isPart: boolean): LeaseRows {
+    const kept = isPart ? this.#own.filter(({ key }) => this.#seen.has(leaseOf(key))) : this.#own;
+    const made = [...new Set(this.#lost.values())].map((lease) => leaseRow(lease, LEASE_SECONDS));
+    return { rows: [...kept, ...made].sort((a, b) => Buffer.compare(a.key, b.key)), made: made.length };
+  }
 }
 
 /** A lease as etcd has it in its bucket `lease`. */

@@ -8,6 +8,7 @@ import {
   liveRows,
   type Loss,
   markLive,
+  type PathHead,
   readFound,
   readSummary,
   type SnapshotMap,
@@ -18,7 +19,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { breather } from '../abortable.ts';
 import { PipelineError } from '../errors.ts';
-import { withFollowed } from './with-followed.ts';
+import { asEtcdHadIt, withFollowed } from './with-followed.ts';
 
 /** Some keys of a snapshot, taken for a cluster of their own. */
 interface Below {
@@ -37,6 +38,10 @@ export interface OpenedSnapshot {
   readonly loss?: Loss | undefined;
   /** What was backed up, where this is the state of another revision, or a part of it: see `atRevision` and `keysBelow`. */
   readonly whole?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
+  /** The stretches that lead there, where this is a later state. */
+  readonly followed?: readonly PathHead[] | undefined;
+  /** Between these two revisions they lack a change. */
+  readonly missed?: PathHead['missed'];
   /** Which keys it has, where others were backed up as well: see `keysBelow`. */
   readonly below?: Below | undefined;
 }
@@ -174,7 +179,10 @@ export async function atRevision(
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
   const { cluster, summary, map } = snapshot;
-  if (revision >= stretchOf(summary).to) return reachingTo(snapshot, revision, signal);
+  if (revision >= stretchOf(summary).to) {
+    const moment = await reachingTo(snapshot, revision, signal);
+    return moment === snapshot ? snapshot : asEtcdHadIt(moment, signal);
+  }
   requireHeld(summary, revision);
   const uses = chunkUses(map.rowChunks);
   const breathe = breather(signal);

@@ -18,10 +18,11 @@ import { requireBumpable } from './bump-revision.ts';
 import { type OpenedChunk } from '../threads/thread-messages.ts';
 import { chunkOpener, type ChunkWork, RowChunks } from './chunk-opener.ts';
 import { isKeyBucket, layOut, notEqual } from './lay-out.ts';
-import { isLeaseBucket, leaseRows } from './lease-rows.ts';
+import { isLeaseBucket } from './lease-rows.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
 import { type DigestedStream } from '../threads/pipeline-threads.ts';
 import { PARTS_ON_THE_WAY } from './file-writes.ts';
+import { otherState } from './other-state.ts';
 
 /** How a snapshot file is to differ from what was backed up. */
 export interface FileOptions {
@@ -41,7 +42,7 @@ export interface RestoredFile {
   readonly statusHash: number;
   /** At which etcd comes up on it. */
   readonly revision: number;
-  /** How many leases it has that were gone when the snapshot was taken: see `leaseRows`. */
+  /** How many leases it has that were gone when the snapshot was taken: see `KeyLeases`. */
   readonly leasesMade: number;
   /**
    * The file's bytes in order; a part stays as it is until `PARTS_ON_THE_WAY` later ones were asked for. The last part, with the
@@ -88,21 +89,23 @@ async function rowsFile(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<RestoredFile> {
-  const { map, summary } = snapshot;
+  const { summary } = snapshot;
   // A thread for it starts while the file is laid out.
   const digest = work.startDigest(summary.stream.bytes);
   const open = chunkOpener(snapshot, work);
   const others: PlainBucket[] = [];
-  for (const { digest } of map.bucketChunks) {
+  for (const { digest } of snapshot.map.bucketChunks) {
     const chunk = await open(digest);
     others.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
   if (snapshot.loss !== undefined) others.push(...emptyBuckets(snapshot, others));
-  const leases =
+  const ownLeases = others.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const { rowChunks, leases } =
     snapshot.whole === undefined
-      ? undefined
-      : await leaseRows(snapshot, others.find(({ name }) => isLeaseBucket(name))?.rows ?? [], loadTable);
-  const laidOut = await layOut(snapshot, others, leases?.rows, loadTable, bumpRevision);
+      ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
+      : await otherState(snapshot, ownLeases, loadTable);
+  const map = { ...snapshot.map, rowChunks };
+  const laidOut = await layOut({ ...snapshot, map }, others, leases?.rows, loadTable, bumpRevision);
   const { plan, buckets, statusHash, revision } = laidOut;
 
   async function* parts(): AsyncGenerator<Buffer, RestoredDigest> {

@@ -1,15 +1,19 @@
-import { readdir, readFile, writeFile, chmod } from 'node:fs/promises';
+import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Followed, putFollowed } from '@etcd-kloset/kloset';
 import { joinNow } from '@etcd-kloset/kloset/testing';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { importFile } from '../backup/import-file.ts';
+import { keysBelow } from '../inspect/keys-below.ts';
+import { type KeyView } from '../look/key-view.ts';
+import { viewFile } from '../look/view-file.ts';
 import { viewSnapshot } from '../look/view-snapshot.ts';
 import { etcdFile, rowOf, type Write } from '../spec-support/etcd-file.ts';
 import { Scratch } from '../spec-support/scanned-file.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { chunksOfSnapshot, planThaw } from '../thaw/thaw-plan.ts';
 import { atRevision, type OpenedSnapshot, openSnapshot } from './opened-snapshot.ts';
+import { restoreNotices } from './restore-notices.ts';
 import { restoreToFile } from './restore-to-file.ts';
 import { withFollowed } from './with-followed.ts';
 
@@ -74,6 +78,36 @@ describe('what was followed after a snapshot', () => {
     ]);
     await put(39, 46);
     expect(await missingAt(60)).toBeUndefined();
+  });
+
+  it('comes back with a warning where a later stretch says that etcd left a change out', async () => {
+    await put(30, 40);
+    await put(40, 50);
+    await put(55, 60, { missed: [42, 51] });
+    const warningsAt = async (revision: number): Promise<readonly string[]> =>
+      restoreNotices(await atRevision(snapshot, revision), { alarms: [], authEnabled: false }).warnings;
+    expect(await warningsAt(42)).toEqual([]);
+    expect(await warningsAt(43)).toEqual([expect.stringContaining('between the revisions 42 and 51')]);
+  });
+
+  it('has no rows that etcd had compacted by then, and all of them for who looks inside', async () => {
+    await put(30, 50, { compacted: [48, 45] });
+    const key = Buffer.from('/k/0');
+    const revisionsIn = async (view: KeyView): Promise<number[]> =>
+      (await view.versions(key)).map(({ modRevision }) => modRevision).sort();
+    const inFile = async (moment: OpenedSnapshot): Promise<number[]> => {
+      const { file } = await restoreToFile(moment, path.join(scratch.folder, 'compacted.db'));
+      const view = await viewFile(file);
+      const found = await revisionsIn(view);
+      await view.close();
+      await rm(file);
+      return found;
+    };
+    const all = [10, 17, 24, 31, 38, 45];
+    expect(await inFile(await atRevision(snapshot, 48))).toEqual(all);
+    expect(await inFile(await atRevision(snapshot, 49))).toEqual([45]);
+    expect(await inFile(await keysBelow(await atRevision(snapshot, 49), key))).toEqual([45]);
+    expect(await revisionsIn(await viewSnapshot(snapshot, { revision: 49 }))).toEqual(all);
   });
 
   it('does not count where it is damaged, of another cluster, or older than the snapshot', async () => {

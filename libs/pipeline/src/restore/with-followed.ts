@@ -4,6 +4,7 @@ import {
   type Cluster,
   columnsOf,
   decodeRowsPayload,
+  followedSince,
   markLive,
   openChunk,
   type PathHead,
@@ -41,8 +42,9 @@ export async function withFollowed(
   const { cluster, summary, map } = snapshot;
   const unreadable = new Set<string>();
   let found: FollowedChunks | undefined;
+  let path: readonly PathHead[] = [];
   while (found === undefined) {
-    const path = await pathTo(snapshot, revision, unreadable, signal);
+    path = await pathTo(snapshot, revision, unreadable, signal);
     found = await chunksOf(snapshot, path, revision, unreadable, signal);
   }
   return {
@@ -60,7 +62,30 @@ export async function withFollowed(
       rowChunks: [...map.rowChunks, ...found.chunks],
     },
     whole: { summary, map },
+    followed: path,
   };
+}
+
+/**
+ * The same for a restore: compacted as etcd had it by then. Else a day behind a snapshot would be a database of gigabytes, above etcd's quota.
+ *
+ * @param moment as {@link withFollowed} gives it
+ * @throws StorageError; the signal's reason
+ */
+export async function asEtcdHadIt(moment: OpenedSnapshot, signal?: AbortSignal): Promise<OpenedSnapshot> {
+  const { cluster, summary, followed = [], whole = moment } = moment;
+  const { revision } = summary;
+  let { compactRevision } = summary;
+  for (const { compacted: [at, upTo] = [0, 0] } of followed)
+    if (at < revision) compactRevision = Math.max(compactRevision, Math.min(at, upTo));
+  let missed: OpenedSnapshot['missed'];
+  // It shows when the key is written again, and so a later stretch says it.
+  for await (const head of followedSince(cluster, new Date(followed.at(-1)!.seen), signal)) {
+    if (head.etcdCluster !== summary.etcd.clusterId || head.missed === undefined) continue;
+    const [after, before] = head.missed;
+    if (after < revision && before - 1 > whole.summary.revision) missed ??= head.missed;
+  }
+  return { ...moment, summary: { ...summary, compactRevision }, missed };
 }
 
 /** @throws PipelineError `moment.ahead` */
