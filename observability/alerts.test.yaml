@@ -100,6 +100,26 @@ tests:
               description: 'a is to be followed, and main lacks what was written of late. In a disaster only the last backup is left.'
               runbook: docs/runbook.md#klosetnotfollowed
 
+  - name: a gap is told of for an hour, the first one too
+    interval: 10m
+    input_series:
+      - {
+          series: 'kloset_followed_gaps_total{cluster="a",store="main",instance="x"}',
+          values: '_x1 1x12 2x3',
+        }
+    alert_rule_test:
+      - { alertname: KlosetFollowedGap, eval_time: 0m, exp_alerts: [] }
+      - alertname: KlosetFollowedGap
+        eval_time: 20m
+        exp_alerts: &gap
+          - exp_labels: { severity: warning, cluster: a, store: main }
+            exp_annotations:
+              summary: 'What was followed of a has a gap'
+              description: 'Some moments of a cannot be restored, or not as they were. The event cluster.gap says which.'
+              runbook: docs/runbook.md#klosetfollowedgap
+      - { alertname: KlosetFollowedGap, eval_time: 120m, exp_alerts: [] }
+      - { alertname: KlosetFollowedGap, eval_time: 150m, exp_alerts: *gap }
+
   - name: what drills and checks find is told at once, and until the next one finds all well
     interval: 1m
     input_series:

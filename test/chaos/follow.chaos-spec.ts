@@ -23,6 +23,9 @@ const SEED = Number(process.env['CHAOS_SEED'] ?? Math.floor(Math.random() * 2 **
 /** A backup may be tried again for a while. */
 const CATCHES_UP_WITHIN_MS = 300_000;
 
+const FOR_MINUTES = ['all are cut off from etcd', 'the store is away', 'all are frozen'];
+const MINUTES_MS = 125_000;
+
 const say = (sentence: string): void => console.log(sentence);
 
 await describeWith(
@@ -89,6 +92,10 @@ await describeWith(
         follower.pause();
         return Promise.resolve(() => follower.resume());
       },
+      'all are frozen'() {
+        for (const follower of followers) follower.pause();
+        return Promise.resolve(() => followers.forEach((follower) => follower.resume()));
+      },
       'a follower is cut off from Redis'() {
         const { proxy } = random.pick(followers);
         proxy.cut(random.pick(['drop', 'blackhole']));
@@ -122,7 +129,8 @@ await describeWith(
         if (chance.chance(0.002)) {
           const { revision, compactRevision } = await writer.hashKV();
           const wanted = revision - BigInt(Math.floor(chance.between(0, 300)));
-          if (wanted > compactRevision) await writer.compact(wanted, true);
+          // The test may have compacted further meanwhile.
+          if (wanted > compactRevision) await writer.compact(wanted, true).catch(() => undefined);
         }
         await sleep(20);
       }
@@ -150,6 +158,14 @@ await describeWith(
           await heal();
           await sleep(random.between(0, 8000));
         }
+        for (const what of FOR_MINUTES) {
+          say(`${what} for minutes, while etcd compacts all that it has`);
+          const heal = await faults[what]!();
+          await sleep(MINUTES_MS);
+          await writer.compact((await writer.status()).revision - 1n, true).catch(() => undefined);
+          await heal();
+          await sleep(30_000);
+        }
         stopping.abort();
         await writing;
         const last = await writer.hashKV();
@@ -161,12 +177,14 @@ await describeWith(
         const cluster = clusterByName(opened.store, opened.ring, 'prod');
         const summaries = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
         const missing = await expectOnRecord(cluster, summaries, Number(last.revision));
+        // Nobody can have followed what was compacted while all were cut off.
+        expect(missing).not.toEqual([]);
         const compared = await expectSameHashes(summaries, missing);
         say(
           `${last.revision} revisions, ${summaries.length} backups, ${missing.length} gaps, ${compared} states compared`,
         );
       },
-      30 * 60_000,
+      45 * 60_000,
     );
 
     interface Missing {

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { writeFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   clusterByName,
@@ -11,7 +12,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { atRevision, openSnapshot, restoredHashKV } from '@etcd-kloset/pipeline';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { type RunningCommand, startCommand } from './support/command.ts';
+import { runCommand, type RunningCommand, startCommand } from './support/command.ts';
+import { putFalseStretch } from './support/damage.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
 
 const LIMIT_MS = 60_000;
@@ -81,5 +83,46 @@ await describeWith(requireEtcd(), 'the command that follows a cluster', () => {
     const snapshot = await openSnapshot(at.store, at.owner, 'latest', 'prod');
     const { hash } = await restoredHashKV(await atRevision(snapshot, before + 3), 0);
     expect(hash).toBe((await writer.hashKV()).hash);
+
+    const passphrase = path.join(at.folder, 'passphrase');
+    await writeFile(passphrase, 'open sesame', { mode: 0o600 });
+    // Times are noted to the second.
+    await sleep(1000);
+    const later = new Date().toISOString();
+    const refused = await runCommand([
+      'ls',
+      'latest',
+      '--time',
+      later,
+      '--store',
+      at.storeFolder,
+      '--passphrase-file',
+      passphrase,
+    ]);
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`--revision ${before + 3} is that state`) as string,
+    });
+  });
+
+  it('is compared with etcd by a backup that is told so, which fails where they differ', async () => {
+    const key = path.join(at.folder, 'writer.key');
+    await writeCredentialFile(key, issueWriterCredential(at.bundle, 'prod'));
+    const backup = [
+      'backup',
+      '--store',
+      at.storeFolder,
+      '--key-file',
+      key,
+      '--endpoints',
+      etcd.endpoints.join(','),
+    ];
+    const to = Number(await (await etcd.client()).put('a', 'in etcd'));
+    expect((await runCommand([...backup, '--followed'])).code).toBe(0);
+    await putFalseStretch(await openSnapshot(at.store, at.owner, 'latest', 'prod'));
+    expect(await runCommand([...backup, '--followed'])).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining(`from revision ${to} to ${to} is not what etcd has`) as string,
+    });
   });
 });

@@ -37,7 +37,7 @@ export function followOne(
   cluster: RegisteredCluster,
   { room, backupTurns, turnsOf }: Sharing,
 ): Background {
-  const { config, fastRedis, log, redis, registry, stores } = boot;
+  const { config, fastRedis, log, metrics, redis, registry, stores } = boot;
   const { name, store } = cluster;
   const of = { cluster: name, store };
 
@@ -59,6 +59,7 @@ export function followOne(
   let told: Promise<unknown> = Promise.resolve();
   const tellGap = ({ after, reason }: FollowedGap): void => {
     log.warn('Not all that was written was followed: a full backup is made.', { ...of, after, reason });
+    metrics.followedGaps.add(1, of);
     // It waits for a Redis that is away.
     told = emitOnce(redis, 'cluster.gap', { ...of, after, reason });
     told.catch(() => undefined);

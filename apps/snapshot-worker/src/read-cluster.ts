@@ -82,7 +82,8 @@ async function draftOf(
   progress: ProgressReporter,
   signal: AbortSignal,
 ): Promise<SnapshotDraft> {
-  const { config, job, log } = run;
+  const { config, job, log, metrics, redis } = run;
+  const of = { cluster: definition.name, store: definition.store };
   const { limits, secrets } = config;
   return await draftSnapshot({
     store,
@@ -93,6 +94,10 @@ async function draftOf(
     }),
     proof: definition.proof,
     isFollowed: definition.followSeconds !== undefined,
+    onGap: (gap) => {
+      metrics.followedGaps.add(1, of);
+      return emitOnce(redis, 'cluster.gap', { ...of, ...gap });
+    },
     fullEveryMs: definition.fullEverySeconds && definition.fullEverySeconds * 1000,
     labels: { ...definition.labels, ...job.data.labels },
     attach: await attachedFilesOf(definition, secrets.folder),

@@ -66,6 +66,19 @@ spec:
               {{ $labels.cluster }} is to be followed, and {{ $labels.store }} lacks what was written of late. In a disaster only the last backup is left.
             runbook: docs/runbook.md#klosetnotfollowed
 
+        - alert: KlosetFollowedGap
+          # The counter of a cluster is not there before its first gap.
+          expr: |
+            sum by (cluster, store) (
+              increase(kloset_followed_gaps_total[1h]) > 0
+                or (kloset_followed_gaps_total unless kloset_followed_gaps_total offset 1h)
+            )
+          labels: { severity: warning }
+          annotations:
+            summary: 'What was followed of {{ $labels.cluster }} has a gap'
+            description: 'Some moments of {{ $labels.cluster }} cannot be restored, or not as they were. The event cluster.gap says which.'
+            runbook: docs/runbook.md#klosetfollowedgap
+
         - alert: KlosetMismatch
           expr: max by (cluster) (kloset_snapshot_mismatch) > 0
           labels: { severity: critical }

@@ -2953,7 +2953,7 @@ export interface components {
       keep: boolean;
       /** @enum {string} */
       proof: 'proven' | 'mismatch' | 'unproven';
-      /** @description Why it stays: the rules `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly`, `within`; `newest` and `newest-proven`, which always stay; `pinned`; `not-copied`: another store is still to get it; `close-together`: it came closer to another one than backups are scheduled. Others may come. */
+      /** @description Why it stays: the rules `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly`, `within`; `newest` and `newest-proven`, which always stay; `pinned`; `not-copied`: another store is still to get it; `followed`: what was followed goes on from it; `close-together`: it came closer to another one than backups are scheduled. Others may come. */
       reasons: string[];
       revision: number;
       /**

@@ -10,7 +10,10 @@ import {
   readEvents,
   requestCancel,
 } from '@etcd-kloset/jobs';
+import { openStore, readCredentialRing } from '@etcd-kloset/kloset';
+import { openSnapshot } from '@etcd-kloset/pipeline';
 import { type ServiceName } from '@etcd-kloset/platform';
+import { openStorage } from '@etcd-kloset/storage';
 import {
   describeWith,
   EtcdCluster,
@@ -20,6 +23,7 @@ import {
   TcpProxy,
 } from '@etcd-kloset/testing';
 import { runJson } from '../support/command.ts';
+import { putFalseStretch } from '../support/damage.ts';
 import { fillRandom } from '../support/services/fill-random.ts';
 import { openOwnWriter, type OwnWriterOptions } from '../support/services/own-writer.ts';
 import { QueuedBackup } from '../support/services/queued-backup.ts';
@@ -72,6 +76,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
           ...named(['unsigned', 'damaged', 'lost', ...NAMES], definition(small)),
           ...named(HANDED_OVER, slow),
           away: { store: 'main', endpoints: [`127.0.0.1:${nobody!}`] },
+          followed: { ...definition(small), store: 'other', follow: '1m' },
           pair: { ...definition(pair), requireProof: true },
         },
         limits: { drain: '1s' },
@@ -201,6 +206,18 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       expect(event.data).toMatchObject({ store: 'main', error: { code: 'etcd.unreachable' } });
       await backup.until((job, state) => state === 'delayed' && job.attemptsMade >= 1);
       await requestCancel(system.redis, backup.id);
+    });
+
+    it('tells of a gap where what was followed is not what etcd has', async () => {
+      const { folder, writerKeyFile } = system.stores['other']!;
+      const { snapshot, revision } = await (await add('followed', 'other')).result();
+      const storage = await openStorage(folder);
+      const ring = await readCredentialRing(writerKeyFile, 'writer', () => undefined);
+      await putFalseStretch(await openSnapshot(await openStore(storage), ring, snapshot, 'followed'));
+      await storage.close();
+      await (await add('followed', 'other')).result();
+      const { data } = await eventOf(({ type }) => type === 'cluster.gap');
+      expect(data).toMatchObject({ cluster: 'followed', store: 'other', after: revision - 1 });
     });
 
     it('that must be proven and is not fails, is told of, and is stored all the same', async () => {

@@ -1,4 +1,7 @@
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
+import { putFollowed } from '@etcd-kloset/kloset';
+import { REVISION_KEY_SIZE, writeRevisionKey } from '@etcd-kloset/mvcc';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import path from 'node:path';
 
 /** Does something to an object behind the store's back, as a disk or a person would. */
@@ -31,4 +34,18 @@ export function vandal(storeFolder: string): Vandal {
       before.clear();
     },
   };
+}
+
+/** Puts a stretch that has another row than etcd for the last revision of a snapshot. */
+export async function putFalseStretch({ cluster, summary }: OpenedSnapshot): Promise<void> {
+  const bytes = Buffer.alloc(REVISION_KEY_SIZE);
+  writeRevisionKey(bytes, 0, summary.revision, 0, false);
+  const rows = { bytes, lengths: Uint32Array.of(bytes.length), tombstones: Uint8Array.of(0) };
+  const stretch = {
+    etcdCluster: summary.etcd.clusterId!,
+    after: summary.revision - 1,
+    to: summary.revision,
+    times: [],
+  };
+  await putFollowed(cluster, stretch, rows, new Date());
 }

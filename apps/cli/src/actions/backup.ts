@@ -1,6 +1,6 @@
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { backupCluster, type BackupOptions, requireProof } from '@etcd-kloset/pipeline';
+import { backupCluster, type BackupOptions, type FollowedGap, requireProof } from '@etcd-kloset/pipeline';
 import { type backupOptions } from '../commands/backup.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
@@ -23,14 +23,17 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   }
   const clock = stageClock();
   const connection = await etcdConnection(options, sourceOf, report);
+  const gaps: FollowedGap[] = [];
   const summary = await backUp(invocation, connection, clock, {
     isNewCluster: options.newCluster,
     fullEveryMs: options.fullEvery,
+    isFollowed: options.followed,
+    onGap: (gap) => gaps.push(gap),
   });
   const isProofRequired = options.requireProof === true;
   const exitCode = reportStored(summary, report, clock, { isProofRequired });
   if (isProofRequired && exitCode === 0) requireProof(summary);
-  return exitCode;
+  return gaps.length > 0 ? 3 : exitCode;
 };
 
 type FullBackup = Invocation<Omit<typeof followOptions, 'every'>>;
@@ -40,7 +43,7 @@ export async function backUp(
   invocation: Pick<FullBackup, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
   { stageDone }: StageClock,
-  more: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs'> = {},
+  more: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'isFollowed' | 'onGap'> = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
   const labels = labelsOf(options.label);

@@ -31,6 +31,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     signal,
     note: report.note,
     warn: report.warn,
+    onGap: ({ after }) => report.warn(`not all that was written after revision ${after} was followed`),
     inStore: (work) => {
       const opened = withStore({ ...storing, report: told }, 'backup', async (store, ring) =>
         work(clusterByName(store, ring, await clusterOf(options.cluster, ring, store))),

@@ -216,6 +216,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   'newest-proven': 'newest proven',
   pinned: 'pinned',
   'not-copied': 'not copied yet',
+  followed: 'what was followed goes on from it',
   'ended-keys': 'made with a replaced key',
   unreadable: 'unreadable',
 };

@@ -50,6 +50,9 @@ export const backupOptions = {
     'read the whole database so often, such as 24h; in between only what was written (default: each time)',
     timeBetweenFull,
   ),
+  followed: flag(
+    '`follow` runs for this cluster: compare what that has stored of late with what etcd still has',
+  ),
   requireProof: flag('fail unless the snapshot is proven (it is stored all the same)'),
   newCluster: agreement(
     'the name means this cluster from now on, although another one had it: after it was rebuilt from nothing',
@@ -70,7 +73,8 @@ export const backup = defineCommand({
   name: 'backup',
   about: 'back up a cluster, and prove the snapshot against it',
   details: `Reads a consistent snapshot from one member, stores what is new, and compares the hash of its rows with what the
-members answer. Exit code 3: the snapshot is stored, but the members of the cluster do not hold the same data.
+members answer. Exit code 3: the snapshot is stored, but the members of the cluster do not hold the same data,
+or what was followed is not what they hold.
 A writer key suffices. Endpoints, TLS and users are given as to etcdctl, ETCDCTL_* variables included.`,
   arguments: [],
   options: backupOptions,

@@ -1,6 +1,7 @@
 const WORDS: Readonly<Record<string, string>> = {
   'newest-proven': 'newest proven',
   'not-copied': 'not copied yet',
+  followed: 'what was followed goes on from it',
   'close-together': 'close to another',
 };
 

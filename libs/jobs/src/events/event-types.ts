@@ -78,8 +78,8 @@ export const eventSchemas = {
     wasOverdue: z.boolean(),
   }),
   /**
-   * What was written after the revision `after` was not all followed: `reason` says why. A full backup was asked for; what that does
-   * not have is lost.
+   * What was written after the revision `after` was not all followed, or is not what etcd has: `reason` says why. A full backup is
+   * made; what that does not have is lost.
    */
   'cluster.gap': z.object({
     cluster: clusterName,

@@ -1,5 +1,8 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
+import { newId } from '../2-format/names.ts';
+import { pathHeads, pathTowards } from '../5-store/followed-path.ts';
+import { listSnapshots } from '../5-store/snapshots.ts';
 import { rawRows, someRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
@@ -7,11 +10,15 @@ import { clusterByName, type Cluster } from '../5-store/cluster.ts';
 import { putFollowed } from '../5-store/followed.ts';
 import { listFollowed } from '../5-store/followed-objects.ts';
 import { putMark } from '../5-store/marks.ts';
+import { forget, planForget } from '../retention/forget.ts';
+import { putRecord } from '../spec-support/thief.ts';
 import { clockedStorage, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
 import { type PrunedCluster } from './prune-cluster.ts';
 
 const HOUR = 3_600_000;
+const WEEK = 168 * HOUR;
+const ETCD = 'cdf818194e3a8c32';
 let test: TestStore;
 let cluster: Cluster;
 let clock: TestClock;
@@ -31,7 +38,7 @@ const backUp = (): Promise<SnapshotParts> =>
 const follow = (): Promise<string> =>
   putFollowed(
     cluster,
-    { etcdCluster: 'cdf818194e3a8c32', after: main, to: main + 1, times: [] },
+    { etcdCluster: ETCD, after: main, to: main + 1, times: [] },
     rawRows(someRows(++main, 1)),
     clock.now,
   );
@@ -44,10 +51,15 @@ describe('prune, of what was followed,', () => {
   it('removes what is older than a week, or than was asked for', async () => {
     await backUp();
     await follow();
-    pass(100);
+    pass(1);
+    await backUp();
+    pass(99);
     const later = await follow();
     pass(67);
     expect(await run()).toMatchObject({ followed: 0, freed: { objects: 0 } });
+    pass(1);
+    // The window begins before the second snapshot.
+    expect(await run()).toMatchObject({ followed: 0 });
     pass(1);
     expect(await run({ dryRun: true })).toMatchObject({ followed: 1, freed: { objects: 1 } });
     expect(await left()).toHaveLength(2);
@@ -71,6 +83,37 @@ describe('prune, of what was followed,', () => {
     expect(await run({ dryRun: true })).toMatchObject({ removed: [first.summary.id], followed: 1 });
     expect(await run()).toMatchObject({ removed: [first.summary.id], followed: 1 });
     expect(await left()).toEqual([near]);
+  });
+
+  it('leaves every moment of the week within reach, whatever the rules forget', async () => {
+    const etcd = { clusterId: ETCD, members: [], alarms: [] };
+    const written: { readonly revision: number; readonly at: number }[] = [];
+    for (let step = 0; step < 40; step++) {
+      // What was written before these two was not followed.
+      if (step === 18 || step === 29) main += 5;
+      const [id, time] = [newId(clock.now), clock.now.toISOString()];
+      await putRecord(cluster, { id, time, cluster: 'prod', revision: main, proof: 'proven', etcd });
+      pass(3);
+      await follow();
+      written.push({ revision: main, at: +clock.now });
+      pass(3);
+      if (step % 4 !== 3) continue;
+      await forget(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+      await run();
+      const kept = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
+      for (const { revision, at } of written.filter((each) => +clock.now - each.at < WEEK)) {
+        const base = kept.findLast((each) => each.revision < revision)!;
+        const heads = pathHeads(cluster, new Date(base.time), undefined);
+        expect((await pathTowards(base, revision, heads)).reached).toBe(revision);
+        expect(at - Date.parse(base.time)).toBeLessThan(30 * HOUR);
+      }
+      expect(kept.length).toBeLessThanOrEqual(11);
+    }
+    pass(2 * 168);
+    await run();
+    await forget(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+    await run();
+    expect((await listSnapshots([cluster])).snapshots).toHaveLength(2);
   });
 
   it('leaves what was followed before the first snapshot is there', async () => {

@@ -1,4 +1,5 @@
 import { eachOf } from '@etcd-kloset/errors';
+import { SKEW_MS } from '../5-store/followed-path.ts';
 import { concernsObject } from '../errors.ts';
 import { followedName } from '../2-format/names.ts';
 import { type Cluster } from '../5-store/cluster.ts';
@@ -19,6 +20,8 @@ interface Window {
   readonly keepMs: number;
   /** When the oldest snapshot was taken that remains; undefined where nobody knows. */
   readonly oldest: Date | undefined;
+  /** When each of those was taken that a restore can begin with, oldest first. */
+  readonly taken: readonly Date[];
 }
 
 interface Options {
@@ -30,12 +33,19 @@ interface Options {
 /**
  * What of a cluster's stretches goes: those that are older than the window, and those that no snapshot leads to, since all were
  * taken later. A day between the two is left to clocks that differ. What was joined counts from then on, an hour or some more.
+ *
+ * The first moments of the window need all that came since the snapshot before them: that stays as long as they do.
  */
-function isGoing({ now, keepMs, oldest }: Window): (object: ListedStretch) => boolean {
-  return ({ modified }) => {
-    const isOld = keepMs === 0 || +now - +modified >= keepMs;
-    return isOld || (oldest !== undefined && +oldest - +modified >= DAY_MS);
-  };
+function isGoing(
+  { now, keepMs, oldest, taken }: Window,
+  listed: readonly ListedStretch[],
+): (object: ListedStretch) => boolean {
+  const isOld = ({ modified }: ListedStretch): boolean => keepMs === 0 || +now - +modified >= keepMs;
+  const base = taken.findLast((time) => +now - +time >= keepMs);
+  const neededFrom = base === undefined || listed.every(isOld) ? Infinity : +base - SKEW_MS;
+  return (object) =>
+    (isOld(object) && +object.modified < neededFrom) ||
+    (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
 }
 
 /**
@@ -51,7 +61,7 @@ export async function keepStretches(
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
   const listed = await listFollowedObjects(cluster, { signal });
-  const goes = isGoing(window);
+  const goes = isGoing(window, listed);
   let removed = 0;
   await removeAll(cluster, listed.filter(goes), removals, ({ size }) => {
     removals.free(size);

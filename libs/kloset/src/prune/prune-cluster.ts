@@ -235,7 +235,8 @@ class PruneRun {
 
   async #removeFollowed(folder: Folder, history: History, now: Date): Promise<void> {
     const { keepFollowedMs: keepMs = KEEP_FOLLOWED_MS, dryRun, signal } = this.#options;
-    const window = { now, keepMs, oldest: this.#oldestLeft(folder, history) };
+    const taken = history.present.filter(({ worth }) => worth > 0).map(({ time }) => time);
+    const window = { now, keepMs, taken, oldest: this.#oldestLeft(folder, history) };
     try {
       const warn = (sentence: string): void => void this.#warnings.add(sentence);
       const options = { dryRun, signal, warn };

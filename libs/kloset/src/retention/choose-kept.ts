@@ -22,6 +22,8 @@ export type KeepReason =
   | 'newest-proven'
   | 'pinned'
   | 'not-copied'
+  /** What was followed goes on from it. */
+  | 'followed'
   /** It was made under keys that had ended: somebody is to look at it. */
   | 'ended-keys'
   | 'unreadable';

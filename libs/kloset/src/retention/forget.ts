@@ -9,6 +9,7 @@ import { isPinned, type Mark, putMark, readMarks, replaceMark, takeMarkBack } fr
 import { incompleteIn } from '../5-store/snapshots.ts';
 import { type ReadSummary, withSummaries } from '../5-store/summary-pack.ts';
 import { type Choice, chooseKept, type KeepReason } from './choose-kept.ts';
+import { followedBases } from './followed-bases.ts';
 import { requireRules, type RetentionRules } from './rules.ts';
 import { type BesidePruneOptions, requireStaying } from '../5-store/beside-prune.ts';
 import { type Dated, findSuspicion, type Suspicion, usualDistance } from './suspicions.ts';
@@ -66,7 +67,7 @@ const SLOWER = 1.5;
 /**
  * Which snapshots of a cluster the rules keep. Nothing is changed.
  *
- * Whatever the rules say, the newest snapshot stays, the newest proven one, and what is pinned.
+ * Whatever the rules say, the newest snapshot stays, the newest proven one, what is pinned, and those that lead to what was followed.
  *
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
@@ -87,16 +88,32 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const byRules = chooseKept(present.filter(hasLabels), rules, history);
   const always = await neverGoing(cluster, present, listing.snapshots);
   const subject = [...present, ...late].filter(hasLabels).sort(byTime);
-  const decisions = subject.map(({ id, summary }): ForgetDecision => {
-    const reasons: KeepReason[] = [
-      ...(late.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
-      ...(always.get(id) ?? []),
-      ...(pinned.has(id) ? (['pinned'] as const) : []),
-      ...(wantedElsewhere?.has(id) === true ? (['not-copied'] as const) : []),
-      ...(byRules.get(id) ?? []),
-    ];
-    return { snapshot: summary, keep: reasons.length > 0, reasons };
-  });
+  const reasonsOf = new Map(
+    subject.map(({ id }): [string, KeepReason[]] => [
+      id,
+      [
+        ...(late.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
+        ...(always.get(id) ?? []),
+        ...(pinned.has(id) ? (['pinned'] as const) : []),
+        ...(wantedElsewhere?.has(id) === true ? (['not-copied'] as const) : []),
+        ...(byRules.get(id) ?? []),
+      ],
+    ]),
+  );
+  const whole = present.filter(({ worth, summary }) => worth > 0 && summary.encoding === 'rows');
+  const stays = (id: string): boolean => reasonsOf.get(id)?.length !== 0;
+  for (const id of await followedBases(
+    cluster,
+    whole.map(({ summary }) => summary),
+    stays,
+    signal,
+  ))
+    reasonsOf.set(id, ['followed']);
+  const decisions = subject.map(({ id, summary }): ForgetDecision => ({
+    snapshot: summary,
+    keep: stays(id),
+    reasons: reasonsOf.get(id)!,
+  }));
   const stopped = findSuspicion(present, history);
   const newest = present.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const isSlower = last?.every !== undefined && usual !== undefined && usual > last.every * SLOWER;

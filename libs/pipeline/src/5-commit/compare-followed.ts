@@ -4,6 +4,13 @@ import { combineCrc32c, CRC, LENGTH, MAIN, ROW_F64, ROW_U32, type RowSequence } 
 /** Kubernetes has etcd compact what is older than five to ten minutes. */
 const LOOKED_AT_MS = 20 * 60_000;
 
+/** Something was written that nobody has followed. */
+export interface FollowedGap {
+  /** It came after this revision, up to which nothing is missing. */
+  readonly after: number;
+  readonly reason: string;
+}
+
 /** What was found in etcd. */
 interface Found {
   readonly etcdCluster: string | undefined;

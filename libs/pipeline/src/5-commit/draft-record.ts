@@ -13,7 +13,7 @@ import { type AttachmentFile } from '../attach/attachment-file.ts';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type Observer } from '../progress.ts';
 import { type Verdict } from '../3-prove/judge.ts';
-import { differingStretches } from './compare-followed.ts';
+import { differingStretches, type FollowedGap } from './compare-followed.ts';
 import { type DecodedFile } from '../2-scan/scan-result.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { type Intake } from '../1-take/stream-intake.ts';
@@ -49,6 +49,7 @@ export interface RecordOptions extends Observer {
   readonly isNewCluster?: boolean | undefined;
   /** Somebody stores all that is written to the cluster: what etcd still has of it is compared. */
   readonly isFollowed?: boolean | undefined;
+  readonly onGap?: ((gap: FollowedGap) => unknown) | undefined;
   /** What the observer was warned of so far, and will be: it goes into the record. */
   readonly warnings: readonly string[];
   readonly attachments: readonly AttachmentFile[];
@@ -131,9 +132,9 @@ async function warnOfFollowed(options: RecordOptions, found: Found): Promise<voi
   if (rows === undefined) return;
   const held = { etcdCluster: facts.etcd.clusterId, time: facts.time, revision, compactRevision, rows };
   for (const { after, to } of await differingStretches(cluster, held, signal)) {
-    options.warn?.(
-      `what was followed from revision ${after + 1} to ${to} is not what etcd has there: unless the cluster was restored since, do not restore revisions between these two, and report it`,
-    );
+    const reason = `what was followed from revision ${after + 1} to ${to} is not what etcd has there: unless the cluster was restored since, do not restore revisions between these two, and report it`;
+    options.warn?.(reason);
+    await options.onGap?.({ after, reason });
   }
 }
 

@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { unlessAborted } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient, type EtcdConnection, type RankedMember } from '@etcd-kloset/etcd';
 import { type Cluster, clusterByName, type KeyRing, KlosetStoreError, type Store } from '@etcd-kloset/kloset';
+import { type FollowedGap } from '../5-commit/compare-followed.ts';
 import { abortableCluster, abortedOr } from '../abortable.ts';
 import { type AttachOptions, readAttachedFiles } from '../attach/read-attachments.ts';
 import { draftChanges } from '../changes/draft-changes.ts';
@@ -39,6 +40,8 @@ export interface BackupOptions extends Observer, AttachOptions {
   readonly isNewCluster?: boolean | undefined;
   /** Somebody stores all that is written to the cluster: it is compared with what etcd still has of it. Default: nothing is. */
   readonly isFollowed?: boolean | undefined;
+  /** Told where the two differ. The snapshot has what etcd has. */
+  readonly onGap?: ((gap: FollowedGap) => unknown) | undefined;
   /** Folder for the spool file. Default: the system's for temporary files. */
   readonly spoolFolder?: string | undefined;
   /** Bytes that the private files of this process may take together. Default: what is free in the folder. */
@@ -113,7 +116,7 @@ interface Backup {
   readonly keeping: Promise<unknown>;
   /** For the record, and for whoever looks on. */
   readonly recorded: Observer &
-    Pick<RecordOptions, 'attachments' | 'warnings' | 'startedAt' | 'isFollowed' | 'signal'> & {
+    Pick<RecordOptions, 'attachments' | 'warnings' | 'startedAt' | 'isFollowed' | 'onGap' | 'signal'> & {
       readonly warn: (sentence: string) => void;
     };
   readonly now: () => Date;
@@ -130,7 +133,7 @@ async function begin(
   signal: AbortSignal,
   toClose: (() => unknown)[],
 ): Promise<Backup> {
-  const { progress, note, stageDone, isFollowed, now = () => new Date() } = options;
+  const { progress, note, stageDone, isFollowed, onGap, now = () => new Date() } = options;
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
     warnings.push(sentence);
@@ -156,7 +159,7 @@ async function begin(
   const client = await timed(options, 'connect', connectEtcd({ ...options.connection, signal }));
   toClose.push(() => client.close());
   const recorded = {
-    ...{ progress, note, warn, stageDone, warnings, attachments, startedAt, isFollowed },
+    ...{ progress, note, warn, stageDone, warnings, attachments, startedAt, isFollowed, onGap },
     signal: options.signal,
   };
   return { options, idKey, client, cluster, parent, isSane, keeping, recorded, now, signal, toClose };

@@ -1,6 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  checkStore,
   decodeRowsPayload,
   type Followed,
   listFollowed,
@@ -11,7 +12,8 @@ import {
   rotateKeys,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { describeWith, EtcdCluster, requireEtcd, type EtcdClient } from '@etcd-kloset/testing';
+import { describeWith, type EtcdClient, EtcdCluster, requireEtcd, TcpProxy } from '@etcd-kloset/testing';
+import { type FollowedGap } from '../5-commit/compare-followed.ts';
 import { backupCluster } from '../backup/backup.ts';
 import { rowOf } from '../spec-support/etcd-file.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
@@ -273,6 +275,33 @@ await describeWith(requireEtcd(), 'a cluster that is followed', () => {
       await other.stop();
       expect(other.said.join('\n')).toMatch(/The cluster was restored.*A full backup is made/);
     }
+  });
+
+  it('has it on record in the store where the version of a key shows that a write was left out', async () => {
+    await backUp();
+    const proxy = await TcpProxy.start(Number(etcd.members[0]!.address.split(':')[1]));
+    const gaps: FollowedGap[] = [];
+    const connection = { endpoints: [`http://127.0.0.1:${proxy.port}`], onlyEndpoints: true };
+    const { stop } = follow({ connection, onGap: (gap) => gaps.push(gap) });
+    try {
+      for (const key of ['a', 'left out']) await writer.put(key, '');
+      await untilReached(await writer.put('last', ''));
+      // To the follower, the same cluster with another write at revision 3.
+      proxy.cut('drop');
+      await beginAnew();
+      for (const key of ['a', 'a', 'last', 'a']) await writer.put(key, '');
+      await proxy.heal();
+      await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
+      await untilReached(await writer.put('a', ''));
+      await stop();
+    } finally {
+      await proxy.close();
+    }
+    expect(gaps).toEqual([
+      { after: 2, reason: expect.stringContaining('between the revisions 2 and 5') as string },
+    ]);
+    const checked = await checkStore(test.cluster.store, { ring: test.ring });
+    expect(checked.gaps).toContainEqual({ cluster: test.cluster.id, after: 2, to: 4 });
   });
 
   it('is followed no more when the key has ended, and not without a backup', async () => {

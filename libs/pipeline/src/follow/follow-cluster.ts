@@ -15,19 +15,13 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { requireSaneClock } from '../5-commit/commit.ts';
+import { type FollowedGap } from '../5-commit/compare-followed.ts';
 import { PipelineError } from '../errors.ts';
 import { type Observer } from '../progress.ts';
 import { followedRows } from './followed-rows.ts';
 import { type Held, heldRevision } from './held-revision.ts';
 import { StoredTimes, type StoredUntil } from './stored-until.ts';
 import { type Position, type WaitingRoom, WaitingRows } from './waiting-rows.ts';
-
-/** Something was written that nobody has followed. */
-export interface FollowedGap {
-  /** It came after this revision, up to which nothing is missing. */
-  readonly after: number;
-  readonly reason: string;
-}
 
 export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   /** Opens the cluster's part of the store for the time of `work`. It is opened anew after a failure: a disk may have been mounted again. */

@@ -1,7 +1,7 @@
 import { type Cluster, isAside, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { PipelineError } from '../errors.ts';
 import { type OpenedSnapshot, openSnapshot, requireCertain, stretchOf } from '../restore/opened-snapshot.ts';
-import { isLater } from './held-stretches.ts';
+import { heldStretches, isLater } from './held-stretches.ts';
 import { revisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 
 /** A snapshot that somebody named. */
@@ -53,7 +53,7 @@ export async function findMoment(
       holder !== undefined && isLater(holder, before) && stretchOf(holder).from <= (at?.revision ?? 0);
     if (at !== undefined) return { id: (isHeld ? holder : before).id, revision: at.revision, at };
   }
-  if (isLatest && holder === undefined) throw noneSince(time, before);
+  if (isLatest && holder === undefined) throw await noneSince(cluster, time, before, signal);
   const snapshot = await open(holder?.id ?? id);
   try {
     const at = await revisionAtTime(snapshot, time, signal);
@@ -62,7 +62,9 @@ export async function findMoment(
     if (!(error instanceof PipelineError) || error.code !== 'moment.compacted' || before === undefined)
       throw error;
     throw new PipelineError(error.code, error.message, {
-      advice: `The last snapshot before that time is ${before.id} of ${before.time}: name it instead, without a time.`,
+      advice:
+        (await followedEnd(cluster, before, time, signal)) ??
+        `The last snapshot before that time is ${before.id} of ${before.time}: name it instead, without a time.`,
       context: error.context,
       cause: error,
     });
@@ -108,9 +110,31 @@ export async function followedBehind(
   }
 }
 
-function noneSince(time: Date, last: SnapshotSummary | undefined): PipelineError {
+async function noneSince(
+  cluster: Cluster,
+  time: Date,
+  last: SnapshotSummary | undefined,
+  signal: AbortSignal | undefined,
+): Promise<PipelineError> {
   const there = last === undefined ? '' : ` The last one is ${last.id} of ${last.time}.`;
   return new PipelineError('moment.none', `no snapshot was taken since ${time.toISOString()}`, {
-    advice: `If that was minutes ago, run \`etcd-kloset backup\` now: it holds every revision that etcd has not compacted yet.${there}`,
+    advice:
+      (last && (await followedEnd(cluster, last, time, signal))) ??
+      `If that was minutes ago, run \`etcd-kloset backup\` now: it holds every revision that etcd has not compacted yet.${there}`,
   });
+}
+
+/** Advice where what was followed ends before a time: a cluster that nobody wrote to looks like one that nobody followed. */
+async function followedEnd(
+  cluster: Cluster,
+  before: SnapshotSummary,
+  time: Date,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
+  const [held] = await heldStretches(cluster, [before], signal);
+  if (held?.followedUntil === undefined || held.followedUntil > time) return undefined;
+  return (
+    `What was followed ends with revision ${held.to}, written ${held.followedUntil.toISOString()}; whether more was written by that time is not known. ` +
+    `Snapshot ${before.id} with --revision ${held.to} is that state.`
+  );
 }

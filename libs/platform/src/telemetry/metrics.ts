@@ -30,6 +30,9 @@ export const METRICS = {
   followedBehindLimit: gauge('kloset_followed_behind_limit_seconds', ['cluster', 'store'], {
     help: 'A cluster that is to be followed is too far behind after so long: five intervals, and five minutes at least.',
   }),
+  followedGaps: counter('kloset_followed_gaps_total', ['cluster', 'store'], {
+    help: 'How often a write was not followed, or a backup found another one in etcd than was followed.',
+  }),
   backups: counter('kloset_backups_total', ['store', 'outcome', 'proof'], {
     help: 'Backups that ended; outcome is committed, failed or cancelled, proof is proven, mismatch, unproven or none.',
   }),

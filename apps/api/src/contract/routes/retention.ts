@@ -39,7 +39,7 @@ const decisionSchema = z
     keep: z.boolean().meta({ description: 'False: it is forgotten the next time.' }),
     reasons: z.array(z.string()).meta({
       description:
-        'Why it stays: the rules `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly`, `within`; `newest` and `newest-proven`, which always stay; `pinned`; `not-copied`: another store is still to get it; `close-together`: it came closer to another one than backups are scheduled. Others may come.',
+        'Why it stays: the rules `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly`, `within`; `newest` and `newest-proven`, which always stay; `pinned`; `not-copied`: another store is still to get it; `followed`: what was followed goes on from it; `close-together`: it came closer to another one than backups are scheduled. Others may come.',
     }),
   })
   .meta({ id: 'RetentionDecision' });

@@ -1,0 +1,52 @@
+import { type SnapshotSummary } from '../2-format/summary.ts';
+import { type Cluster } from '../5-store/cluster.ts';
+import { type PathHead, pathHeads, pathTowards, SKEW_MS } from '../5-store/followed-path.ts';
+
+/** A restore reads all that was followed since its snapshot: of a day at most. Daily snapshots are a little more or less apart. */
+const FURTHEST_MS = 25 * 3_600_000;
+
+/**
+ * Which snapshots have to stay for all that was followed to be of use: the one that it begins with, the first behind each gap, and one a day.
+ *
+ * @param oldestFirst those that a restore can begin with
+ * @param stays whether one stays anyway
+ * @returns ids of others
+ * @throws StorageError; the signal's reason
+ */
+export async function followedBases(
+  cluster: Cluster,
+  oldestFirst: readonly SnapshotSummary[],
+  stays: (id: string) => boolean,
+  signal: AbortSignal | undefined,
+): Promise<ReadonlySet<string>> {
+  const bases = new Set<string>();
+  if (oldestFirst.every(({ id }) => stays(id))) return bases;
+  const heads: PathHead[] = [];
+  for await (const head of pathHeads(cluster, new Date(oldestFirst[0]!.time), signal)) heads.push(head);
+  /** When the last one was taken that stays, and leads to the one at hand. */
+  let ledSince = -Infinity;
+  for (const [at, summary] of oldestFirst.entries()) {
+    const taken = Date.parse(summary.time);
+    const { isBase, leadsToNext } = await wayOn(summary, oldestFirst[at + 1], heads);
+    if (!stays(summary.id) && isBase && taken - ledSince > FURTHEST_MS) bases.add(summary.id);
+    if (stays(summary.id) || bases.has(summary.id)) ledSince = taken;
+    if (!leadsToNext) ledSince = -Infinity;
+  }
+  return bases;
+}
+
+/** Whether anything that was followed goes on from a snapshot, and whether nothing is missing up to the next one. */
+async function wayOn(
+  summary: SnapshotSummary,
+  next: SnapshotSummary | undefined,
+  heads: readonly PathHead[],
+): Promise<{ readonly isBase: boolean; readonly leadsToNext: boolean }> {
+  const [from, until] = [Date.parse(summary.time), next === undefined ? Infinity : Date.parse(next.time)];
+  const near = heads.filter(({ seen }) => seen >= from - SKEW_MS && seen <= until + FURTHEST_MS);
+  const isSame = next !== undefined && next.etcd.clusterId === summary.etcd.clusterId;
+  const goal = isSame && next.revision >= summary.revision ? next.revision : Infinity;
+  const { path, reached } = await pathTowards(summary, goal, near);
+  // What went beyond a snapshot before that was taken was undone by a restore.
+  const leadsToNext = reached === goal || (reached > goal && (path.at(-1)?.seen ?? until) >= until - SKEW_MS);
+  return { isBase: path.length > 0, leadsToNext };
+}
