@@ -23,6 +23,7 @@ export {
   TOMBSTONE_KEY_SIZE,
   writeRevisionKey,
 } from './revision.ts';
+export { type KeyDifferences, LiveKeys } from './live-keys.ts';
 export { openPrivateFile, privateBytes, readFully, writeFully } from './private-file.ts';
 export * from './row-log.ts';
 export { StatusHash } from './status-hash.ts';

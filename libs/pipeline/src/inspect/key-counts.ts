@@ -6,11 +6,11 @@ import {
   readChunk,
   type RowChunk,
 } from '@etcd-kloset/kloset';
+import { LiveKeys } from '@etcd-kloset/mvcc';
 import { type Observer } from '../progress.ts';
 import { type OpenedSnapshot } from '../restore/opened-snapshot.ts';
 import { abortableCluster } from '../abortable.ts';
 import { prefixesOf, startsWith } from '../2-scan/kubernetes.ts';
-import { LiveKeys } from './live-keys.ts';
 
 /** What stands below one prefix. */
 interface PrefixCounts {

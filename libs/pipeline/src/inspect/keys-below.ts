@@ -1,11 +1,11 @@
 import { chunkUses, markLive, tableReader, withLiveMap } from '@etcd-kloset/kloset';
+import { LiveKeys } from '@etcd-kloset/mvcc';
 import { startsWith } from '../2-scan/kubernetes.ts';
 import { PipelineError } from '../errors.ts';
 import { keyText } from '../look/key-text.ts';
 import { latin1 } from '../look/key-view.ts';
 import { eachKeyRow } from '../restore/key-rows.ts';
 import { type OpenedSnapshot, stretchOf } from '../restore/opened-snapshot.ts';
-import { LiveKeys } from './live-keys.ts';
 
 /**
  * The keys that begin so, with their history, as a snapshot of their own: whoever restores it reads no other values. The revision is that of the

@@ -4,7 +4,16 @@ import path from 'node:path';
 import { type BoltBucket, BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { describeError } from '@etcd-kloset/errors';
 import { decodeRowsPayload, liveRows, readKeySection, tableReader } from '@etcd-kloset/kloset';
-import { crc32c, findUserKey, isRevisionKey, readMain, readSub, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
+import {
+  crc32c,
+  findUserKey,
+  isRevisionKey,
+  type KeyDifferences,
+  LiveKeys,
+  readMain,
+  readSub,
+  TOMBSTONE_KEY_SIZE,
+} from '@etcd-kloset/mvcc';
 import { abortableCluster, breather } from '../abortable.ts';
 import {
   type KnownMember,
@@ -17,7 +26,6 @@ import {
 } from '../restore/data-dir/stored-state.ts';
 import { type OpenedSnapshot } from '../restore/opened-snapshot.ts';
 import { RowChunks } from '../restore/chunk-opener.ts';
-import { type KeyDifferences, LiveKeys } from './live-keys.ts';
 
 /** What a member's folder on this host holds, whether etcd runs or not. */
 export interface MemberData {

@@ -6,7 +6,7 @@ import {
   type RowChunk,
   withLiveMap,
 } from '@etcd-kloset/kloset';
-import { LiveKeys } from '../inspect/live-keys.ts';
+import { LiveKeys } from '@etcd-kloset/mvcc';
 import { eachKeyRow } from './key-rows.ts';
 import { KeyLeases, type LeaseRows } from './lease-rows.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';

@@ -1,4 +1,4 @@
-import { keyHasher } from '@etcd-kloset/mvcc';
+import { keyHasher } from './key-hash.ts';
 
 const FIRST_SLOTS = 1 << 14;
 const TOMBSTONE = 1;
