@@ -26,17 +26,12 @@ export function combineCrc32c(crcA: number, crcB: number, lengthB: number): numb
   return (crc ^ crcB) >>> 0;
 }
 
-const tables = new Map<number, Uint32Array>();
+/** A length has seven bytes at most. */
+const tables = new Array<Uint32Array | undefined>(7 * 256).fill(undefined);
 
 /** The table that multiplies by x^(8 · digit · 256^place). */
 function shiftTable(place: number, digit: number): Uint32Array {
-  const id = place * 256 + digit;
-  let table = tables.get(id);
-  if (table === undefined) {
-    table = tableOf(powerOfX(8n * BigInt(digit) * 256n ** BigInt(place)));
-    tables.set(id, table);
-  }
-  return table;
+  return (tables[place * 256 + digit] ??= tableOf(powerOfX(8n * BigInt(digit) * 256n ** BigInt(place))));
 }
 
 function apply(table: Uint32Array, crc: number): number {

@@ -93,7 +93,7 @@ export {
 export { type ClusterView, viewCluster } from './look/view-cluster.ts';
 export { viewDataDir, viewFile } from './look/view-file.ts';
 export { chunksOfEntries, type SnapshotKeyView, viewSnapshot } from './look/view-snapshot.ts';
-export { type KeyDifferences } from './inspect/live-keys.ts';
+export { type KeyDifferences } from '@etcd-kloset/mvcc';
 export {
   type KnownMember,
   type StoredAlarm,

@@ -1,6 +1,6 @@
-import { type EtcdClient, EtcdError, type StoredKey } from '@etcd-kloset/etcd';
+import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
 import { type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
-import { HASH, LENGTH, MAIN, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
+import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
 import { startsWith } from '../2-scan/kubernetes.ts';
 import { keyAt, livingKeys, rowOf } from './living-keys.ts';
 import { UnknownOrder } from './needs-whole.ts';
@@ -16,7 +16,7 @@ import {
   SUPERSEDED,
 } from './parent-rows.ts';
 import { type SpooledRows } from './spooled-rows.ts';
-import { tooMuch, type WrittenKeys, writtenSince } from './written-since.ts';
+import { tooMuch, type Written, writtenSince } from './written-since.ts';
 
 /** The rows of a cluster at a revision, without having read its database. */
 export interface ChangedRows {
@@ -39,7 +39,7 @@ export interface ChangedRows {
 }
 
 export interface ChangedRowsOptions {
-  readonly client: Pick<EtcdClient, 'watch' | 'listPage' | 'readEach'>;
+  readonly client: Pick<EtcdClient, 'oldestRevision' | 'watch' | 'listPage' | 'readEach'>;
   /** A member's HashKV at a revision. */
   readonly hashAt: (revision: number) => Promise<number>;
   readonly parent: {
@@ -77,90 +77,52 @@ export interface ChangedRowsOptions {
  * @throws NeedsWhole; EtcdError, `etcd.compacted` where etcd compacted what was being read
  */
 export async function changedRows(options: ChangedRowsOptions): Promise<ChangedRows> {
-  const { client, parent, reached, spooled, mostBytes, placeOf, loadTable, signal } = options;
-  const take = (after: number, from: number): Promise<WrittenKeys> =>
-    writtenSince(client, { from, after, to: reached }, spooled, mostBytes, signal);
-  let since = parent.revision;
-  let isWhole = true;
-  let written: WrittenKeys;
-  try {
-    // So it is refused as well where etcd has compacted just that revision.
-    written = await take(since, Math.max(1, since));
-  } catch (error) {
-    const compacted = error instanceof EtcdError ? error.context['compactRevision'] : undefined;
-    const isUsable = typeof compacted === 'number' && compacted >= since && compacted <= reached;
-    if (!isUsable || spooled.log.count > 0) throw error;
-    since = compacted;
-    isWhole = false;
-    written = await take(since, since + 1);
-  }
-  const watched = spooled.log.count;
-  const mainOf = (place: number): number => spooled.log.read(place, 1).f64[MAIN]!;
-  const listedAt = isWhole || watched === 0 ? since : mainOf(0);
-
-  const living = new LivingRevisions();
-  const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
-  let keptOfKubernetes = 0;
-  const listed: ListedRow[] = [];
-  for await (const page of livingKeys(client, listedAt, parent.rowBytes, signal)) {
-    const { bytes, count, places, revisions } = page;
-    const later: Uint8Array[] = [];
-    for (let i = 0; i < count; i++) {
-      const [start, end] = [places[i * 2]!, places[i * 2 + 1]!];
-      if (revisions[i]! <= parent.revision) {
-        living.add(revisions[i]!, written.has(bytes, start, end));
-        if (prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) keptOfKubernetes++;
-        // Others the watch has told.
-      } else if (revisions[i]! <= since) later.push(keyAt(page, i));
-    }
-    for await (const keys of client.readEach(later, BigInt(listedAt))) {
-      for (const key of keys) {
-        const sub = placeOf(key);
-        const row = rowOf(key, sub);
-        const place = spooled.add(row.key, row.value);
-        listed.push({ main: Number(key.modRevision), sub, place, isNewest: !isWritten(written, key) });
-      }
-      if (spooled.bytes > mostBytes) throw tooMuch();
-    }
-  }
-  spooled.flush();
-  listed.sort((a, b) => a.main - b.main || a.sub - b.sub);
-  if (listed.some(({ main, sub }, i) => main === listed[i - 1]?.main && sub === listed[i - 1]!.sub))
-    throw new UnknownOrder(
-      'several keys were written in one transaction, and etcd has compacted in which order',
-    );
-
-  const isLater = watched > 0 && mainOf(watched - 1) > listedAt;
-  // The member lists nothing while it makes a hash. This one it makes while tables are read here.
-  const beginning = isWhole || !isLater ? undefined : options.hashAt(listedAt);
+  const { client, parent, reached, spooled, loadTable, signal } = options;
+  // Where etcd has compacted just the last revision of the snapshot before, that row is not covered by a hash any more.
+  const before = Math.max(1, parent.revision - 1);
+  const oldest = await client.oldestRevision(before, reached);
+  const isWhole = oldest === before;
+  const since = Math.max(oldest, parent.revision);
+  const listedAt = isWhole ? since : Math.min(since + 1, reached);
+  const beginning = isWhole || listedAt === reached ? undefined : options.hashAt(listedAt);
   // It is compared in the end, if it comes to that.
   beginning?.catch(() => undefined);
 
+  const { written, living, listed, keptOfKubernetes } = await watchAndList(options, since, listedAt);
+  spooled.flush();
   const first = spooled.log.count;
-  const before = await parentRows(parent, living.sorted(), isWhole, spooled.log, loadTable, signal);
-  if (before.mixed.size > 0) await tellApart(options, before, first, { revision: listedAt, written });
+  const kept = await parentRows(parent, living.sorted(), isWhole, spooled.log, loadTable, signal);
+  if (kept.mixed.size > 0) await tellApart(options, kept, first, { revision: listedAt, written });
 
   const [rows, added] = [new RowRuns(spooled.log), new RowRuns(spooled.log)];
-  const newest = new Positions(before.states.length + first);
+  const newest = new Positions(kept.states.length + first);
   const add = (place: number, isNewest: boolean): void => {
     if (isNewest) newest.add(rows.count);
     rows.add(place, 1);
+    if (place < first) added.add(place, 1);
   };
-  for (const [row, state] of before.states.entries()) if (state !== GONE) add(first + row, state === NEWEST);
-  for (const { place, isNewest } of listed) {
-    add(place, isNewest);
-    added.add(place, 1);
-  }
-  const last = written.newest();
-  for (let place = 0; place < watched; place++) add(place, last.has(place));
-  if (watched > 0) added.add(0, watched);
+  kept.states.forEach((state, row) => {
+    if (state !== GONE) add(first + row, state === NEWEST);
+  });
+  for (const { place, key } of listed) add(place, !written.keys.has(key));
+  const last = new Set(written.keys.values());
+  for (const place of written.places) add(place, last.has(place));
   return {
     ...{ rows, newest, added, isWhole, keptOfKubernetes, beginning },
-    // Between two writes there may be revisions that nobody wrote at.
-    revision: watched === 0 ? since : mainOf(watched - 1),
+    // An etcd that nothing was ever written to is at revision 1, and its snapshots at 0.
+    revision: reached === 1 ? parent.revision : reached,
     compactRevision: isWhole ? parent.compactRevision : listedAt,
     compacted: isWhole ? parent.compacted : since,
   };
+}
+
+/** What the list of keys tells. */
+interface Listed {
+  /** Those that the snapshot before has. */
+  readonly living: LivingRevisions;
+  readonly keptOfKubernetes: number;
+  /** Rows that came after that, and before the watch begins; in revision order. */
+  readonly listed: readonly ListedRow[];
 }
 
 interface ListedRow {
@@ -168,11 +130,77 @@ interface ListedRow {
   readonly sub: number;
   /** In the log. */
   readonly place: number;
-  readonly isNewest: boolean;
+  readonly key: Uint8Array;
 }
 
-function isWritten(written: WrittenKeys, { key }: StoredKey): boolean {
-  return written.has(key, 0, key.length);
+/** Both at once: etcd tells a watch a thousand old revisions each tenth of a second, and idles in between. */
+async function watchAndList(
+  options: ChangedRowsOptions,
+  since: number,
+  listedAt: number,
+): Promise<Listed & { readonly written: Written }> {
+  const { client, reached, spooled, mostBytes } = options;
+  const failed = new AbortController();
+  const signal = AbortSignal.any([failed.signal, ...(options.signal === undefined ? [] : [options.signal])]);
+  const watching = writtenSince(client, { after: since, to: reached }, spooled, mostBytes, signal);
+  const listing = listKeys({ ...options, signal }, since, listedAt, watching);
+  // Neither may write to the spool when this has ended.
+  await Promise.all([watching, listing].map((each) => each.catch((error: unknown) => failed.abort(error))));
+  failed.signal.throwIfAborted();
+  return { ...(await listing), written: await watching };
+}
+
+/** So many pages of keys are held until the watch has told which of them were written again. */
+const MOST_WAITING_PAGES = 16;
+
+async function listKeys(
+  { client, parent, spooled, mostBytes, placeOf, signal }: ChangedRowsOptions,
+  since: number,
+  listedAt: number,
+  watching: Promise<Written>,
+): Promise<Listed> {
+  const living = new LivingRevisions();
+  const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
+  let keptOfKubernetes = 0;
+  const waiting: KeyPage[] = [];
+  const takeWaiting = ({ keys }: Written): void => {
+    for (const { bytes, count, places, revisions } of waiting.splice(0)) {
+      for (let i = 0; i < count; i++) {
+        if (revisions[i]! > parent.revision) continue;
+        const [start, end] = [places[i * 2]!, places[i * 2 + 1]!];
+        living.add(revisions[i]!, keys.has(bytes, start, end));
+        if (prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) keptOfKubernetes++;
+      }
+    }
+  };
+  const listed: ListedRow[] = [];
+  for await (const page of livingKeys(client, listedAt, parent.rowBytes, signal)) {
+    if (waiting.push(page) > MOST_WAITING_PAGES) takeWaiting(await watching);
+    const later: Uint8Array[] = [];
+    // Others the watch tells.
+    for (let i = 0; i < page.count; i++)
+      if (page.revisions[i]! > parent.revision && page.revisions[i]! <= since) later.push(keyAt(page, i));
+    for await (const keys of client.readEach(later, BigInt(listedAt))) {
+      for (const stored of keys) {
+        const sub = placeOf(stored);
+        const { key, value } = rowOf(stored, sub);
+        listed.push({
+          main: Number(stored.modRevision),
+          sub,
+          place: spooled.add(key, value),
+          key: Buffer.from(stored.key),
+        });
+      }
+      if (spooled.bytes > mostBytes) throw tooMuch();
+    }
+  }
+  takeWaiting(await watching);
+  listed.sort((a, b) => a.main - b.main || a.sub - b.sub);
+  if (listed.some(({ main, sub }, i) => main === listed[i - 1]?.main && sub === listed[i - 1]!.sub))
+    throw new UnknownOrder(
+      'several keys were written in one transaction, and etcd has compacted in which order',
+    );
+  return { living, keptOfKubernetes, listed };
 }
 
 class Positions implements PositionSet {
@@ -202,7 +230,7 @@ async function tellApart(
   { client, parent, spooled, mostBytes, signal }: ChangedRowsOptions,
   { states, mixed }: ParentRows,
   first: number,
-  { revision, written }: { readonly revision: number; readonly written: WrittenKeys },
+  { revision, written }: { readonly revision: number; readonly written: Written },
 ): Promise<void> {
   let read = 0;
   for await (const page of livingKeys(client, revision, parent.rowBytes, signal)) {
@@ -214,7 +242,7 @@ async function tellApart(
         read += key.value.length;
         const row = rowIn(spooled, mixed.get(Number(key.modRevision))!, key);
         if (row === undefined) throw otherKeys(parent.id);
-        states[row - first] = isWritten(written, key) ? SUPERSEDED : NEWEST;
+        states[row - first] = written.keys.has(key.key) ? SUPERSEDED : NEWEST;
       }
       if (read > mostBytes) throw tooMuch();
     }
