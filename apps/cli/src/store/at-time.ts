@@ -12,7 +12,7 @@ interface Moment {
 }
 
 /** A snapshot, and a revision that can be had with it; its last one where that is undefined. */
-export interface AtTime {
+interface AtTime {
   readonly reference: string;
   readonly revision: number | undefined;
 }

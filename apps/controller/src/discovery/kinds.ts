@@ -5,7 +5,7 @@ import { type SecretEntry } from '../resources/backup-target.ts';
 export type DiscoveredKind = ControllerConfig['discover'][number]['kind'];
 
 /** Where an etcd is, and who may read it. */
-export interface Whereabouts {
+interface Whereabouts {
   readonly namespace: string;
   /** Of the control plane, where the object is called otherwise. */
   readonly name?: string;

@@ -7,7 +7,7 @@ export interface BackupRun extends KubeObject {
   readonly status?: RunStatus;
 }
 
-export interface RunSpec {
+interface RunSpec {
   /** The name of a BackupTarget in the same namespace. */
   readonly target: string;
   readonly type: 'Backup' | 'Drill';

@@ -31,7 +31,7 @@ export interface Declaration {
   readonly attached: string | undefined;
 }
 
-export interface NeededFile extends NamedEntry {
+interface NeededFile extends NamedEntry {
   readonly file: string;
 }
 

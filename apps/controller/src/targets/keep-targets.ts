@@ -30,7 +30,7 @@ const AT_A_TIME = { atOnce: 8 };
 /** An API that is away for a moment changes nothing. */
 const UNKNOWN_AFTER_MS = 60_000;
 
-export interface KeepTargetsParts {
+interface KeepTargetsParts {
   readonly config: Pick<ControllerConfig, 'rules' | 'secretsFolder'>;
   readonly api: KlosetApi;
   readonly managements: readonly Management[];

@@ -101,7 +101,7 @@ function readyOf(
   };
 }
 
-export function isWaitingForFiles({ reachable, error }: ClusterProbe): boolean {
+function isWaitingForFiles({ reachable, error }: ClusterProbe): boolean {
   return !reachable && error?.code === 'secret.unreadable';
 }
 

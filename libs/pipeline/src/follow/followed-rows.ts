@@ -23,7 +23,7 @@ export interface FollowedRevision {
 }
 
 /** Something is missing after one revision and before another: a snapshot has it, if it is not compacted. */
-export interface Gap {
+interface Gap {
   readonly after: bigint;
   readonly before: bigint;
 }

@@ -10,7 +10,7 @@ interface HandedSnapshot {
 }
 
 /** As much of the member as its distribution's way depends on. */
-export type HandedMember = Pick<HostMember, 'kind' | 'toldBy' | 'peerUrls'>;
+type HandedMember = Pick<HostMember, 'kind' | 'toldBy' | 'peerUrls'>;
 
 /** Commands, to be typed as they stand; what is in capitals is to be filled in. */
 export interface HandoverStep {

@@ -31,7 +31,7 @@ export interface RecoveryWay {
   readonly steps: readonly RecoveryStep[];
 }
 
-export interface RecoveryChoices extends MomentChoice {
+interface RecoveryChoices extends MomentChoice {
   readonly distribution: RecoveredDistribution;
   /** The host that is restored first, by its name or address. Default: the one that the snapshot was read from. */
   readonly host?: string | undefined;

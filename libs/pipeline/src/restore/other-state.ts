@@ -12,7 +12,7 @@ import { KeyLeases, type LeaseRows } from './lease-rows.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
 
 /** What a file has that is not of the state which was backed up. */
-export interface OtherState {
+interface OtherState {
   /** With the rows that etcd had not compacted. */
   readonly rowChunks: readonly RowChunk[];
   readonly leases: LeaseRows;
