@@ -6,6 +6,7 @@ import { useSearchParams } from 'wouter';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { useMay } from '../api/session.ts';
+import { ProvenAgo } from '../overview/clusters-table.tsx';
 import { needsOf, NEEDS } from '../overview/needs.ts';
 import { Ago } from '../ui/ago.tsx';
 import { Answer, Loading } from '../ui/answer.tsx';
@@ -87,12 +88,12 @@ function Needs({ cluster }: { readonly cluster: Cluster }) {
 
 function Facts({ cluster }: { readonly cluster: Cluster }) {
   const { name, store, status, objectiveSeconds } = cluster;
-  const { newestProven, followed, drill, snapshots } = status;
+  const { followed, drill, snapshots } = status;
   const schedule = useQuery(scheduleQuery(name)).data;
   return (
     <dl className="facts">
       <Fact name="Newest proven backup">
-        {newestProven === undefined ? 'none' : <Ago time={newestProven.time} />}
+        <ProvenAgo status={status} />
         {objectiveSeconds !== undefined && (
           <Text span inherit c="dimmed">
             {' '}

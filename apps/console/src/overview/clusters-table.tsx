@@ -97,7 +97,7 @@ function BackupAge({ cluster }: { readonly cluster: Cluster }) {
   const meaning = status.objective === 'missed' ? 'bad' : status.atRisk === true ? 'soon' : 'none';
   return (
     <>
-      {status.newestProven === undefined ? 'none' : <Ago time={status.newestProven.time} />}{' '}
+      <ProvenAgo status={status} />{' '}
       {objectiveSeconds !== undefined && (
         <span className="dim whole">of {formatDuration(objectiveSeconds)}</span>
       )}
@@ -113,6 +113,11 @@ function BackupAge({ cluster }: { readonly cluster: Cluster }) {
       )}
     </>
   );
+}
+
+export function ProvenAgo({ status: { newestProven, snapshots } }: Pick<Cluster, 'status'>) {
+  if (newestProven !== undefined) return <Ago time={newestProven.time} />;
+  return snapshots === undefined ? 'not known' : 'none';
 }
 
 function LastDrill({ drill }: Pick<Cluster['status'], 'drill'>) {

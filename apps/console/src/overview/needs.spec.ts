@@ -73,6 +73,28 @@ describe('what a cluster needs', () => {
     ).toEqual(['empty']);
   });
 
+  it('is never nothing where no proven snapshot is known', () => {
+    for (const objective of ['unknown', 'none'] as const) {
+      const none = { newest: undefined, newestProven: undefined, objective };
+      expect(whatsOf({ status: { ...none, snapshots: undefined } })).toEqual(['unknown']);
+      expect(whatsOf({ status: none })).toEqual(['empty']);
+      expect(whatsOf({ status: { ...none, newest: snapshot(1) } })).toEqual(['incomplete']);
+    }
+  });
+
+  it('is a backup where its newest snapshot has lost something', () => {
+    expect(whatsOf({ status: { newest: snapshot(0) } })).toEqual(['incomplete']);
+  });
+
+  it('says where a schedule is resumed', () => {
+    for (const status of [{}, missed]) {
+      const adviceOf = (origin: Cluster['origin']) =>
+        needsOf(cluster('prod', { origin, schedule: paused, status }))[0]!.advice;
+      expect(adviceOf('configuration')).toMatch(/configuration file/);
+      expect(adviceOf('store')).toMatch(/page of the cluster/);
+    }
+  });
+
   it('is all that ails it, the worst first', () => {
     const drill = { snapshot: 'x', at: '2026-12-20T00:00:00Z', passed: false };
     expect(whatsOf({ status: { ...missed, newest: snapshot(1, 'mismatch'), drill } })).toEqual([
@@ -86,7 +108,7 @@ describe('what a cluster needs', () => {
 describe('clusters in a list', () => {
   const judged = [
     cluster('prod-10'),
-    cluster('prod-9', { status: { newestProven: snapshot(2) } }),
+    cluster('prod-9', { status: { newest: snapshot(2), newestProven: snapshot(2) } }),
     cluster('late', { status: missed }),
     cluster('slow', { status: { atRisk: true } }),
     cluster('new', {

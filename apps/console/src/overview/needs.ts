@@ -6,12 +6,14 @@ import { type Meaning } from '../ui/mark.tsx';
 export const NEEDS = {
   overdue: { meaning: 'bad', word: 'Overdue' },
   mismatch: { meaning: 'bad', word: 'Members differ' },
+  incomplete: { meaning: 'bad', word: 'Not whole' },
   drill: { meaning: 'bad', word: 'Drill failed' },
   failed: { meaning: 'soon', word: 'Last backup failed' },
   due: { meaning: 'soon', word: 'Due soon' },
   behind: { meaning: 'soon', word: 'Not followed' },
   unproven: { meaning: 'soon', word: 'Not proven' },
   paused: { meaning: 'soon', word: 'Paused' },
+  unknown: { meaning: 'none', word: 'Not known' },
   empty: { meaning: 'none', word: 'No backup yet' },
 } as const satisfies Record<string, { readonly meaning: Meaning; readonly word: string }>;
 export type What = keyof typeof NEEDS;
@@ -23,10 +25,10 @@ interface Need {
   readonly advice?: string;
 }
 
-/** Nothing for a cluster that can come back, as far as anybody knows. */
+/** Nothing only for a cluster that is known to have a proven snapshot. */
 export function needsOf(cluster: Cluster): Need[] {
   const { status } = cluster;
-  const { newest, drill, failed } = status;
+  const { newest, newestProven, snapshots, drill, failed } = status;
   const needs: Need[] = [];
   if (status.objective === 'missed') needs.push({ what: 'overdue', ...whyOverdue(cluster) });
   if (newest?.proof === 'mismatch') {
@@ -34,6 +36,13 @@ export function needsOf(cluster: Cluster): Need[] {
       what: 'mismatch',
       why: 'The members of this etcd do not hold the same data.',
       advice: 'The proof of its newest snapshot says which member differs.',
+    });
+  }
+  if (newest?.proof === 'proven' && newest.id !== newestProven?.id) {
+    needs.push({
+      what: 'incomplete',
+      why: 'Its store lacks something that its newest snapshot needs.',
+      advice: 'Back it up, and check the store.',
     });
   }
   if (drill?.passed === false) {
@@ -63,21 +72,34 @@ export function needsOf(cluster: Cluster): Need[] {
       });
     }
     if (cluster.schedule?.paused === true) {
-      needs.push({ what: 'paused', why: 'Its schedule is paused.', advice: 'Resume it when you are done.' });
+      needs.push({ what: 'paused', why: 'Its schedule is paused.', advice: howToResume(cluster) });
     }
-    if (status.snapshots === 0 && failed === undefined) {
-      needs.push({ what: 'empty', why: 'There is no snapshot in its store.', advice: 'Back it up.' });
+    if (snapshots === undefined) {
+      needs.push({
+        what: 'unknown',
+        why: `The store ${cluster.store} was not looked through yet.`,
+        advice: 'If this stays, see whether the store answers.',
+      });
+    } else if (newest === undefined && newestProven === undefined && failed === undefined) {
+      const why = `There is no snapshot in its store${snapshots > 0 ? ' that counts' : ''}.`;
+      needs.push({ what: 'empty', why, advice: 'Back it up.' });
     }
   }
   return needs;
 }
 
-function whyOverdue({ schedule, status }: Cluster): Omit<Need, 'what'> {
-  const { newest, newestProven, failed } = status;
+function howToResume({ origin }: Cluster): string {
+  return origin === 'configuration'
+    ? 'To resume it, take “paused” out of its schedule in the configuration file.'
+    : 'An operator can resume it on the page of the cluster.';
+}
+
+function whyOverdue(cluster: Cluster): Omit<Need, 'what'> {
+  const { schedule, status } = cluster;
+  const { newest, failed } = status;
   if (failed !== undefined) return { why: failed.message, advice: failed.advice };
-  if (schedule?.paused === true)
-    return { why: 'Its schedule is paused.', advice: 'Resume it, or back it up now.' };
-  if (newest !== undefined && newest.id !== newestProven?.id) {
+  if (schedule?.paused === true) return { why: 'Its schedule is paused.', advice: howToResume(cluster) };
+  if (newest !== undefined && newest.proof !== 'proven') {
     return { why: 'Newer snapshots are there, and not proven.', advice: 'The newest one says why.' };
   }
   if (schedule === undefined) {

@@ -62,11 +62,13 @@ interface StoreRowsProps {
 function StoreRows({ store, maintenance }: StoreRowsProps) {
   const { name, kind, state, sizes, snapshots, clusters } = store;
   const troubles = troublesOf(store, maintenance);
+  // Only its checks tell of damage.
+  const isKnown = state !== 'unknown' && maintenance !== undefined;
   return (
     <>
       <tr className={troubles.length > 0 ? 'goes-on' : undefined}>
         <td className="cluster">
-          <Shape meaning={troubles[0]?.meaning ?? (state === 'unknown' ? 'none' : 'good')} />
+          <Shape meaning={troubles[0]?.meaning ?? (isKnown ? 'good' : 'none')} />
           <Link href={`/stores/${name}`} className="link">
             {name}
           </Link>{' '}
