@@ -2653,6 +2653,8 @@ export interface components {
     };
     LastSnapshot: {
       ageSeconds: number;
+      /** @description That etcd had raised when it was taken, such as `NOSPACE` and `CORRUPT`. Missing without any. */
+      alarms?: string[];
       /**
        * @description The id of a snapshot.
        * @example 20261124t193145123z-9f86d081
@@ -3073,6 +3075,8 @@ export interface components {
       };
     };
     Snapshot: {
+      /** @description That etcd had raised when it was taken, such as `NOSPACE` and `CORRUPT`. Missing without any. */
+      alarms?: string[];
       bytes: {
         /** @description What was put into the store for it. */
         added: number;

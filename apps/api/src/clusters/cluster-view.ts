@@ -79,8 +79,8 @@ async function statusOf(parts: Parts, cluster: RegisteredCluster, now: Date): Pr
 
 function last(view: SnapshotView | undefined, now: Date): ClusterView['status']['newest'] {
   if (view === undefined) return undefined;
-  const { id, time, revision, proof } = view;
-  return { id, time, revision, proof, ageSeconds: ageSeconds(time, now) };
+  const { id, time, revision, proof, alarms } = view;
+  return { id, time, revision, proof, alarms, ageSeconds: ageSeconds(time, now) };
 }
 
 /** Clocks may be apart: nothing is younger than now. */

@@ -16,6 +16,7 @@ export interface MadeUpSnapshot {
   readonly proof?: SnapshotSummary['proof'];
   readonly labels?: SnapshotSummary['labels'];
   readonly warnings?: SnapshotSummary['warnings'];
+  readonly etcd?: SnapshotSummary['etcd'];
   readonly opaqueReason?: string;
 }
 

@@ -27,6 +27,12 @@ describe('what is held of a snapshot for lists', () => {
     expect(await viewOf(said)).toMatchObject(said);
   });
 
+  it('names each alarm of etcd once', async () => {
+    const alarms = ['1', '2'].map((memberId) => ({ memberId, alarm: 'NOSPACE' }));
+    expect((await viewOf({ etcd: { members: [], alarms } }))?.alarms).toEqual(['NOSPACE']);
+    expect(await viewOf({})).not.toHaveProperty('alarms');
+  });
+
   it('tells of a file that was not all there, which is not the latest snapshot', async () => {
     const said = { opaqueReason: 'bbolt.truncated: it ends too soon' };
     expect(datedOf((await viewOf(said))!)).toMatchObject(said);

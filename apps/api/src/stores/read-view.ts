@@ -67,7 +67,11 @@ function isShort(held: unknown): boolean {
 function viewOf(summary: SnapshotSummary, store: string): SnapshotView {
   const { id, cluster, time, revision, proof, proofReason, rows, bytes, labels, warnings, encoding } =
     summary;
-  return { id, cluster, store, time, revision, proof, proofReason, rows, bytes, labels, warnings, encoding };
+  const alarms = [...new Set(summary.etcd.alarms.map(({ alarm }) => alarm))];
+  return {
+    ...{ id, cluster, store, time, revision, proof, proofReason, rows, bytes, labels, warnings, encoding },
+    ...(alarms.length > 0 && { alarms }),
+  };
 }
 
 /**

@@ -60,6 +60,12 @@ describe('the timeline of a cluster', () => {
     expect(moments.filter((moment) => isOfKind(moment, 'wrong')).map(({ id }) => id)).toEqual(['b']);
   });
 
+  it('counts an alarm of etcd among what went wrong', () => {
+    const [moment] = momentsOf({ ...nothing, snapshots: [snapshot('a', 1, { alarms: ['NOSPACE'] })] });
+    expect(moment).toMatchObject({ meaning: 'bad', word: 'Backed up, with alarm NOSPACE' });
+    expect(isOfKind(moment!, 'wrong')).toBe(true);
+  });
+
   it('says what becomes of a snapshot', () => {
     const decision = {
       keep: true,

@@ -59,12 +59,13 @@ export function isOfKind({ snapshot, meaning }: Moment, kind: Kind): boolean {
 }
 
 function momentOfSnapshot(snapshot: Snapshot, decision: Decision | undefined): Moment {
-  const { id, time, proof, proofReason, warnings } = snapshot;
+  const { id, time, proof, proofReason, warnings, alarms } = snapshot;
+  const word = proof === 'proven' ? 'Backed up' : PROOFS[proof].word;
   return {
     id,
     time,
-    meaning: PROOFS[proof].meaning,
-    word: proof === 'proven' ? 'Backed up' : PROOFS[proof].word,
+    meaning: alarms === undefined ? PROOFS[proof].meaning : 'bad',
+    word: alarms === undefined ? word : `${word}, with alarm ${alarms.join(' and ')}`,
     text: proofReason ?? warnings[0],
     snapshot,
     decision,

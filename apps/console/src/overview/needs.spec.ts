@@ -86,6 +86,13 @@ describe('what a cluster needs', () => {
     expect(whatsOf({ status: { newest: snapshot(0) } })).toEqual(['incomplete']);
   });
 
+  it('is somebody who looks at an alarm of etcd, however good its backup is', () => {
+    const newest = { ...snapshot(1), alarms: ['NOSPACE'] };
+    expect(needsOf(cluster('prod', { status: { newest } }))).toMatchObject([
+      { what: 'alarm', why: expect.stringContaining('NOSPACE') as string },
+    ]);
+  });
+
   it('says where a schedule is resumed', () => {
     for (const status of [{}, missed]) {
       const adviceOf = (origin: Cluster['origin']) =>

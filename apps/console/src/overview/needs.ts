@@ -6,6 +6,7 @@ import { type Meaning } from '../ui/mark.tsx';
 export const NEEDS = {
   overdue: { meaning: 'bad', word: 'Overdue' },
   mismatch: { meaning: 'bad', word: 'Members differ' },
+  alarm: { meaning: 'bad', word: 'Alarm' },
   incomplete: { meaning: 'bad', word: 'Not whole' },
   drill: { meaning: 'bad', word: 'Drill failed' },
   failed: { meaning: 'soon', word: 'Last backup failed' },
@@ -36,6 +37,13 @@ export function needsOf(cluster: Cluster): Need[] {
       what: 'mismatch',
       why: 'The members of this etcd do not hold the same data.',
       advice: 'The proof of its newest snapshot says which member differs.',
+    });
+  }
+  if (newest?.alarms !== undefined) {
+    needs.push({
+      what: 'alarm',
+      why: `etcd had raised ${newest.alarms.join(' and ')} at its last backup.`,
+      advice: 'The snapshot says what to do. Back it up once the alarm is disarmed.',
     });
   }
   if (newest?.proof === 'proven' && newest.id !== newestProven?.id) {

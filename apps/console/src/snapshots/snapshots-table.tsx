@@ -85,7 +85,8 @@ export function SnapshotsTable({ page, isOld, cursor, onTurn, onRefresh }: Snaps
 }
 
 function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
-  const { cluster, store, time, proof, proofReason, copies, rows, bytes, labels, warnings } = snapshot;
+  const { cluster, store, time, proof, proofReason, copies, rows, bytes, labels, warnings, alarms } =
+    snapshot;
   return (
     <tr>
       <td>
@@ -107,7 +108,8 @@ function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
         </div>
       </td>
       <td className="long">
-        <ProofMark proof={proof} />
+        <ProofMark proof={proof} />{' '}
+        {alarms !== undefined && <Mark meaning="bad">alarm {alarms.join(' and ')}</Mark>}
         <div className="dim small">{[proofReason, ...warnings].join(' ')}</div>
       </td>
       <td className="mantine-visible-from-md long">{store}</td>

@@ -26,6 +26,7 @@ import {
 import { defineRoute } from '../route.ts';
 import { jobSchema } from './backups.ts';
 import { drillSchema } from './maintenance.ts';
+import { alarms } from './snapshots.ts';
 
 const ALARMS = ['NOSPACE', 'CORRUPT', 'UNKNOWN'] as const;
 
@@ -34,7 +35,7 @@ const newClusterSchema = clusterDefinitionSchema.meta({ id: 'NewCluster' });
 const clusterChangeSchema = clusterDefinitionSchema.omit({ name: true }).meta({ id: 'ClusterChange' });
 
 const lastSnapshotSchema = z
-  .object({ id: snapshotId, time, revision, proof, ageSeconds: count })
+  .object({ id: snapshotId, time, revision, proof, alarms, ageSeconds: count })
   .meta({ id: 'LastSnapshot' });
 
 const clusterStatusSchema = z

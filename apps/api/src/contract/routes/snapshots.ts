@@ -65,7 +65,12 @@ const copies = z.array(copySchema).meta({
   description: 'In the stores that its store is replicated to (`replicateTo`), and that these are, one each.',
 });
 
-export const snapshotSchema = z.object({ ...common, copies }).meta({ id: 'Snapshot' });
+export const alarms = z.array(z.string()).optional().meta({
+  description:
+    'That etcd had raised when it was taken, such as `NOSPACE` and `CORRUPT`. Missing without any.',
+});
+
+export const snapshotSchema = z.object({ ...common, alarms, copies }).meta({ id: 'Snapshot' });
 type CopiedSnapshotView = z.infer<typeof snapshotSchema>;
 /** Without what its store does not know. */
 export type SnapshotView = Omit<CopiedSnapshotView, 'copies'>;
