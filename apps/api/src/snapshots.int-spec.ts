@@ -5,7 +5,16 @@ import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { keys } from '@etcd-kloset/jobs';
+import {
+  encodeCredential,
+  issueWriterCredential,
+  openOwnerKeys,
+  openStore,
+  readOwnerSecrets,
+  rotateKeys,
+} from '@etcd-kloset/kloset';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
+import { openStorage } from '@etcd-kloset/storage';
 import {
   describeWith,
   EtcdCluster,
@@ -340,6 +349,26 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     const lines = [...api.lines, ...other.lines];
     expect(lines.some((line) => line.includes('cannot be restored') && line.includes(id))).toBe(true);
     await other.close();
+  });
+
+  it('are not proven when they were made with a key that had been replaced', async () => {
+    const rotated = await makeTestStore();
+    const storage = await openStorage(rotated.url);
+    const files = { identityFiles: [rotated.identityFile], passphraseFiles: [] };
+    const atHand = await openStore(storage);
+    const bundle = await rotateKeys(
+      atHand,
+      await openOwnerKeys(atHand, await readOwnerSecrets(files, () => undefined)),
+    );
+    await storage.close();
+    const [id] = await putRecords(rotated, 'late', [{ time: new Date(Date.now() + 7_200_000) }]);
+    await writeFile(rotated.writerKeyFile, encodeCredential(issueWriterCredential(bundle)));
+    const other = await startTestApi({ redisUrl: redis.url, stores: { rotated } });
+    await untilSeen(other, 'rotated');
+    const { body } = await call(other, 'readSnapshot', 200, { params: { snapshot: id! } });
+    await other.close();
+    rotated.remove();
+    expect(body).toMatchObject({ proof: 'unproven', endedKeys: true });
   });
 
   it('of a store that was never reached are not said to be none', async () => {

@@ -21,7 +21,7 @@ export function datedOf(view: SnapshotView): DatedSnapshot | undefined {
   return dated.get(view);
 }
 
-const MADE_LATE = {
+export const MADE_LATE = {
   proof: 'unproven',
   proofReason:
     'It was made with a key that had been replaced, and does not count: somebody has an old key, or stole it.',
