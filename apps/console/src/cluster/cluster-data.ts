@@ -1,7 +1,7 @@
-import { bodyOf, type CloudEvent, type components, events, itemsOf } from '@etcd-kloset/client';
+import { bodyOf, type CloudEvent, type components, itemsOf } from '@etcd-kloset/client';
 import { queryOptions } from '@tanstack/react-query';
-import { useEffect, useState } from 'react';
-import { api, API_URL, queries } from '../api/client.ts';
+import { api, queries } from '../api/client.ts';
+import { useEvents } from '../events/use-events.ts';
 
 export type Snapshot = components['schemas']['Snapshot'];
 export type Job = components['schemas']['Job'];
@@ -13,7 +13,8 @@ export const clusterQuery = (cluster: string) =>
   queryOptions({
     queryKey: keyOf(cluster, 'itself'),
     queryFn: () => bodyOf(api.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } })),
-    refetchInterval: 15_000,
+    // It tells how far a backup is.
+    refetchInterval: ({ state }) => (state.data?.status.running?.state === 'running' ? 1000 : 15_000),
   });
 
 export const snapshotsQuery = (cluster: string) => {
@@ -91,7 +92,7 @@ function refresh(cluster: string): Promise<void> {
   return queries.invalidateQueries({ queryKey: keyOf(cluster) });
 }
 
-/** Those that a cluster's timeline tells of; how far a backup is comes by itself, see {@link useProgress}. */
+/** Those that a cluster's timeline tells of. */
 const TOLD = [
   'backup.started',
   'backup.committed',
@@ -117,56 +118,10 @@ const TOLD = [
 ] as const satisfies CloudEvent['type'][];
 
 const DAYS = 14;
-/** Many come at once in the beginning: they are drawn together. */
-const GATHER_MS = 250;
 
-/** What happened in the last days, as far as it is remembered, and what happens from now on; oldest first. */
-export function useEvents(cluster: string): readonly CloudEvent[] {
-  const [seen, setSeen] = useState<readonly CloudEvent[]>([]);
-  useEffect(() => {
-    const ending = new AbortController();
-    const since = Date.now();
-    const gathered = new Map<string, CloudEvent>();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const follow = async (): Promise<void> => {
-      const options = {
-        types: [...TOLD],
-        cluster,
-        after: `${since - DAYS * 86_400_000}-0`,
-        signal: ending.signal,
-      };
-      for await (const { event } of events({ url: API_URL }, options)) {
-        gathered.set(event.id, event);
-        timer ??= setTimeout(() => {
-          timer = undefined;
-          setSeen([...gathered.values()]);
-        }, GATHER_MS);
-        if (Date.parse(event.time) >= since) void refresh(cluster);
-      }
-    };
-    // A view without its events is whole enough: all else is asked for again by and by.
-    void follow().catch(() => undefined);
-    return () => {
-      ending.abort();
-      clearTimeout(timer);
-    };
-  }, [cluster]);
-  return seen;
-}
-
-/** How far a backup is, as it is told while it runs. */
-export function useProgress({ id, cluster, progress }: Job): Job['progress'] {
-  const [told, setTold] = useState(progress);
-  useEffect(() => {
-    const ending = new AbortController();
-    const follow = async (): Promise<void> => {
-      const options = { types: ['backup.progress' as const], cluster, signal: ending.signal };
-      for await (const { event } of events({ url: API_URL }, options)) {
-        if (event.type === 'backup.progress' && event.data.backup === id) setTold(event.data.progress);
-      }
-    };
-    void follow().catch(() => undefined);
-    return () => ending.abort();
-  }, [id, cluster]);
-  return told ?? progress;
+/** What happened in the last days, as far as it is remembered, and what happens from now on. */
+export function useTold(cluster: string): readonly CloudEvent[] {
+  const onNew = (): void => void refresh(cluster);
+  // A view without its events is whole enough: all else is asked for again by and by.
+  return useEvents({ types: [...TOLD], cluster, lookBackMs: DAYS * 86_400_000, most: 5000, onNew }).seen;
 }

@@ -23,7 +23,7 @@ import {
   retentionQuery,
   scheduleQuery,
   snapshotsQuery,
-  useEvents,
+  useTold,
 } from './cluster-data.ts';
 import { MembersTable } from './members-table.tsx';
 import { MomentsTable } from './moments-table.tsx';
@@ -167,7 +167,7 @@ function History({ cluster: { name, status } }: { readonly cluster: Cluster }) {
   const snapshots = useQuery(snapshotsQuery(name));
   const retention = useQuery(retentionQuery(name));
   const failed = useQuery(failedQuery(name));
-  const events = useEvents(name);
+  const events = useTold(name);
   const { drill } = status;
   const moments = useMemo(
     () =>

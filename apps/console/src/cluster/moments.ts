@@ -1,6 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { type Cluster } from '../api/clusters.ts';
-import { describeEvent } from '../events/describe-event.ts';
+import { describeEvent, isWrong } from '../events/describe-event.ts';
 import { sayReasons } from '../snapshot/reasons.ts';
 import { formatDuration } from '../ui/format.ts';
 import { type Meaning } from '../ui/mark.tsx';
@@ -55,7 +55,7 @@ export function momentsOf({ snapshots, decisions, failed, events, drill }: Told)
 
 export function isOfKind({ snapshot, meaning }: Moment, kind: Kind): boolean {
   if (kind === 'snapshots') return snapshot !== undefined;
-  return kind === 'all' || meaning === 'bad' || meaning === 'soon';
+  return kind === 'all' || isWrong(meaning);
 }
 
 function momentOfSnapshot(snapshot: Snapshot, decision: Decision | undefined): Moment {

@@ -5,7 +5,7 @@ import { useMay } from '../api/session.ts';
 import { Ago } from '../ui/ago.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { Mark } from '../ui/mark.tsx';
-import { type Job, useProgress } from './cluster-data.ts';
+import { type Job } from './cluster-data.ts';
 import { useAction } from '../ui/use-action.ts';
 
 const STAGES = {
@@ -19,7 +19,7 @@ const STAGES = {
 /** A backup that is under way, or waits for its turn. */
 export function RunningJob({ job }: { readonly job: Job }) {
   const mayOperate = useMay('operator');
-  const progress = useProgress(job);
+  const { progress } = job;
   const cancel = useAction(
     () => bodyOf(api.POST('/v1/jobs/{job}/cancel', { params: { path: { job: job.id } } })),
     () => 'The backup is being cancelled.',

@@ -58,6 +58,7 @@ describe('an event in words', () => {
   it('is of a kind, and among what went wrong by what it means; how far each backup is belongs to none', () => {
     expect(typesOf('drills')).toEqual(['drill.passed', 'drill.failed']);
     expect(typesOf('wrong')).toEqual(expect.arrayContaining(['drill.failed', 'cluster.due', 'webhook.dead']));
+    expect(typesOf('wrong')).toEqual(expect.arrayContaining(['snapshot.found', 'store.checked']));
     expect(typesOf('wrong')).not.toContain('drill.passed');
     expect(typesOf(undefined)).toEqual(expect.arrayContaining(['drill.passed', 'webhook.dead']));
     expect(typesOf(undefined)).not.toContain('backup.progress');

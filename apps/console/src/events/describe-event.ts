@@ -148,12 +148,17 @@ export function describeEvent({ type, data }: CloudEvent) {
   return { meaning: typeof meaning === 'string' ? meaning : meaning(data), what, more: more?.(data) };
 }
 
-/** Those of a kind; of all kinds, but not how far each backup is. */
+export function isWrong(meaning: Meaning): boolean {
+  return meaning === 'bad' || meaning === 'soon';
+}
+
+/** Those of a kind; of all kinds, but not how far each backup is. Whether one of them went wrong, its meaning tells. */
 export function typesOf(kind: Kind | undefined): CloudEvent['type'][] {
   return (Object.keys(WORDS) as CloudEvent['type'][]).filter((type) => {
     const [of, meaning] = WORDS[type];
-    const isWrong = meaning === 'bad' || meaning === 'soon';
-    return kind === 'wrong' ? isWrong : kind === undefined ? isWrong || of !== undefined : of === kind;
+    // Backups are many, and one that is not proven has an event of its own besides.
+    const mayBeWrong = typeof meaning === 'string' ? isWrong(meaning) : type !== 'backup.committed';
+    return kind === 'wrong' ? mayBeWrong : kind === undefined ? mayBeWrong || of !== undefined : of === kind;
   });
 }
 

@@ -1,15 +1,14 @@
 import { Group, Stack, Text, Title } from '@mantine/core';
-import { type CloudEvent, events } from '@etcd-kloset/client';
-import { useEffect, useState } from 'react';
+import { type CloudEvent } from '@etcd-kloset/client';
 import { Link } from 'wouter';
-import { API_URL } from '../api/client.ts';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
 import { Filter, useFilters } from '../ui/filters.tsx';
 import { Ago } from '../ui/ago.tsx';
 import { Empty } from '../ui/answer.tsx';
 import { Mark } from '../ui/mark.tsx';
 import { Problem } from '../ui/problem.tsx';
-import { describeEvent, type Kind, KINDS, typesOf } from './describe-event.ts';
+import { describeEvent, isWrong, type Kind, KINDS, typesOf } from './describe-event.ts';
+import { useEvents } from './use-events.ts';
 
 export default function EventsView() {
   const filters = useFilters();
@@ -35,8 +34,17 @@ interface EventListProps {
   readonly cluster: string | undefined;
 }
 
+const HOUR_MS = 3_600_000;
+
 function EventList({ kind, cluster }: EventListProps) {
-  const { seen, error, isLost } = useEvents(kind, cluster);
+  const { seen, error, isLost } = useEvents({
+    types: typesOf(kind),
+    cluster,
+    // Of a few kinds there are few, and what went wrong a week ago matters.
+    lookBackMs: kind === undefined && cluster === undefined ? HOUR_MS : 7 * 24 * HOUR_MS,
+    most: 500,
+    isWanted: (event) => kind !== 'wrong' || isWrong(describeEvent(event).meaning),
+  });
   if (error !== undefined) return <Problem error={error} />;
   return (
     <>
@@ -89,51 +97,4 @@ function EventRow({ event }: { readonly event: CloudEvent }) {
       </td>
     </tr>
   );
-}
-
-const MOST_SHOWN = 500;
-/** Many come at once in the beginning. */
-const DRAW_EVERY_MS = 200;
-const HOUR_MS = 3_600_000;
-
-/** What happened lately, and then what happens; the newest first. */
-function useEvents(kind: Kind | undefined, cluster: string | undefined) {
-  const [state, setState] = useState<{
-    readonly seen: readonly CloudEvent[];
-    readonly error?: unknown;
-    readonly isLost: boolean;
-  }>({ seen: [], isLost: false });
-  useEffect(() => {
-    const end = new AbortController();
-    let seen: CloudEvent[] = [];
-    let isLost = false;
-    const drawing = setInterval(
-      () =>
-        setState((before) => (before.seen === seen && before.isLost === isLost ? before : { seen, isLost })),
-      DRAW_EVERY_MS,
-    );
-    // Of a few kinds there are few, and what went wrong a week ago matters.
-    const lookBackMs = kind === undefined && cluster === undefined ? HOUR_MS : 7 * 24 * HOUR_MS;
-    const options = {
-      types: typesOf(kind),
-      cluster,
-      after: `${Date.now() - lookBackMs}-0`,
-      signal: end.signal,
-      onLost: () => (isLost = true),
-    };
-    const follow = async (): Promise<void> => {
-      for await (const { event } of events({ url: API_URL }, options)) {
-        seen = [event, ...seen.slice(0, MOST_SHOWN - 1)];
-        isLost = false;
-      }
-    };
-    follow().catch((error: unknown) => {
-      if (!end.signal.aborted) setState({ seen, isLost, error });
-    });
-    return () => {
-      clearInterval(drawing);
-      end.abort();
-    };
-  }, [kind, cluster]);
-  return state;
 }
