@@ -12,12 +12,24 @@ export const session = queryOptions({
   queryKey: SESSION,
   queryFn: async (): Promise<Session | SignIn> => {
     const found = await bodyOf(api.GET('/v1/session'));
+    const before = queries.getQueryData<Session | SignIn>(SESSION);
+    // It has ended by itself, or somebody else has signed in in another tab.
+    if (before !== undefined && 'key' in before && whoIs(before) !== whoIs(found)) await forgetAll();
     // Most views show clusters: they are on their way while the page is drawn.
     if ('key' in found) void queries.query(allClusters).catch(() => undefined);
     return found;
   },
   staleTime: 60_000,
 });
+
+function whoIs(found: Session | SignIn): string | undefined {
+  return 'key' in found ? JSON.stringify(found.key) : undefined;
+}
+
+/** Nothing of what was seen stays in the memory of the page. It never returns. */
+function forgetAll(): Promise<never> {
+  return new Promise(() => location.reload());
+}
 
 export const useSession = () => useQuery(session);
 
@@ -48,6 +60,5 @@ export async function signIn(key: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
   await bodyOf(api.DELETE('/v1/session'));
-  // Nothing of what was seen stays in the memory of the page.
-  location.reload();
+  await forgetAll();
 }

@@ -1,7 +1,9 @@
 import { Button, Menu, useMantineColorScheme } from '@mantine/core';
+import { notifications } from '@mantine/notifications';
 import { type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { type Session, signOut } from '../api/session.ts';
+import { explain } from '../ui/problem.tsx';
 import { Views } from '../ui/views.tsx';
 import { Guard } from './guard.tsx';
 
@@ -48,6 +50,11 @@ function skipToMain(event: { preventDefault: () => void }): void {
   document.querySelector<HTMLElement>('#main')?.focus();
 }
 
+function saySignedIn(error: unknown): void {
+  const message = explain(error).detail;
+  notifications.show({ color: 'red', title: 'You are still signed in', message, autoClose: false });
+}
+
 const SCHEMES = [
   ['auto', 'As the system'],
   ['light', 'Light'],
@@ -83,7 +90,7 @@ function WhoMenu({ who }: Pick<LayoutProps, 'who'>) {
         <Menu.Item component="a" href="docs">
           The API
         </Menu.Item>
-        <Menu.Item onClick={() => void signOut()}>Sign out</Menu.Item>
+        <Menu.Item onClick={() => void signOut().catch(saySignedIn)}>Sign out</Menu.Item>
       </Menu.Dropdown>
     </Menu>
   );
