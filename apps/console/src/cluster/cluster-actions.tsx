@@ -46,7 +46,8 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
   );
   return (
     <Group gap="xs">
-      {status.newest !== undefined && (
+      {/* Where its store was never reached, another one may have a copy. */}
+      {status.snapshots !== 0 && (
         <Button component={Link} href={recoveryOf({ id: 'latest', cluster: name })} variant="default">
           Bring it back…
         </Button>

@@ -11,14 +11,16 @@ import {
 } from '@mantine/core';
 import { bodyOf, type components, type paths } from '@etcd-kloset/client';
 import { useDebouncedValue, useMediaQuery } from '@mantine/hooks';
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
+import { allStores } from '../api/stores.ts';
 import { addressOf } from '../snapshot/place.ts';
 import { Ago } from '../ui/ago.tsx';
 import { Answer } from '../ui/answer.tsx';
 import { Command, Copy } from '../ui/command.tsx';
+import { useFilters } from '../ui/filters.tsx';
 import { formatTime } from '../ui/format.ts';
 import { Mark } from '../ui/mark.tsx';
 
@@ -47,15 +49,20 @@ export default function RecoveryView({ cluster, snapshot }: RecoveryViewProps) {
   const [distribution, setDistribution] = useState<Distribution>();
   const [host, setHost] = useState('');
   const [askedHost] = useDebouncedValue(host, 400);
-  const query = { cluster, distribution, ...(askedHost !== '' && { host: askedHost }) };
+  const filters = useFilters();
+  const store = filters.get('store') || undefined;
+  const { data: stores = [] } = useQuery(allStores);
+  const query = { cluster, store, distribution, ...(askedHost !== '' && { host: askedHost }) };
   const recovery = useQuery({
     queryKey: ['recovery', snapshot, query],
     queryFn: () =>
       bodyOf(api.GET('/v1/snapshots/{snapshot}/recovery', { params: { path: { snapshot }, query } })),
-    placeholderData: keepPreviousData,
+    // Commands for one store never stand below the name of another.
+    placeholderData: (before) => (store === undefined || before?.store.name === store ? before : undefined),
     // Commands that somebody is typing off stay as they are.
     staleTime: Infinity,
   });
+  const { data: shown } = recovery;
   return (
     <Stack gap="md" maw={920}>
       <Stack gap={4}>
@@ -70,27 +77,42 @@ export default function RecoveryView({ cluster, snapshot }: RecoveryViewProps) {
           snapshot.
         </Text>
       </Stack>
+      <Group gap="sm" align="end">
+        {/* It is there when the store does not answer: another one may have a copy. */}
+        {stores.length > 1 && (
+          <Select
+            label="From the store"
+            data={stores.map(({ name }) => name)}
+            value={store ?? shown?.store.name ?? null}
+            onChange={(value) => filters.set({ store: value })}
+            allowDeselect={false}
+            w={170}
+          />
+        )}
+        {shown !== undefined && (
+          <>
+            <Select
+              label="What runs etcd"
+              data={Object.entries(DISTRIBUTIONS).map(([value, label]) => ({ value, label }))}
+              value={shown.distribution}
+              onChange={(value) => setDistribution(value as Distribution)}
+              allowDeselect={false}
+              w={170}
+            />
+            <Autocomplete
+              label="Host that comes first"
+              placeholder={shown.hosts[0]?.name ?? 'Name or address'}
+              data={shown.hosts.map(({ name }) => name)}
+              value={host}
+              onChange={setHost}
+              w={220}
+            />
+          </>
+        )}
+      </Group>
       <Answer query={recovery}>
         {(found) => (
           <>
-            <Group gap="sm" align="end">
-              <Select
-                label="What runs etcd"
-                data={Object.entries(DISTRIBUTIONS).map(([value, label]) => ({ value, label }))}
-                value={found.distribution}
-                onChange={(value) => setDistribution(value as Distribution)}
-                allowDeselect={false}
-                w={170}
-              />
-              <Autocomplete
-                label="Host that comes first"
-                placeholder={found.hosts[0]?.name ?? 'Name or address'}
-                data={found.hosts.map(({ name }) => name)}
-                value={host}
-                onChange={setHost}
-                w={220}
-              />
-            </Group>
             {!found.certain && (
               <Text size="sm">
                 <Mark meaning="soon">

@@ -22,9 +22,10 @@ export function addressOf(
   return `/snapshots/${id}${view === '' ? '' : `/${view}`}?${query.toString()}`;
 }
 
-/** Where the commands are that bring the whole cluster back, from a snapshot by its id or from the `latest`. */
-export function recoveryOf({ id, cluster }: Pick<Place, 'id' | 'cluster'>): string {
-  return `/clusters/${encodeURIComponent(cluster)}?recovery=${id}`;
+/** Where the commands are that bring the whole cluster back, from a snapshot by its id or from the `latest`. Without a store the API chooses one. */
+export function recoveryOf({ id, cluster, store }: Omit<Place, 'store'> & Partial<Place>): string {
+  const query = new URLSearchParams({ recovery: id, ...(store !== undefined && { store }) });
+  return `/clusters/${encodeURIComponent(cluster)}?${query.toString()}`;
 }
 
 export const recordOf = (id: string, query: { readonly cluster?: string; readonly store?: string }) =>

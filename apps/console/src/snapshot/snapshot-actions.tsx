@@ -23,8 +23,8 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
     retry: false,
   });
   const latest = useQuery({
-    queryKey: ['snapshots', 'latest', cluster],
-    queryFn: () => bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, limit: 1 } } })),
+    queryKey: ['snapshots', 'latest', cluster, store],
+    queryFn: () => bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, limit: 1 } } })),
   });
   const query = { cluster, store };
   const isPinned = stay.data?.reasons.includes('pinned') ?? false;
@@ -36,7 +36,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
         ? 'The rules of retention decide over it again.'
         : 'A store keeper lets it go as soon as it can.',
   );
-  const drill = useDrill(cluster);
+  const drill = useDrill(cluster, store);
   return (
     <Group gap="sm">
       <Button component={Link} href={recoveryOf(record)}>

@@ -9,10 +9,11 @@ export function useBackUp(cluster: string) {
   );
 }
 
-/** Tries out the latest snapshot of a cluster. */
-export function useDrill(cluster: string) {
+/** Tries out the latest snapshot of a cluster. @param store default: the one that it is backed up to */
+export function useDrill(cluster: string, store?: string) {
   return useAction(
-    () => bodyOf(api.POST('/v1/clusters/{cluster}/drill', { params: { path: { cluster } } })),
+    () =>
+      bodyOf(api.POST('/v1/clusters/{cluster}/drill', { params: { path: { cluster }, query: { store } } })),
     ({ state }) =>
       state === 'running'
         ? 'Its latest snapshot is being tried out.'

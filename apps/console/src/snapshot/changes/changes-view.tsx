@@ -15,13 +15,13 @@ import { type Moments, readChanges } from './read-changes.ts';
 
 /** What changed up to a snapshot: since an earlier one, or since a revision. */
 export default function ChangesView({ record }: { readonly record: SnapshotRecord }) {
-  const { cluster, time, id } = record;
+  const { cluster, store, time, id } = record;
   const { mayLook } = useAccess(record);
   const { get, set } = useFilters();
   const earlier = useQuery({
-    queryKey: ['snapshots', 'before', id, cluster],
+    queryKey: ['snapshots', 'before', id, cluster, store],
     queryFn: () =>
-      bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, until: time, limit: 200 } } })),
+      bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, until: time, limit: 200 } } })),
   });
   const older = earlier.data?.items ?? [];
   const beforeRevision = Number(get('beforeRevision')) || undefined;
