@@ -1,4 +1,4 @@
-import { batchesOf } from './key-batches.ts';
+import { batchesOf, sayKeys } from './key-batches.ts';
 
 describe('keys that are asked for together', () => {
   it('come in as many requests as fit into addresses, what others need first', () => {
@@ -10,4 +10,10 @@ describe('keys that are asked for together', () => {
     expect(batchesOf(keys, { characters: 20, keys: 3 })).toHaveLength(4);
     expect(batchesOf([])).toEqual([]);
   });
+});
+
+it('a folder that is taken back is not counted as an object', () => {
+  expect(sayKeys(['/a/b'])).toBe('1 object');
+  expect(sayKeys(['/a/'])).toBe('all in 1 folder');
+  expect(sayKeys(['/a/', '/b', '/c'])).toBe('2 objects and all in 1 folder');
 });

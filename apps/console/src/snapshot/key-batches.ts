@@ -1,3 +1,5 @@
+import { formatMany } from '../ui/format.ts';
+
 /** An address has room for so many characters, and a request for so many keys. */
 const MOST = { characters: 6000, keys: 500 };
 
@@ -19,4 +21,13 @@ export function batchesOf(keys: readonly string[], most = MOST): string[][] {
     characters += length;
   }
   return batches;
+}
+
+/** `2 objects and all in 1 folder`: a key that ends with a slash stands for all below it. */
+export function sayKeys(keys: readonly string[]): string {
+  const folders = keys.filter((key) => key.endsWith('/')).length;
+  return [
+    ...(keys.length > folders ? [formatMany(keys.length - folders, 'object')] : []),
+    ...(folders > 0 ? [`all in ${formatMany(folders, 'folder')}`] : []),
+  ].join(' and ');
 }

@@ -3,8 +3,9 @@ import { ApiProblem } from '@etcd-kloset/client';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Answer } from '../ui/answer.tsx';
-import { formatCount, formatMany } from '../ui/format.ts';
+import { formatCount } from '../ui/format.ts';
 import { Command } from '../ui/command.tsx';
+import { sayKeys } from './key-batches.ts';
 import { LongText, save } from './long-text.tsx';
 import { manifestsOf } from './manifests.ts';
 import { type Place, useAccess } from './place.ts';
@@ -37,7 +38,7 @@ export function TakeBack({ place, revision, time, keys, withSecrets = false, onC
       opened
       onClose={onClose}
       size="xl"
-      title={`Take back ${formatMany(keys.length, 'object')}`}
+      title={`Take back ${sayKeys(keys)}`}
       closeButtonProps={{ 'aria-label': 'Close' }}
       // It is that of the dialog, and not of the page.
       attributes={{ header: { role: 'presentation' } }}
