@@ -10,7 +10,7 @@ await describeConsole('a person with the console', (stage) => {
       .getByRole('row')
       .filter({ has: page.getByRole('link', { name: 'payments', exact: true }) });
     await page.getByText('Overdue.').waitFor();
-    await cluster.getByRole('button', { name: 'Back up now' }).click();
+    await page.getByRole('button', { name: 'Back up now: payments', exact: true }).click();
     await page.getByText('Overdue.').waitFor({ state: 'detached' });
     expect(await cluster.innerText()).toMatch(/\d+ s ago/);
   });

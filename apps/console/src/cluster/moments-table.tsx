@@ -148,7 +148,7 @@ const MomentRow = memo(function MomentRow(props: MomentRowProps) {
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.added)}</td>
       <td className="mantine-visible-from-md dim">{fateOf(decision)}</td>
-      <td className="mantine-visible-from-sm number acts">
+      <td className="number acts">
         {snapshot !== undefined && onPin !== undefined && decision?.reasons.includes('pinned') !== true && (
           <button type="button" className="link" onClick={() => onPin(snapshot)}>
             Pin

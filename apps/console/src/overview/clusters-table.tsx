@@ -67,10 +67,7 @@ function ClusterRow({ cluster, needs, mayBackUp }: ClusterRowProps) {
         <LastDrill drill={status.drill} />
       </td>
       <td className="mantine-visible-from-md">
-        <span className="next">
-          <NextBackup status={status} />
-          {mayBackUp && needs.length > 0 && status.running === undefined && <BackUp cluster={name} />}
-        </span>
+        <NextBackup status={status} />
       </td>
     </tr>
   );
@@ -81,9 +78,14 @@ function ClusterRow({ cluster, needs, mayBackUp }: ClusterRowProps) {
       <tr>
         {/* Those two columns are there on a phone too. */}
         <td colSpan={2} className="needs long">
-          {needs.map((need) => (
-            <Trouble key={need.what} {...NEEDS[need.what]} why={need.why} advice={need.advice} />
-          ))}
+          <div className="with-button">
+            <div>
+              {needs.map((need) => (
+                <Trouble key={need.what} {...NEEDS[need.what]} why={need.why} advice={need.advice} />
+              ))}
+            </div>
+            {mayBackUp && status.running === undefined && <BackUp cluster={name} />}
+          </div>
         </td>
       </tr>
     </>
@@ -142,7 +144,13 @@ function NextBackup({ status: { running, nextRun } }: Pick<Cluster, 'status'>) {
 function BackUp({ cluster }: { readonly cluster: string }) {
   const backUp = useBackUp(cluster);
   return (
-    <Button size="compact-xs" variant="default" loading={backUp.isPending} onClick={() => backUp.mutate()}>
+    <Button
+      size="compact-xs"
+      variant="default"
+      aria-label={`Back up now: ${cluster}`}
+      loading={backUp.isPending}
+      onClick={() => backUp.mutate()}
+    >
       Back up now
     </Button>
   );
