@@ -12,6 +12,7 @@ import { formatBytes, formatCount, formatMany } from '../ui/format.ts';
 import { Mark } from '../ui/mark.tsx';
 import { Trouble } from '../ui/trouble.tsx';
 import { useAction } from '../ui/use-action.ts';
+import { Forecast } from './forecast.tsx';
 import { Growth } from './growth.tsx';
 import { troublesOf } from './troubles.ts';
 
@@ -156,6 +157,7 @@ function Keeping({ kept: { store, paused, prune, check } }: { readonly kept: Mai
             </tbody>
           </table>
         )}
+        {!paused && <Forecast store={store} />}
       </section>
       <section>
         <Heading title="Checks" task="check" store={store} state={check.state} />
