@@ -18,7 +18,7 @@ export function MembersTable({ probe }: { readonly probe: Probe }) {
         <Mark meaning="bad">There is no quorum: etcd does not serve, and can't elect a leader.</Mark>
       )}
       {members.length > 0 && (
-        <Table.ScrollContainer minWidth={560}>
+        <Table.ScrollContainer minWidth={560} type="native" tabIndex={0}>
           <table className="rows">
             <thead>
               <tr>

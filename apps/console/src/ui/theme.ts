@@ -24,6 +24,7 @@ export const theme = createTheme({
   defaultRadius: 'sm',
   components: {
     Button: Button.extend({ defaultProps: { fw: 500 } }),
+    Notification: { defaultProps: { closeButtonProps: { 'aria-label': 'Close' } } },
     // A list that nobody has opened takes no time.
     Select: { defaultProps: { comboboxProps: { keepMounted: false } } },
   },
