@@ -78,14 +78,12 @@ function ClusterRow({ cluster, needs, mayBackUp }: ClusterRowProps) {
       <tr>
         {/* Those two columns are there on a phone too. */}
         <td colSpan={2} className="needs long">
-          <div className="with-button">
-            <div>
-              {needs.map((need) => (
-                <Trouble key={need.what} {...NEEDS[need.what]} why={need.why} advice={need.advice} />
-              ))}
-            </div>
-            {mayBackUp && status.running === undefined && <BackUp cluster={name} />}
-          </div>
+          {needs.map((need) => (
+            <Trouble key={need.what} {...NEEDS[need.what]} why={need.why} advice={need.advice} />
+          ))}{' '}
+          {mayBackUp && status.running === undefined && needs[0]!.what !== 'unknown' && (
+            <BackUp cluster={name} />
+          )}
         </td>
       </tr>
     </>
