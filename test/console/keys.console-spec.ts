@@ -25,6 +25,15 @@ await describeConsole('the keys of a snapshot in the console', (stage) => {
     expect(manifest).toMatchObject({ metadata: { name: 'prices' }, data: { CURRENCY: 'EUR' } });
   });
 
+  it('are taken back by the folder', async () => {
+    const page = await stage.open('readerKey');
+    await page.goto('./#/snapshots/latest/keys?cluster=shop-eu&prefix=/registry/configmaps/');
+    await page.getByRole('checkbox', { name: 'Tick shop/' }).check();
+    await page.getByRole('button', { name: 'Take back' }).click();
+    const dialog = page.getByRole('dialog', { name: 'Take back all in 1 folder' });
+    expect(await dialog.getByLabel('Text').innerText()).toMatch(/name: cart[^]*name: prices/);
+  });
+
   it('cover what is secret until somebody asks who may', async () => {
     const page = await stage.open('readerKey');
     await page.goto('./#/snapshots/latest/keys?cluster=shop-eu&key=/registry/secrets/shop/prices');

@@ -1,7 +1,7 @@
 import { bodyOf } from '@etcd-kloset/client';
-import { type Page } from 'playwright-core';
+import { type Locator, type Page } from 'playwright-core';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
-import { goTo } from './support/browser.ts';
+import { goTo, PHONE } from './support/browser.ts';
 import { describeConsole } from './support/describe-console.ts';
 
 /** Turns around whatever follows it in its line. */
@@ -24,21 +24,19 @@ await describeConsole('names that somebody chose to do harm', (stage) => {
       client.GET('/v1/clusters/{cluster}', { params: { path: { cluster: 'tools' } } }),
     );
     const base64 = (text: string): string => Buffer.from(text).toString('base64');
-    for (const [key, value] of [
-      [
-        OBJECT,
-        JSON.stringify({
-          apiVersion: 'v1',
-          kind: 'ConfigMap',
-          metadata: { name: MARKUP },
-          data: { [MARKUP]: NAME },
-        }),
-      ],
-      [LARGE, `<b>${'x'.repeat(MEGABYTE)}`],
-    ] as const) {
+    const put = async (key: string, value: string): Promise<void> => {
       const body = JSON.stringify({ key: base64(key), value: base64(value) });
       expect((await fetch(`${endpoints[0]!}/v3/kv/put`, { method: 'POST', body })).status).toBe(200);
-    }
+    };
+    const objectWith = (text: string): string =>
+      JSON.stringify({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: MARKUP },
+        data: { [MARKUP]: text },
+      });
+    await put(OBJECT, objectWith(`before ${NAME}`));
+    await put(LARGE, `<b>${'x'.repeat(MEGABYTE)}`);
     await bodyOf(
       client.PUT('/v1/clusters/{cluster}', {
         params: { path: { cluster: NAME } },
@@ -50,29 +48,51 @@ await describeConsole('names that somebody chose to do harm', (stage) => {
         },
       }),
     );
-    for (let backups = 0; backups < SUSPICIOUS; backups++)
-      snapshot = (await backupThroughApi(api, NAME)).snapshot;
+    for (let backups = 1; backups < SUSPICIOUS; backups++) await backupThroughApi(api, NAME);
+    await put(OBJECT, objectWith(`after ${NAME}`));
+    ({ snapshot } = await backupThroughApi(api, NAME));
   });
 
   it('are only ever text, stay in their place, and turn nothing around', async () => {
-    const page = await stage.open('readerKey', { viewport: { width: 390, height: 800 } });
+    const page = await stage.open('readerKey', PHONE);
     const cluster = encodeURIComponent(NAME);
     const harm: string[] = [];
+    const look = async (view: string, shown: Locator): Promise<void> => {
+      await shown.first().waitFor();
+      for (const each of await harmOn(page)) harm.push(`${view}: ${each}`);
+    };
     for (const view of [
       '',
       `clusters/${cluster}`,
       `snapshots?cluster=${cluster}`,
       `clusters/${cluster}?recovery=${snapshot}`,
       `snapshots/${snapshot}?cluster=${cluster}`,
-      `snapshots/${snapshot}/keys?cluster=${cluster}&key=${encodeURIComponent(OBJECT)}`,
-      `snapshots/${snapshot}/keys?cluster=${cluster}&key=${encodeURIComponent(LARGE)}`,
-      `snapshots/${snapshot}/diff?cluster=${cluster}`,
       'events',
     ]) {
       await goTo(page, view);
-      await page.getByText('<img').first().waitFor();
-      for (const each of await harmOn(page)) harm.push(`${view}: ${each}`);
+      await look(view, page.getByText(MARKUP));
     }
+
+    const keys = `snapshots/${snapshot}/keys?cluster=${cluster}`;
+    const text = page.getByLabel('Text');
+    await goTo(page, `${keys}&key=${encodeURIComponent(LARGE)}`);
+    await page.getByRole('button', { name: 'Uncover' }).click();
+    await page.getByRole('button', { name: 'Show all' }).click();
+    await look('the megabyte', text);
+    expect((await text.textContent())?.length).toBeGreaterThan(MEGABYTE);
+    await goTo(page, `${keys}&prefix=/registry/configmaps/default/`);
+    const line = page.getByRole('treeitem').getByText(MARKUP);
+    await look('the tree', line);
+    await line.click();
+    await look('the object', text.filter({ hasText: 'after <img' }));
+
+    await goTo(page, `snapshots/${snapshot}/diff?cluster=${cluster}`);
+    await page.getByRole('button', { name: 'configmaps in default' }).click();
+    await page.getByRole('button', { name: MARKUP }).click();
+    await look('its changes', page.getByLabel('What changed', { exact: true }).getByText('after <img'));
+    await page.getByRole('checkbox', { name: `Tick ${MARKUP}` }).check();
+    await page.getByRole('button', { name: 'Take back as before' }).click();
+    await look('taking it back', page.getByRole('dialog').getByText('before <img'));
     expect(harm).toEqual([]);
   });
 

@@ -1,3 +1,4 @@
+import { AxeBuilder } from '@axe-core/playwright';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 
 /** A person at the console. */
@@ -7,6 +8,8 @@ export interface Visitor {
   readonly complaints: readonly string[];
   leave(): Promise<void>;
 }
+
+export const PHONE = { viewport: { width: 390, height: 800 } };
 
 export function openBrowser(executablePath: string): Promise<Browser> {
   const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
@@ -47,4 +50,21 @@ export async function goTo(page: Page, view: string): Promise<void> {
   await page.goto(`./#/${view}`);
   await page.getByRole('heading', { level: 1 }).first().waitFor();
   while ((await page.getByRole('status', { name: 'Loading' }).count()) > 0) await page.waitForTimeout(50);
+}
+
+/** What keeps somebody from using what is shown: by the rules of axe, and a page that is wider than its window. */
+export async function barriersOn(page: Page): Promise<string[]> {
+  // What fades in is pale until it has.
+  await page.evaluate(`Promise.allSettled(
+    document.getAnimations().filter(({ effect }) => effect.getTiming().iterations < Infinity).map(({ finished }) => finished),
+  )`);
+  // The console has no frames, for which axe would open a page of its own each time.
+  const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
+  const tooWide = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
+  return [
+    ...violations.flatMap(({ id, nodes }) =>
+      nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
+    ),
+    ...(tooWide > 0 ? [`it is wider by ${tooWide} than the window`] : []),
+  ];
 }

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { newApiKey } from '@etcd-kloset/platform';
 import {
   type EtcdTools,
   freePorts,
@@ -30,6 +31,8 @@ export interface Demo {
   readonly address: string;
   readonly adminKey: string;
   readonly readerKey: string;
+  /** The tests' own: the demo has none. */
+  readonly viewerKey: string;
   stop(): Promise<void>;
 }
 
@@ -40,7 +43,24 @@ export interface Demo {
 export async function startDemo(programs: Programs, port?: number): Promise<Demo> {
   const made = process.env['ETCD_KLOSET_DEMO'];
   const state = made ?? (await madeOnce('demo', async (folder) => (await launch(folder, programs)).stop()));
+  await changeKeys(state, (keys) => [
+    ...keys.filter(({ name }) => name !== 'viewer'),
+    { name: 'viewer', role: 'viewer', hash: VIEWER.hash },
+  ]);
   return launch(state, programs, port);
+}
+
+const VIEWER = newApiKey('viewer');
+
+type Keys = readonly Readonly<Record<string, unknown>>[];
+
+/** In the configuration of a demo, for its next start. @returns those that it had */
+export async function changeKeys(state: string, change: (keys: Keys) => Keys): Promise<Keys> {
+  const file = path.join(state, 'etcd-kloset.yaml');
+  const config = JSON.parse(await readFile(file, 'utf8')) as { api: { keys: Keys } };
+  const { keys } = config.api;
+  await writeFile(file, JSON.stringify({ ...config, api: { ...config.api, keys: change(keys) } }));
+  return keys;
 }
 
 async function launch(state: string, { redis, etcd }: Programs, givenPort?: number): Promise<Demo> {
@@ -76,6 +96,7 @@ async function launch(state: string, { redis, etcd }: Programs, givenPort?: numb
     address: `http://127.0.0.1:${port}`,
     adminKey: await keyIn('api-key'),
     readerKey: await keyIn('reader-key'),
+    viewerKey: VIEWER.token,
     async stop() {
       child.kill('SIGINT');
       await ended;

@@ -8,9 +8,12 @@ export interface Stage {
   /** Another one after each restart. */
   readonly demo: Demo;
   /** Opens the console as somebody who was never there before, and signs in where there is a key. */
-  open(as?: 'adminKey' | 'readerKey', options?: BrowserContextOptions): Promise<Page>;
-  /** @param meanwhile done while the demo is away */
-  restart(meanwhile?: () => void): Promise<void>;
+  open(
+    as?: 'adminKey' | 'readerKey' | 'viewerKey',
+    options?: BrowserContextOptions,
+    address?: string,
+  ): Promise<Page>;
+  restart(): Promise<void>;
 }
 
 /** Tests in a browser, against the demo. Each fails when something went wrong on a page without anybody being told. */
@@ -39,15 +42,14 @@ export function describeConsole(title: string, suite: (stage: Stage) => void): P
       get demo() {
         return demo;
       },
-      async open(as, options) {
-        const visitor = await visit(browser, demo.address, options);
+      async open(as, options, address = demo.address) {
+        const visitor = await visit(browser, address, options);
         visitors.push(visitor);
         if (as !== undefined) await signIn(visitor.page, demo[as]);
         return visitor.page;
       },
-      async restart(meanwhile) {
+      async restart() {
         await demo.stop();
-        meanwhile?.();
         demo = await startDemo(had, Number(new URL(demo.address).port));
       },
     });
