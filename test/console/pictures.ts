@@ -17,6 +17,7 @@ interface Picture {
   readonly view: string;
   readonly schemes: readonly ('light' | 'dark')[];
   readonly as: 'adminKey' | 'readerKey';
+  readonly height?: number;
   /** What is done on the view before. */
   readonly act?: (page: Page) => Promise<void>;
 }
@@ -27,8 +28,12 @@ const PICTURES: readonly Picture[] = [
     view: '',
     as: 'adminKey',
     schemes: ['light', 'dark'],
-    // The first backups have ended.
-    act: (page) => page.getByText('Last backup failed.').waitFor({ timeout: 120_000 }),
+    act: async (page) => {
+      // The first backups have ended. Rows keep their places until the page is loaded again.
+      await page.getByText('Last backup failed.').waitFor({ timeout: 120_000 });
+      await page.reload();
+      await goTo(page, '');
+    },
   },
   { name: 'cluster', view: 'clusters/machine-learning', as: 'adminKey', schemes: ['light'] },
   {
@@ -56,6 +61,21 @@ const PICTURES: readonly Picture[] = [
       await page.getByRole('switch', { name: 'What changed in it' }).click();
     },
   },
+  {
+    name: 'snapshot',
+    view: 'snapshots/latest?cluster=machine-learning',
+    as: 'readerKey',
+    schemes: ['light'],
+    height: 960,
+  },
+  {
+    name: 'store',
+    view: 'stores/main',
+    as: 'adminKey',
+    schemes: ['light'],
+    height: 840,
+    act: (page) => page.getByText('Copies lag.').waitFor({ timeout: 120_000 }),
+  },
   { name: 'recovery', view: 'clusters/shop-eu?recovery=latest', as: 'readerKey', schemes: ['light'] },
 ];
 
@@ -65,13 +85,13 @@ const demo = await startDemo(programs);
 const browser = await openBrowser(programs.chromium);
 try {
   mkdirSync(FOLDER, { recursive: true });
-  for (const { name, view, as, schemes, act } of PICTURES.filter(
+  for (const { name, view, as, schemes, height = SIZE.height, act } of PICTURES.filter(
     (picture) => wanted.length === 0 || wanted.includes(picture.name),
   ))
     for (const colorScheme of schemes) {
       const visitor = await visit(browser, demo.address, {
         colorScheme,
-        viewport: SIZE,
+        viewport: { ...SIZE, height },
         deviceScaleFactor: 1.5,
       });
       const { page } = visitor;
