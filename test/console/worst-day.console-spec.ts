@@ -4,20 +4,26 @@ import { bodyOf } from '@etcd-kloset/client';
 import { TcpProxy } from '@etcd-kloset/testing';
 import { type Page, type Request } from 'playwright-core';
 import { parse } from 'yaml';
-import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
-import { barriersOn, goTo, PHONE } from './support/browser.ts';
+import { backupThroughApi, clientOf, committed } from '../e2e/support/services/api-calls.ts';
+import { barriersOn, goTo, PHONE, signIn } from './support/browser.ts';
 import { describeConsole } from './support/describe-console.ts';
 
 await describeConsole('a person with the console', (stage) => {
   const api = () => ({ apiUrl: stage.demo.address, apiKey: stage.demo.adminKey });
 
   it('sees on a phone that a cluster is overdue, and backs it up', async () => {
-    const page = await stage.open('adminKey', PHONE);
+    const page = await stage.open(undefined, PHONE);
+    await page.clock.install();
+    await signIn(page, stage.demo.adminKey);
     const cluster = page
       .getByRole('row')
       .filter({ has: page.getByRole('link', { name: 'payments', exact: true }) });
     await page.getByText('Overdue.').waitFor();
+    const asked = page.waitForResponse('**/clusters/payments/backups');
     await page.getByRole('button', { name: 'Back up now: payments', exact: true }).click();
+    await committed(api(), ((await (await asked).json()) as { job: { id: string } }).job.id);
+    // The page asks again by itself.
+    await page.clock.fastForward(15_000);
     await page.getByText('Overdue.').waitFor({ state: 'detached' });
     expect(await cluster.innerText()).toMatch(/\d+ s ago/);
   });
