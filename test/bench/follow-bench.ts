@@ -1,12 +1,12 @@
 /**
  * What it costs to follow clusters, and to back one up without reading its whole database. Of 0 clusters, or 0 hours, nothing is measured.
  *
- *   npm run bench -- follow [--clusters=300] [--etcds=10] [--minutes=3] [--writes=2] [--hours=4] [--megabytes=400]
+ *   npm run bench -- follow [--clusters=300] [--etcds=10] [--minutes=3] [--writes=2] [--hours=4] [--megabytes=400] [--etcd=3.5]
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastRuns } from '@etcd-kloset/jobs';
-import { EtcdCluster, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { EtcdCluster, type EtcdVersion, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { lightBackups } from './light-backups.ts';
 import { mb, numberOption, row } from './report.ts';
@@ -15,7 +15,7 @@ const OTHERS = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as c
 
 await requireEtcd('3.5', console.log);
 const hours = numberOption('hours', 4);
-if (hours > 0) await lightBackups(hours);
+if (hours > 0) await lightBackups(hours, String(numberOption('etcd', 3.5)) as EtcdVersion);
 if (numberOption('clusters', 300) > 0) await followManyClusters();
 
 /** One process that follows many clusters: some etcds, each under many names. */

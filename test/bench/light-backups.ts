@@ -1,10 +1,18 @@
-import { fork, spawnSync } from 'node:child_process';
+import { fork, spawn, spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { connectEtcd } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { atRevision, backupCluster, openSnapshot, restoreToFile } from '@etcd-kloset/pipeline';
-import { churnKubeHour, EtcdCluster, fillKube, requireEtcd } from '@etcd-kloset/testing';
+import {
+  churnKubeHour,
+  type ChurnReport,
+  EtcdCluster,
+  type EtcdVersion,
+  fillKube,
+  requireEtcd,
+} from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
 // The types alone: the program begins as soon as it is loaded.
 import type { FollowerOrder, FollowerReport } from './follower-main.ts';
@@ -14,17 +22,19 @@ import { mb, numberOption, row } from './report.ts';
 const MEGABYTES = numberOption('megabytes', 400);
 
 /** A service backs a cluster up every hour: once whole, and then only what was written. It works in this very process. */
-export async function lightBackups(count: number): Promise<void> {
-  const tools = await requireEtcd('3.5', console.log);
+export async function lightBackups(count: number, version: EtcdVersion): Promise<void> {
+  const tools = await requireEtcd(version, console.log);
   const at = await makeTestStore();
-  const etcd = await EtcdCluster.start({ flags: ['--quota-backend-bytes=8000000000'] });
+  const etcd = await EtcdCluster.start({ version, flags: ['--quota-backend-bytes=8000000000'] });
   const ofEtcd = (): number => processorMs(etcd.members[0]!.pid!);
   try {
     const client = await etcd.client();
     const state = await fillKube(client, { targetBytes: MEGABYTES * 1e6 });
     await churnKubeHour(client, state);
     const { dbSize } = await client.status();
-    console.log(`\n## Hourly backups that read only what was written, of a database of ${mb(dbSize)}`);
+    console.log(
+      `\n## Hourly backups that read only what was written, of a database of ${mb(dbSize)} in etcd ${version}`,
+    );
     const save = (): Cost => {
       const file = path.join(at.folder, 'saved.db');
       rmSync(file, { force: true });
@@ -76,27 +86,22 @@ export async function lightBackups(count: number): Promise<void> {
     // The first ones warm the process up, as a service is.
     await backUp('light', 86_400_000);
     await backUp('whole');
-    const hashKV = async (): Promise<number> => {
-      const begun = performance.now();
-      await client.hashKV();
-      return performance.now() - begun;
-    };
-    const hours: { save: Cost; whole: MadeCost; light: MadeCost; hash: number; followed: Followed }[] = [];
+    const hours: { save: Cost; whole: MadeCost; light: MadeCost; alone: Alone; followed: Followed }[] = [];
     for (let hour = 1; hour <= count; hour++) {
       const followed = await followedMeanwhile(at, etcd.endpoints, () => churnKubeHour(client, state));
       if (hour === count) await restores(at, followed.revision);
       const saved = save();
-      const hash = await hashKV();
+      const alone = await askedAlone(etcd.endpoints);
       const whole = await backUp('whole');
       stages = [];
       const light = await backUp('light', 86_400_000);
       const isLight = light.summary.basis?.full !== undefined;
       console.log(
         `  ${hour}: etcdctl ${told(saved)}\n     whole   ${told(whole)}\n     ${isLight ? 'light  ' : 'WHOLE  '} ${told(light)}; ` +
-          `${light.summary.rows.new} new rows; ${stages.join(', ')}\n     HashKV  ${Math.round(hash)} ms\n     followed, ${mb(followed.received)} in ` +
+          `${light.summary.rows.new} new rows; ${stages.join(', ')}\n     HashKV  ${Math.round(alone.hash)} ms, all keys ${Math.round(alone.list)} ms\n     followed, ${mb(followed.received)} in ` +
           `${followed.objects} objects of ${mb(followed.sent)}: processor ${Math.round(followed.own)} ms`,
       );
-      hours.push({ save: saved, whole, light, hash, followed });
+      hours.push({ save: saved, whole, light, alone, followed });
     }
     const medianOf = (of: (hour: (typeof hours)[number]) => number): number => median(hours.map(of));
     const ratio = (of: (cost: Cost) => number, than: 'save' | 'whole'): number =>
@@ -113,12 +118,15 @@ export async function lightBackups(count: number): Promise<void> {
     );
     row(
       'a HashKV alone / that',
-      medianOf((hour) => hour.hash / hour.save.ms),
+      medianOf((hour) => hour.alone.hash / hour.save.ms),
+    );
+    row(
+      'the list of keys alone / that',
+      medianOf((hour) => hour.alone.list / hour.save.ms),
     );
     row(
       'processor time, ours / that of etcdctl snapshot save',
       ratio(({ own }) => own, 'save'),
-      0.4,
     );
     row(
       'processor time, ours and etcd’s / that of etcdctl snapshot save',
@@ -140,10 +148,55 @@ export async function lightBackups(count: number): Promise<void> {
       'bytes to the store',
       medianOf(({ followed, whole }) => followed.sent / whole.summary.bytes.added),
     );
+
+    const costs: number[] = [];
+    const anHour = async (): Promise<ChurnReport> => {
+      const before = ofEtcd();
+      const report = await churnKubeHour(client, state);
+      costs.push(ofEtcd() - before);
+      return report;
+    };
+    const ratios: number[] = [];
+    for (let turn = 0; turn < count; turn++) {
+      await followedMeanwhile(at, etcd.endpoints, anHour);
+      // An API server asks for the value before each change, too.
+      const words = ['--endpoints', etcd.endpoints[0]!, 'watch', '', '--prefix', '--prev-kv'];
+      const watcher = spawn(tools.etcdctl, words, { stdio: 'ignore' });
+      await anHour().finally(() => watcher.kill());
+      ratios.push(costs.at(-2)! / costs.at(-1)!);
+      await backUp('light', 86_400_000);
+    }
+    console.log(`  etcd’s processor for an hour, followed and watched in turns: ${costs.join(', ')} ms`);
+    row('etcd with a follower / with a watcher as an API server has it', median(ratios), 1);
   } finally {
     await etcd.stop();
     await at.remove();
   }
+}
+
+/** What etcd takes for the two things that such a backup can't do without, in milliseconds. It does one after the other. */
+interface Alone {
+  readonly hash: number;
+  readonly list: number;
+}
+
+async function askedAlone(endpoints: readonly string[]): Promise<Alone> {
+  const client = await connectEtcd({ endpoints });
+  const [member] = await client.members();
+  const begun = performance.now();
+  await client.hashKV(member!, 0n);
+  const hashed = performance.now();
+  const noEnd = Uint8Array.of(0);
+  for (let key = noEnd, more = true; more;) {
+    const page = await client.listPage({ key, rangeEnd: noEnd, limit: 10_000 });
+    key = Uint8Array.of(
+      ...page.bytes.subarray(page.places[page.count * 2 - 2], page.places[page.count * 2 - 1]),
+      0,
+    );
+    more = page.more;
+  }
+  client.close();
+  return { hash: hashed - begun, list: performance.now() - hashed };
 }
 
 interface Cost {
@@ -171,14 +224,14 @@ interface Followed {
   readonly sent: number;
 }
 
-/** An hour passes in half a minute: there are about as many stretches as if one was stored every minute. */
-const FOLLOWED_EVERY_MS = 500;
+/** An hour passes in a quarter of a minute: there are about as many stretches as if one was stored every minute. */
+const FOLLOWED_EVERY_MS = 220;
 
 /** Another process follows the cluster while an hour passes in it. */
 async function followedMeanwhile(
   { storeFolder: store, storage, bundle }: TestStore,
   endpoints: readonly string[],
-  pass: () => ReturnType<typeof churnKubeHour>,
+  pass: () => Promise<ChurnReport>,
 ): Promise<Followed> {
   const before = await followedIn(storage);
   const follower = fork(path.join(import.meta.dirname, 'follower-main.ts'), { serialization: 'advanced' });
@@ -212,7 +265,7 @@ async function followedIn(storage: TestStore['storage']): Promise<{ objects: num
 /** Restores the snapshot before, and the moment to which what was followed leads from there, in turns. */
 async function restores({ store, owner, folder }: TestStore, revision: number): Promise<void> {
   const took: Record<'snapshot' | 'moment', number[]> = { snapshot: [], moment: [] };
-  for (let turn = 0; turn < 5; turn++)
+  for (let turn = 0; turn < 7; turn++)
     for (const what of ['snapshot', 'moment'] as const) {
       const file = path.join(folder, `${what}.db`);
       const begun = performance.now();

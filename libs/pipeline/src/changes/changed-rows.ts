@@ -84,12 +84,14 @@ export async function changedRows(options: ChangedRowsOptions): Promise<ChangedR
   const isWhole = oldest === before;
   const since = Math.max(oldest, parent.revision);
   const listedAt = isWhole ? since : Math.min(since + 1, reached);
+
+  const { written, living, listed, keptOfKubernetes } = await watchAndList(options, since, listedAt);
+  spooled.flush();
+  // The member lists nothing while it makes a hash. This one it makes while tables are read here.
   const beginning = isWhole || listedAt === reached ? undefined : options.hashAt(listedAt);
   // It is compared in the end, if it comes to that.
   beginning?.catch(() => undefined);
 
-  const { written, living, listed, keptOfKubernetes } = await watchAndList(options, since, listedAt);
-  spooled.flush();
   const first = spooled.log.count;
   const kept = await parentRows(parent, living.sorted(), isWhole, spooled.log, loadTable, signal);
   if (kept.mixed.size > 0) await tellApart(options, kept, first, { revision: listedAt, written });
