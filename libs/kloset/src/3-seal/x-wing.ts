@@ -105,7 +105,11 @@ export function xWingDecapsulate(privateKey: XWingPrivateKey, encapsulation: Uin
   const mlKem = crypto.decapsulate(privateKey.mlKem, encapsulation.subarray(0, ML_KEM_CIPHERTEXT_BYTES));
   const x25519 = crypto.diffieHellman({
     privateKey: privateKey.x25519,
-    publicKey: publicFromDer(DER.x25519Public, ephemeralPublic),
+    // OpenSSL takes ten times as long to find its way through DER, and each chunk has such a key.
+    publicKey: crypto.createPublicKey({
+      key: { kty: 'OKP', crv: 'X25519', x: Buffer.from(ephemeralPublic).toString('base64url') },
+      format: 'jwk',
+    }),
   });
   return combine(mlKem, x25519, ephemeralPublic, privateKey.x25519PublicBytes);
 }

@@ -89,8 +89,8 @@ export async function withDigestAside<T>(restore: (work: ChunkWork) => Promise<T
   }
 }
 
-/** Chunks opened ahead of the one that is needed. */
-const AHEAD = 2;
+/** Chunks opened ahead of the one that is needed; of small ones more, since a store may be far away. */
+const AHEAD = { least: 2, most: 16, bytes: 8 * 1024 * 1024 };
 
 /**
  * Opens chunks in the order in which rows in revision order need them, a few ahead, and forgets each after
@@ -109,12 +109,16 @@ export class RowChunks<Opened, Decoded> {
   readonly #left: Uint32Array;
   #next = 0;
 
-  /** @param release called with each chunk after its last live row */
+  /**
+   * @param release called with each chunk that was opened here, after its last live row
+   * @param held those that are decoded already, by digest
+   */
   constructor(
     chunks: readonly RowChunk[],
     open: (digest: string) => Promise<Opened>,
     decode: (chunk: Opened) => Decoded,
     release: (chunk: Opened) => void = () => undefined,
+    held?: ReadonlyMap<string, Decoded>,
   ) {
     this.#chunks = chunks;
     this.#open = open;
@@ -126,6 +130,8 @@ export class RowChunks<Opened, Decoded> {
         (a, b) => chunks[a]!.firstMain - chunks[b]!.firstMain || chunks[a]!.firstSub - chunks[b]!.firstSub,
       );
     this.#left = Uint32Array.from(chunks, ({ live, rows }) => (live === undefined ? rows : countBits(live)));
+    for (const [chunk, { digest }] of chunks.entries())
+      if (held?.has(digest) === true) this.#decoded.set(chunk, held.get(digest)!);
     this.#openAhead();
   }
 
@@ -147,14 +153,20 @@ export class RowChunks<Opened, Decoded> {
 
   /** To be called once for each row that was taken. */
   rowTaken(chunk: number): void {
-    if (--this.#left[chunk]! > 0) return;
+    if (--this.#left[chunk]! > 0 || !this.#opened.has(chunk)) return;
     this.#decoded.delete(chunk);
     this.#release(this.#opened.get(chunk)!);
     this.#opened.delete(chunk);
   }
 
+  #isFarAhead(): boolean {
+    const { size } = this.#opening;
+    const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#chunks[chunk]!.plainBytes, 0);
+    return size >= AHEAD.most || (size >= AHEAD.least && bytes >= AHEAD.bytes);
+  }
+
   #openAhead(): void {
-    while (this.#opening.size < AHEAD && this.#next < this.#order.length) {
+    while (this.#next < this.#order.length && !this.#isFarAhead()) {
       const chunk = this.#order[this.#next++]!;
       if (this.#decoded.has(chunk) || this.#left[chunk] === 0) continue;
       const opening = this.#open(this.#chunks[chunk]!.digest);

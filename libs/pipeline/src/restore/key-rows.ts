@@ -18,7 +18,7 @@ import { type OpenedSnapshot } from './opened-snapshot.ts';
  * @throws KlosetStoreError
  */
 export async function eachKeyRow(
-  { cluster, map: { rowChunks } }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
+  { cluster, map: { rowChunks }, held }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'held'>,
   loadTable: LoadTable,
   take: (rows: DecodedRows, row: number, chunk: number) => void,
   signal?: AbortSignal,
@@ -28,6 +28,8 @@ export async function eachKeyRow(
     rowChunks,
     (digest) => readKeySection(cluster, byDigest.get(digest)!, signal),
     (index) => decodeRowsPayload(index, undefined),
+    undefined,
+    held,
   );
   const breathe = breather(signal);
   for await (const block of liveRows(rowChunks, loadTable)) {

@@ -2,6 +2,7 @@ import {
   chunkUses,
   type Cluster,
   concernsObject,
+  type DecodedRows,
   findSnapshot,
   type KeyRing,
   KlosetStoreError,
@@ -38,10 +39,10 @@ export interface OpenedSnapshot {
   readonly loss?: Loss | undefined;
   /** What was backed up, where this is the state of another revision, or a part of it: see `atRevision` and `keysBelow`. */
   readonly whole?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
-  /** The stretches that lead there, where this is a later state. */
-  readonly followed?: readonly PathHead[] | undefined;
-  /** Between these two revisions they lack a change. */
+  /** Between these two revisions what was followed lacks a change. */
   readonly missed?: PathHead['missed'];
+  /** Chunks that had to be opened to find this state, by digest: a restore need not read them again. */
+  readonly held?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Which keys it has, where others were backed up as well: see `keysBelow`. */
   readonly below?: Below | undefined;
 }
@@ -150,6 +151,11 @@ export function requireHeld(summary: SnapshotSummary, revision: number): void {
   );
 }
 
+/** Whether what was followed may lead from a snapshot to a revision. */
+function isLater(summary: SnapshotSummary, revision: number): boolean {
+  return summary.encoding === 'rows' && revision > stretchOf(summary).to;
+}
+
 /**
  * The snapshot, if it holds a revision; with what was followed since, if that does.
  *
@@ -161,8 +167,7 @@ export async function reachingTo(
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
   const { summary } = snapshot;
-  if (summary.encoding === 'rows' && revision > stretchOf(summary).to)
-    return withFollowed(snapshot, revision, signal);
+  if (isLater(summary, revision)) return withFollowed(snapshot, revision, signal);
   requireHeld(summary, revision);
   return snapshot;
 }
@@ -179,11 +184,9 @@ export async function atRevision(
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
   const { cluster, summary, map } = snapshot;
-  if (revision >= stretchOf(summary).to) {
-    const moment = await reachingTo(snapshot, revision, signal);
-    return moment === snapshot ? snapshot : asEtcdHadIt(moment, signal);
-  }
+  if (isLater(summary, revision)) return asEtcdHadIt(snapshot, revision, signal);
   requireHeld(summary, revision);
+  if (revision === stretchOf(summary).to) return snapshot;
   const uses = chunkUses(map.rowChunks);
   const breathe = breather(signal);
   let total = 0;

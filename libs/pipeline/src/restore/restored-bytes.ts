@@ -114,7 +114,7 @@ async function rowsFile(
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
       if (isKeyBucket(name)) {
-        const chunks = new RowChunks(map.rowChunks, open, decodeChunk, releaseChunk);
+        const chunks = new RowChunks(map.rowChunks, open, decodeChunk, releaseChunk, snapshot.held);
         for await (const block of liveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
             const chunk = block.chunk[i]!;

@@ -3,8 +3,9 @@ import {
   chunkUses,
   type Cluster,
   columnsOf,
+  type DecodedRows,
   decodeRowsPayload,
-  followedSince,
+  followedHeads,
   markLive,
   openChunk,
   type PathHead,
@@ -15,7 +16,6 @@ import {
   sealTable,
   sectionOf,
   tableName,
-  type TableSection,
   unlessOfObject,
   withLiveMap,
 } from '@etcd-kloset/kloset';
@@ -39,53 +39,76 @@ export async function withFollowed(
   revision: number,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map } = snapshot;
-  const unreadable = new Set<string>();
-  let found: FollowedChunks | undefined;
-  let path: readonly PathHead[] = [];
-  while (found === undefined) {
-    path = await pathTo(snapshot, revision, unreadable, signal);
-    found = await chunksOf(snapshot, path, revision, unreadable, signal);
-  }
-  return {
-    ...snapshot,
-    cluster: { ...cluster, store: { ...cluster.store, storage: found.storage() } },
-    summary: {
-      ...summary,
-      // Between two writes there may be revisions that nobody wrote at.
-      revision: Math.max(summary.revision, found.last),
-      rows: { ...summary.rows, total: summary.rows.total + found.rows },
-    },
-    map: {
-      ...map,
-      tables: [...map.tables, ...found.tables],
-      rowChunks: [...map.rowChunks, ...found.chunks],
-    },
-    whole: { summary, map },
-    followed: path,
-  };
+  return (await leadTo(snapshot, revision, 0, signal)).moment;
 }
+
+/** Of rows: some more than an hour of a busy cluster. */
+const MOST_HELD_BYTES = 64 * 1024 * 1024;
 
 /**
  * The same for a restore: compacted as etcd had it by then. Else a day behind a snapshot would be a database of gigabytes, above etcd's quota.
  *
- * @param moment as {@link withFollowed} gives it
- * @throws StorageError; the signal's reason
+ * @throws as {@link withFollowed} does
  */
-export async function asEtcdHadIt(moment: OpenedSnapshot, signal?: AbortSignal): Promise<OpenedSnapshot> {
-  const { cluster, summary, followed = [], whole = moment } = moment;
-  const { revision } = summary;
+export async function asEtcdHadIt(
+  snapshot: OpenedSnapshot,
+  revision: number,
+  signal?: AbortSignal,
+): Promise<OpenedSnapshot> {
+  const { cluster, summary } = snapshot;
+  const { moment, path } = await leadTo(snapshot, revision, MOST_HELD_BYTES, signal);
   let { compactRevision } = summary;
-  for (const { compacted: [at, upTo] = [0, 0] } of followed)
+  for (const { compacted: [at, upTo] = [0, 0] } of path)
     if (at < revision) compactRevision = Math.max(compactRevision, Math.min(at, upTo));
   let missed: OpenedSnapshot['missed'];
   // It shows when the key is written again, and so a later stretch says it.
-  for await (const head of followedSince(cluster, new Date(followed.at(-1)!.seen), signal)) {
-    if (head.etcdCluster !== summary.etcd.clusterId || head.missed === undefined) continue;
-    const [after, before] = head.missed;
-    if (after < revision && before - 1 > whole.summary.revision) missed ??= head.missed;
+  for await (const head of followedHeads(cluster, new Date(path.at(-2)?.seen ?? summary.time), signal)) {
+    const [after, before] = head.missed ?? [0, 0];
+    const isOnTheWay = after < revision && before - 1 > summary.revision;
+    if (isOnTheWay && head.etcdCluster === summary.etcd.clusterId) missed ??= head.missed;
   }
-  return { ...moment, summary: { ...summary, compactRevision }, missed };
+  return { ...moment, summary: { ...moment.summary, compactRevision }, missed };
+}
+
+/** @param mostHeld bytes of rows that may stay in memory */
+async function leadTo(
+  snapshot: OpenedSnapshot,
+  revision: number,
+  mostHeld: number,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly moment: OpenedSnapshot; readonly path: readonly PathHead[] }> {
+  const { cluster, summary, map } = snapshot;
+  const last = await unlessOfObject(lastRowOf(snapshot), signal);
+  const unreadable = new Set<string>();
+  for (;;) {
+    const path = await pathTo(snapshot, revision, unreadable, signal);
+    const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
+    const found = new FollowedChunks(cluster, from, revision, mostHeld);
+    const before = unreadable.size;
+    for await (const { head, rows } of openedRows(cluster, path, signal)) {
+      const isFirst = unreadable.size === before;
+      if (rows === undefined || (isFirst && !found.add(head, rows))) unreadable.add(head.id);
+    }
+    if (unreadable.size > before) continue;
+    const moment = {
+      ...snapshot,
+      cluster: { ...cluster, store: { ...cluster.store, storage: found.storage() } },
+      summary: {
+        ...summary,
+        // Between two writes there may be revisions that nobody wrote at.
+        revision: Math.max(summary.revision, found.last),
+        rows: { ...summary.rows, total: summary.rows.total + found.rows },
+      },
+      map: {
+        ...map,
+        tables: [...map.tables, ...found.tables],
+        rowChunks: [...map.rowChunks, ...found.chunks],
+      },
+      whole: { summary, map },
+      held: found.held,
+    };
+    return { moment, path };
+  }
 }
 
 /** @throws PipelineError `moment.ahead` */
@@ -102,23 +125,42 @@ async function pathTo(
   throw notFollowed(snapshot, revision, { from: reached + 1, to: Math.min(revision, next) });
 }
 
-/** @returns undefined where some of them cannot be read, or are of another history: these are noted */
-async function chunksOf(
-  snapshot: OpenedSnapshot,
+interface OpenedStretch {
+  readonly head: PathHead;
+  /** Undefined where they are damaged. */
+  readonly rows: DecodedRows | undefined;
+}
+
+/** The rows of stretches, in their order. Node's thread pool decompresses the next ones meanwhile. */
+async function* openedRows(
+  cluster: Cluster,
   path: readonly PathHead[],
-  revision: number,
-  unreadable: Set<string>,
   signal: AbortSignal | undefined,
-): Promise<FollowedChunks | undefined> {
-  const { cluster, summary } = snapshot;
-  const last = await unlessOfObject(lastRowOf(snapshot), signal);
-  const found = new FollowedChunks(cluster, revision, Math.max(1, summary.revision), last?.crc);
-  const before = unreadable.size;
+): AsyncGenerator<OpenedStretch> {
+  const { ring, id } = cluster;
+  const open = async (head: PathHead, chunk: Uint8Array | undefined): Promise<OpenedStretch> => {
+    if (chunk === undefined) return { head, rows: undefined };
+    const place = { store: ring.store, cluster: id };
+    const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, chunkName(id, head.digest));
+    const { index, values } = await opened.sections();
+    return { head, rows: decodeRowsPayload(index, values) };
+  };
+  const opening: Promise<OpenedStretch>[] = [];
   for await (const { head, chunk } of readRowsOfAll(cluster, path, signal)) {
-    const isFirst = unreadable.size === before;
-    if (chunk === undefined || (isFirst && !found.add(head, chunk))) unreadable.add(head.id);
+    const next = open(head, chunk);
+    // It is awaited in its turn.
+    next.catch(() => undefined);
+    if (opening.push(next) > OPENED_AHEAD) yield await opening.shift()!;
   }
-  return unreadable.size === before ? found : undefined;
+  for (const each of opening) yield await each;
+}
+
+const OPENED_AHEAD = 3;
+
+/** A revision, and the CRC-32C of its first row where that is known. */
+interface Reached {
+  readonly revision: number;
+  readonly crc: number | undefined;
 }
 
 /** Chunks of stretches that follow each other, and which of their rows are wanted. */
@@ -131,48 +173,54 @@ class FollowedChunks {
   readonly #stretches = new Map<string, PathHead>();
   readonly chunks: RowChunk[] = [];
   readonly tables: { readonly digest: string; readonly size: number }[] = [];
-  /** All up to this revision is there. */
-  #reached: number;
-  /** CRC-32C of the first row of that revision. */
-  #end: number | undefined;
+  readonly held = new Map<string, DecodedRows>();
+  /** Bytes that may still be held. */
+  #room: number;
+  /** All up to there is here. */
+  #reached: Reached;
   /** The revision of the last row. */
   last = 0;
   rows = 0;
 
-  constructor(cluster: Cluster, until: number, reached: number, end: number | undefined) {
+  constructor(cluster: Cluster, from: Reached, until: number, room: number) {
     this.#cluster = cluster;
+    this.#reached = from;
     this.#until = until;
-    this.#reached = reached;
-    this.#end = end;
+    this.#room = room;
   }
 
   /**
    * @param stretch goes on from what is there
-   * @returns false where the revision between them has another row for it: the cluster was restored
+   * @returns false where the revision between them has another row for it, since the cluster was restored
    */
-  add(stretch: PathHead, chunk: Uint8Array): boolean {
+  add(stretch: PathHead, rows: DecodedRows): boolean {
     const { digest, to } = stretch;
-    const { section, revisions, crcs } = tellOf(this.#cluster, digest, chunk);
-    const crcAt = (revision: number): number | undefined => crcs[revisions.indexOf(revision)];
-    const end = stretch.after === this.#reached ? stretch.before : crcAt(this.#reached);
-    if (end !== undefined && this.#end !== undefined && end !== this.#end) return false;
-    this.#end = crcAt(to);
+    const reached = this.#reached;
+    // Without hashes: they are for backups, which compare rows by them.
+    const columns = columnsOf(rows);
+    const crcAt = (revision: number): number | undefined => columns.crc[columns.main.indexOf(revision)];
+    const end = stretch.after === reached.revision ? stretch.before : crcAt(reached.revision);
+    if (end !== undefined && reached.crc !== undefined && end !== reached.crc) return false;
+    this.#reached = { revision: to, crc: crcAt(to) };
+    const section = sectionOf({ digest, size: stretch.rows.size }, columns);
     const { columns: _columns, ...told } = section;
     const table = sealTable(this.#cluster, [section]);
     const [use] = chunkUses([{ ...told, table: table.digest, section: 0, live: undefined }]);
-    for (const [row, revision] of revisions.entries()) {
+    for (let row = 0; row < columns.count; row++) {
+      const revision = columns.main[row]!;
       // Stretches overlap: what an earlier one had is passed over.
-      if (revision <= this.#reached || revision > Math.min(to, this.#until)) continue;
+      if (revision <= reached.revision || revision > Math.min(to, this.#until)) continue;
       markLive(use!, row, 0);
       this.last = revision;
     }
-    this.#reached = to;
     if (use!.rows === 0) return true;
     this.rows += use!.rows;
     this.chunks.push(withLiveMap(use!));
     this.tables.push(table);
     this.#tables.set(tableName(this.#cluster.id, table.digest), Buffer.concat(table.parts));
     this.#stretches.set(chunkName(this.#cluster.id, digest), stretch);
+    this.#room -= section.plainBytes;
+    if (this.#room >= 0) this.held.set(digest, rows);
     return true;
   }
 
@@ -180,26 +228,6 @@ class FollowedChunks {
   storage(): Storage {
     return storageWith(this.#cluster, this.#stretches, this.#tables);
   }
-}
-
-/** What a table tells of a chunk. Hashes are left out: they are for backups, which compare rows by them. */
-function tellOf(
-  { ring, id: cluster }: Cluster,
-  digest: string,
-  chunk: Uint8Array,
-): { readonly section: TableSection; readonly revisions: Float64Array; readonly crcs: Uint32Array } {
-  const opened = openChunk(
-    chunk,
-    (epoch) => ring.dataPrivateKey(epoch),
-    { store: ring.store, cluster },
-    chunkName(cluster, digest),
-  );
-  const columns = columnsOf(decodeRowsPayload(opened.index(), opened.values()));
-  return {
-    section: sectionOf({ digest, size: chunk.length }, columns),
-    revisions: columns.main.subarray(0, columns.count),
-    crcs: columns.crc,
-  };
 }
 
 function notFollowed(
