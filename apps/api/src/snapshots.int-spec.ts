@@ -366,8 +366,10 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     const other = await startTestApi({ redisUrl: redis.url, stores: { rotated } });
     await untilSeen(other, 'rotated');
     const { body } = await call(other, 'readSnapshot', 200, { params: { snapshot: id! } });
+    const recovery = await call(other, 'readRecovery', 200, { params: { snapshot: id! } });
     await other.close();
     rotated.remove();
+    expect(recovery.body).toMatchObject({ proof: 'unproven' });
     expect(body).toMatchObject({ proof: 'unproven', endedKeys: true });
   });
 

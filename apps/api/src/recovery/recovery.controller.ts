@@ -7,7 +7,6 @@ import {
   keyFileKinds,
   labelOfKeyFile,
   readKeyFiles,
-  readSummary,
 } from '@etcd-kloset/kloset';
 import {
   distributionOf,
@@ -32,6 +31,7 @@ import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts'
 import { type Parts, PARTS } from '../parts.ts';
 import { requireOne } from '../snapshots/at-moment.ts';
 import { findSnapshot } from '../snapshots/find-snapshot.ts';
+import { readJudged } from '../stores/read-view.ts';
 
 @Controller()
 export class RecoveryController {
@@ -49,7 +49,7 @@ export class RecoveryController {
     requireOne(query.revision, query.time);
     const { store: name, cluster, id } = await findSnapshot(this.#parts, caller, params.snapshot, query);
     const opened = await this.#parts.boot.stores.open(name, 'read');
-    const summary = await readSummary(clusterByName(opened.store, opened.ring, cluster), id);
+    const summary = await readJudged(clusterByName(opened.store, opened.ring, cluster), id);
     const { told, view } = await tellStore(opened, caller);
     const seen = distributionOf(summary);
     const { distribution = seen.distribution, host, revision, time } = query;

@@ -1,4 +1,4 @@
-import { cameAfterEnd, clusterByName, readDated, timeOfId } from '@etcd-kloset/kloset';
+import { clusterByName } from '@etcd-kloset/kloset';
 import {
   anyMemberCommand,
   keysBelow,
@@ -34,7 +34,7 @@ import { retryCopy, withCopies } from '../copies/copy-state.ts';
 import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
 import { goneOf, sendParts } from '../http/send-parts.ts';
 import { type Parts, PARTS } from '../parts.ts';
-import { MADE_LATE } from '../stores/read-view.ts';
+import { readJudged } from '../stores/read-view.ts';
 import { atMoment } from './at-moment.ts';
 import { findSnapshot, requireThawed } from './find-snapshot.ts';
 import { keysPageOf } from './key-counts.ts';
@@ -144,10 +144,9 @@ async function readSnapshot(
   view: FoundSnapshot,
 ): Promise<SnapshotDetail> {
   const { store, ring } = await parts.boot.stores.open(view.store, 'read');
-  const { summary, epoch } = await readDated(clusterByName(store, ring, view.cluster), view.id);
-  const late = cameAfterEnd(ring, epoch, timeOfId(view.id)) && MADE_LATE;
+  const summary = await readJudged(clusterByName(store, ring, view.cluster), view.id);
   // Records hold more than callers are told of, and newer ones may hold more than is known here.
-  return snapshotDetailSchema.parse(await withCopies(parts, { ...summary, ...late, store: view.store }));
+  return snapshotDetailSchema.parse(await withCopies(parts, { ...summary, store: view.store }));
 }
 
 interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {

@@ -1,5 +1,6 @@
 import {
   cameAfterEnd,
+  type Cluster,
   clusterById,
   concernsObject,
   type DatedSnapshot,
@@ -21,7 +22,7 @@ export function datedOf(view: SnapshotView): DatedSnapshot | undefined {
   return dated.get(view);
 }
 
-export const MADE_LATE = {
+const MADE_LATE = {
   proof: 'unproven',
   proofReason:
     'It was made with a key that had been replaced, and does not count: somebody has an old key, or stole it.',
@@ -103,4 +104,10 @@ export async function latestView(
     now: () => store.storage.now().catch(() => new Date()),
   });
   return latest && (newest.get(latest.id) ?? (await readView(opened, folder, latest.id)));
+}
+
+/** A snapshot's summary, as callers are to see it: one that was made with a replaced key is not proven, whatever it says. */
+export async function readJudged(cluster: Cluster, id: string): Promise<SnapshotSummary> {
+  const { summary, epoch } = await readDated(cluster, id);
+  return cameAfterEnd(cluster.ring, epoch, timeOfId(id)) ? { ...summary, ...MADE_LATE } : summary;
 }
