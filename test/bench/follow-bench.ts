@@ -13,6 +13,8 @@ import { mb, numberOption, row } from './report.ts';
 
 const OTHERS = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 
+for (const program of [['apps/cli/build.ts'], ['tools/build-services.ts', ...OTHERS, 'follower']])
+  if (spawnSync(process.execPath, program, { stdio: 'inherit' }).status !== 0) process.exit(1);
 await requireEtcd('3.5', console.log);
 const hours = numberOption('hours', 4);
 if (hours > 0) await lightBackups(hours, String(numberOption('etcd', 3.5)) as EtcdVersion);
@@ -20,8 +22,6 @@ if (numberOption('clusters', 300) > 0) await followManyClusters();
 
 /** One process that follows many clusters: some etcds, each under many names. */
 async function followManyClusters(): Promise<void> {
-  for (const program of [['apps/cli/build.ts'], ['tools/build-services.ts', ...OTHERS, 'follower']])
-    if (spawnSync(process.execPath, program, { stdio: 'inherit' }).status !== 0) process.exit(1);
   const [clusters, count] = [numberOption('clusters', 300), numberOption('etcds', 10)];
   const [minutes, writes] = [numberOption('minutes', 3), numberOption('writes', 2)];
   const redisServer = await requireRedis(console.log);

@@ -1,10 +1,10 @@
 import { fork, spawn, spawnSync } from 'node:child_process';
 import { on, once } from 'node:events';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { atRevision, backupCluster, openSnapshot, restoreToFile } from '@etcd-kloset/pipeline';
+import { backupCluster } from '@etcd-kloset/pipeline';
 import {
   churnKubeHour,
   type ChurnReport,
@@ -16,9 +16,10 @@ import {
 import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
 // The types alone: the program begins as soon as it is loaded.
 import type { FollowerOrder, FollowerReport } from './follower-main.ts';
-import { median } from './measured-run.ts';
+import { measure, median } from './measured-run.ts';
 import { mb, numberOption, row } from './report.ts';
 
+const PROGRAM = path.resolve('apps/cli/dist/etcd-kloset.js');
 const MEGABYTES = numberOption('megabytes', 400);
 
 /** A service backs a cluster up every hour: once whole, and then only what was written. It works in this very process. */
@@ -262,16 +263,20 @@ async function followedIn(storage: TestStore['storage']): Promise<{ objects: num
   return { objects, sent };
 }
 
-/** Restores the snapshot before, and the moment to which what was followed leads from there, in turns. */
-async function restores({ store, owner, folder }: TestStore, revision: number): Promise<void> {
+/** Has the command line restore the snapshot before, and the moment to which what was followed leads from there, in turns. */
+async function restores({ storeFolder, folder }: TestStore, revision: number): Promise<void> {
+  const [file, passphrase] = [path.join(folder, 'restored.db'), path.join(folder, 'passphrase')];
+  // That of tests' stores, which opens at once, as an identity does.
+  writeFileSync(passphrase, 'open sesame', { mode: 0o600 });
+  const restore = [
+    ...[PROGRAM, 'restore', 'latest', '--store', storeFolder, '--cluster', 'light', '--no-cache'],
+    ...['--passphrase-file', passphrase, '--output', file],
+  ];
   const took: Record<'snapshot' | 'moment', number[]> = { snapshot: [], moment: [] };
-  for (let turn = 0; turn < 7; turn++)
+  for (let turn = 0; turn < 9; turn++)
     for (const what of ['snapshot', 'moment'] as const) {
-      const file = path.join(folder, `${what}.db`);
-      const begun = performance.now();
-      const opened = await openSnapshot(store, owner, 'latest', 'light');
-      await restoreToFile(what === 'snapshot' ? opened : await atRevision(opened, revision), file);
-      took[what].push(performance.now() - begun);
+      const words = what === 'snapshot' ? restore : [...restore, '--revision', String(revision)];
+      took[what].push((await measure(process.execPath, words)).ms);
       rmSync(file);
     }
   const [snapshot, moment] = [median(took.snapshot), median(took.moment)];

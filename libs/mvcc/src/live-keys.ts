@@ -17,17 +17,26 @@ export interface KeyDifferences {
  */
 export class LiveKeys {
   readonly #hasher;
-  #low = new Uint32Array(FIRST_SLOTS);
-  #high = new Uint32Array(FIRST_SLOTS);
-  #main = new Float64Array(FIRST_SLOTS);
-  #sub = new Uint32Array(FIRST_SLOTS);
+  #low: Uint32Array;
+  #high: Uint32Array;
+  #main: Float64Array;
+  #sub: Uint32Array;
   /** Group << 2 | TAKEN | TOMBSTONE. */
-  #state = new Uint32Array(FIRST_SLOTS);
+  #state: Uint32Array;
   #count = 0;
 
-  /** @param seed of 16 bytes, the same for two that are to be compared */
-  constructor(seed?: Uint8Array) {
+  /**
+   * @param seed of 16 bytes, the same for two that are to be compared
+   * @param keys how many there will be, about: that saves growing
+   */
+  constructor(seed?: Uint8Array, keys = 0) {
+    const slots = Math.max(FIRST_SLOTS, 2 ** Math.ceil(Math.log2(keys * 2)));
     this.#hasher = keyHasher(seed);
+    this.#low = new Uint32Array(slots);
+    this.#high = new Uint32Array(slots);
+    this.#main = new Float64Array(slots);
+    this.#sub = new Uint32Array(slots);
+    this.#state = new Uint32Array(slots);
   }
 
   /** @param group a number below 2^30, of which that of the newest version is kept */

@@ -38,12 +38,12 @@ export async function otherState(
   ownLeases: readonly PlainBucketRow[],
   loadTable: LoadTable,
 ): Promise<OtherState> {
-  const { map, below } = snapshot;
+  const { map, below, whole } = snapshot;
   const upTo = laterCompaction(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases);
   const uses = chunkUses(map.rowChunks);
   /** Of the rows up to the compaction, each with its place among the rows of all chunks. */
-  const compacted = new LiveKeys();
+  const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : whole?.summary.rows.total);
   let rowsBefore = 0;
   const firsts = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
   let areAllNamed = true;

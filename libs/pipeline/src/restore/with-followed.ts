@@ -16,6 +16,7 @@ import {
   sealTable,
   sectionOf,
   tableName,
+  type TableSection,
   unlessOfObject,
   withLiveMap,
 } from '@etcd-kloset/kloset';
@@ -90,6 +91,7 @@ async function leadTo(
       if (rows === undefined || (isFirst && !found.add(head, rows))) unreadable.add(head.id);
     }
     if (unreadable.size > before) continue;
+    found.table();
     const moment = {
       ...snapshot,
       cluster: { ...cluster, store: { ...cluster.store, storage: found.storage() } },
@@ -156,6 +158,8 @@ async function* openedRows(
 }
 
 const OPENED_AHEAD = 3;
+/** A stretch has some 16,000 rows at most, and a table is full with 262,144. */
+const TABLE_STRETCHES = 16;
 
 /** A revision, and the CRC-32C of its first row where that is known. */
 interface Reached {
@@ -171,6 +175,7 @@ class FollowedChunks {
   readonly #tables = new Map<string, Uint8Array>();
   /** By name: the stretch that it is in. */
   readonly #stretches = new Map<string, PathHead>();
+  readonly #untabled: { readonly section: TableSection; readonly chunk: RowChunk }[] = [];
   readonly chunks: RowChunk[] = [];
   readonly tables: { readonly digest: string; readonly size: number }[] = [];
   readonly held = new Map<string, DecodedRows>();
@@ -204,8 +209,7 @@ class FollowedChunks {
     this.#reached = { revision: to, crc: crcAt(to) };
     const section = sectionOf({ digest, size: stretch.rows.size }, columns);
     const { columns: _columns, ...told } = section;
-    const table = sealTable(this.#cluster, [section]);
-    const [use] = chunkUses([{ ...told, table: table.digest, section: 0, live: undefined }]);
+    const [use] = chunkUses([{ ...told, table: '', section: this.#untabled.length, live: undefined }]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Stretches overlap: what an earlier one had is passed over.
@@ -215,13 +219,25 @@ class FollowedChunks {
     }
     if (use!.rows === 0) return true;
     this.rows += use!.rows;
-    this.chunks.push(withLiveMap(use!));
-    this.tables.push(table);
-    this.#tables.set(tableName(this.#cluster.id, table.digest), Buffer.concat(table.parts));
+    this.#untabled.push({ section, chunk: withLiveMap(use!) });
+    if (this.#untabled.length === TABLE_STRETCHES) this.table();
     this.#stretches.set(chunkName(this.#cluster.id, digest), stretch);
     this.#room -= section.plainBytes;
     if (this.#room >= 0) this.held.set(digest, rows);
     return true;
+  }
+
+  /** Makes a table for the stretches that have none. To be called after the last one. */
+  table(): void {
+    const untabled = this.#untabled.splice(0);
+    if (untabled.length === 0) return;
+    const { digest, size, parts } = sealTable(
+      this.#cluster,
+      untabled.map(({ section }) => section),
+    );
+    this.tables.push({ digest, size });
+    this.#tables.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
+    for (const { chunk } of untabled) this.chunks.push({ ...chunk, table: digest });
   }
 
   /** The cluster's storage, in which these chunks and their tables are as well. */
