@@ -115,7 +115,7 @@ tests:
           - exp_labels: { severity: warning, cluster: a, store: main }
             exp_annotations:
               summary: 'What was followed of a has a gap'
-              description: 'Some moments of a cannot be restored, or not as they were. The event cluster.gap says which.'
+              description: 'Some moments of a cannot be restored. The event cluster.gap says which.'
               runbook: docs/runbook.md#klosetfollowedgap
       - { alertname: KlosetFollowedGap, eval_time: 120m, exp_alerts: [] }
       - { alertname: KlosetFollowedGap, eval_time: 150m, exp_alerts: *gap }

@@ -71,7 +71,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'What was followed of {{ $labels.cluster }} has a gap'
-          description: 'Some moments of {{ $labels.cluster }} cannot be restored, or not as they were. The event cluster.gap says which.'
+          description: 'Some moments of {{ $labels.cluster }} cannot be restored. The event cluster.gap says which.'
           runbook: docs/runbook.md#klosetfollowedgap
 
       - alert: KlosetMismatch

@@ -127,6 +127,7 @@ export {
   hashOfRow,
   openFollowed,
   putFollowed,
+  putMissed,
 } from './5-store/followed.ts';
 export { type FollowedHead, followedHeads, headsIn } from './5-store/followed-heads.ts';
 export {
@@ -140,6 +141,7 @@ export {
 export {
   followedSince,
   hasFallen,
+  neededSince,
   pathHead,
   type PathHead,
   pathHeads,

@@ -77,7 +77,7 @@ export const prune = defineCommand({
   name: 'prune',
   about: 'remove forgotten snapshots, and what no snapshot needs any more',
   details: `It may run at any time, beside backups, copies and other prunes. First the records of forgotten snapshots go. Their data follows
-when nobody has needed it for 48 hours: run \`prune\` regularly. What was followed goes after a week, and when no snapshot leads to it. Exit code 1 when something in the store keeps it from removing more. Needs
+when nobody has needed it for 48 hours: run \`prune\` regularly. What was followed goes when no moment of the last week needs it, and when no snapshot leads to it. Exit code 1 when something in the store keeps it from removing more. Needs
 the keeper's key.`,
   arguments: [],
   options: pruneOptions,

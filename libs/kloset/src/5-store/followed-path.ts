@@ -49,17 +49,19 @@ interface Path<Head> {
   readonly reached: number;
   /** Behind a gap there are more from this revision on; Infinity where there are none. */
   readonly next: number;
+  /** The id of the stretch which says that what was followed behind it is wrong, if one does. */
+  readonly cutBy?: string | undefined;
 }
 
 /**
  * The stretches that lead from a snapshot towards a revision, as far as there are any.
  *
- * @param heads since the snapshot, as they were written
+ * @param heads all since the snapshot, as they were written: a late one may say that early ones are wrong
  * @param without those that are damaged: another one may have the same rows
  */
 export async function pathTowards<Head extends PathHead>(
   summary: Pick<SnapshotSummary, 'revision' | 'time' | 'etcd'>,
-  revision: number,
+  wanted: number,
   heads: AsyncIterable<Head> | Iterable<Head>,
   without: ReadonlySet<string> = new Set(),
 ): Promise<Path<Head>> {
@@ -68,6 +70,16 @@ export async function pathTowards<Head extends PathHead>(
   const early: Head[] = [];
   const taken = Date.parse(summary.time);
   let reached = Math.max(1, summary.revision);
+  const all: Head[] = [];
+  let cut: Omit<Path<Head>, 'path'> = { reached: Infinity, next: Infinity };
+  for await (const head of heads) {
+    const [after, before] = head.missed ?? [0, 0];
+    const isOnTheWay = head.etcdCluster === summary.etcd.clusterId && before - 1 > reached;
+    if (isOnTheWay && after < cut.reached)
+      cut = { reached: Math.max(after, reached), next: before - 1, cutBy: head.id };
+    if (head.missed === undefined) all.push(head);
+  }
+  const revision = Math.min(wanted, cut.reached);
   let known: Noted = [summary.revision, taken / 1000];
   const leadsOn = ({ after, to }: Head): boolean => after <= reached && to > reached;
   const goOn = (from: Head | undefined): void => {
@@ -79,7 +91,7 @@ export async function pathTowards<Head extends PathHead>(
       next = ahead.find((each) => leadsOn(each) && !hasFallen(each.noted, known));
     }
   };
-  for await (const head of heads) {
+  for (const head of all) {
     if (reached >= revision) break;
     const { noted } = head;
     const isOfOther = head.etcdCluster !== summary.etcd.clusterId || hasFallen(noted, known);
@@ -95,6 +107,7 @@ export async function pathTowards<Head extends PathHead>(
     ahead.push(...early);
     goOn(early.find(leadsOn));
   }
+  if (reached >= cut.reached) return { path, ...cut };
   const later = ahead.map(({ after }) => after).filter((after) => after > reached);
   return { path, reached, next: Math.min(Infinity, ...later) };
 }
@@ -106,4 +119,15 @@ export async function pathTowards<Head extends PathHead>(
 export function hasFallen(earlier: Noted | undefined, later: Noted | undefined): boolean {
   if (earlier === undefined || later === undefined) return false;
   return later[0] < earlier[0] && later[1] > earlier[1] + SKEW_MS / 1000;
+}
+
+/**
+ * From when on stretches are needed for all moments of a window: from the last snapshot before it on.
+ *
+ * @param taken when snapshots were that a moment can be made of, oldest first
+ * @returns milliseconds since 1970
+ */
+export function neededSince(taken: readonly Date[], windowBegins: number): number {
+  const base = taken.findLast((time) => +time <= windowBegins);
+  return base === undefined ? windowBegins : +base - SKEW_MS;
 }

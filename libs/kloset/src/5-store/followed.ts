@@ -40,7 +40,7 @@ const schema = z.looseObject({
   before: z.int().nonnegative().optional(),
   /** When the cluster was at the first revision, etcd had compacted it up to the other. */
   compacted: z.tuple([revision, revision]).optional(),
-  /** Between these two revisions, which earlier stretches have, etcd has left out a change: the version of a key showed it later. */
+  /** What other stretches have between these two revisions is not what etcd had. One that says so has no rows. */
   missed: z.tuple([revision, revision]).optional(),
   /** SHA-256 of the chunk. */
   chunk: z.string(),
@@ -114,6 +114,25 @@ export async function putFollowed(
   const object = withTrailer([encodeHeader('KLF', epoch), size, head, chunk]);
   await store.storage.put(followedName(cluster, id), object);
   return id;
+}
+
+/**
+ * Puts on record that what was followed between two revisions is not what etcd had: no moment is made of it from then on.
+ *
+ * @throws StorageError
+ */
+export async function putMissed(
+  cluster: Cluster,
+  etcdCluster: string,
+  missed: [after: number, before: number],
+): Promise<void> {
+  const none = { bytes: new Uint8Array(0), lengths: new Uint32Array(0), tombstones: new Uint8Array(0) };
+  await putFollowed(
+    cluster,
+    { etcdCluster, after: missed[0], to: missed[0], times: [], missed },
+    none,
+    new Date(),
+  );
 }
 
 /** @param to the last revision of the rows */

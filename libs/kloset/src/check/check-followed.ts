@@ -48,8 +48,8 @@ export async function checkFollowed(
       for (const found of openStretches(cluster, each, bytes))
         if (options.readData === true) readRows(cluster, found);
       for (const { etcdCluster, after, to, missed } of countingIn(cluster, listedAs.get(each)!, bytes)) {
-        stretches.push({ etcdCluster, after, to });
-        if (missed !== undefined) report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
+        if (missed === undefined) stretches.push({ etcdCluster, after, to });
+        else report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
       }
     });
   };

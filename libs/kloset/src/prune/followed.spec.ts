@@ -7,7 +7,7 @@ import { rawRows, someRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterByName, type Cluster } from '../5-store/cluster.ts';
-import { putFollowed } from '../5-store/followed.ts';
+import { putFollowed, putMissed } from '../5-store/followed.ts';
 import { listFollowed } from '../5-store/followed-objects.ts';
 import { putMark } from '../5-store/marks.ts';
 import { forget, planForget } from '../retention/forget.ts';
@@ -42,6 +42,13 @@ const follow = (): Promise<string> =>
     rawRows(someRows(++main, 1)),
     clock.now,
   );
+/** A snapshot of the cluster that is followed, as far as its record goes. @returns its id */
+async function record(): Promise<string> {
+  const [id, time] = [newId(clock.now), clock.now.toISOString()];
+  const etcd = { clusterId: ETCD, members: [], alarms: [] };
+  await putRecord(cluster, { id, time, cluster: 'prod', revision: main, proof: 'proven', etcd });
+  return id;
+}
 const left = async (): Promise<string[]> => (await listFollowed(cluster)).map(({ id }) => id);
 async function run(options: PruneOptions = {}): Promise<PrunedCluster> {
   return (await prune(test.store, test.ring, { now: () => clock.now, ...options })).clusters[0]!;
@@ -49,10 +56,10 @@ async function run(options: PruneOptions = {}): Promise<PrunedCluster> {
 
 describe('prune, of what was followed,', () => {
   it('removes what is older than a week, or than was asked for', async () => {
-    await backUp();
+    await record();
     await follow();
     pass(1);
-    await backUp();
+    await record();
     pass(99);
     const later = await follow();
     pass(67);
@@ -86,13 +93,11 @@ describe('prune, of what was followed,', () => {
   });
 
   it('leaves every moment of the week within reach, whatever the rules forget', async () => {
-    const etcd = { clusterId: ETCD, members: [], alarms: [] };
     const written: { readonly revision: number; readonly at: number }[] = [];
     for (let step = 0; step < 40; step++) {
       // What was written before these two was not followed.
       if (step === 18 || step === 29) main += 5;
-      const [id, time] = [newId(clock.now), clock.now.toISOString()];
-      await putRecord(cluster, { id, time, cluster: 'prod', revision: main, proof: 'proven', etcd });
+      await record();
       pass(3);
       await follow();
       written.push({ revision: main, at: +clock.now });
@@ -105,7 +110,7 @@ describe('prune, of what was followed,', () => {
         const base = kept.findLast((each) => each.revision < revision)!;
         const heads = pathHeads(cluster, new Date(base.time), undefined);
         expect((await pathTowards(base, revision, heads)).reached).toBe(revision);
-        expect(at - Date.parse(base.time)).toBeLessThan(30 * HOUR);
+        expect(at - Date.parse(base.time)).toBeLessThanOrEqual(25 * HOUR);
       }
       expect(kept.length).toBeLessThanOrEqual(11);
     }
@@ -114,6 +119,23 @@ describe('prune, of what was followed,', () => {
     await forget(await planForget(cluster, { rules: { last: 2 } }), clock.now);
     await run();
     expect((await listSnapshots([cluster])).snapshots).toHaveLength(2);
+  });
+
+  it.each([
+    ['is known to be wrong', () => putMissed(cluster, ETCD, [main - 1, main + 1])],
+    ['was undone by a restore', () => Promise.resolve(void main--)],
+  ])('has the snapshot stay that comes behind what %s', async (_, spoil) => {
+    const ids: string[] = [];
+    for (let hour = 0; hour < 4; hour++) {
+      ids.push(await record());
+      pass(0.5);
+      await follow();
+      if (hour === 1) await spoil();
+      pass(0.5);
+    }
+    const { decisions } = await planForget(cluster, { rules: { last: 1 } });
+    const bases = decisions.filter(({ reasons }) => reasons.includes('followed'));
+    expect(bases.map(({ snapshot }) => snapshot.id)).toEqual([ids[0], ids[2]]);
   });
 
   it('leaves what was followed before the first snapshot is there', async () => {

@@ -1,5 +1,5 @@
 import { eachOf } from '@etcd-kloset/errors';
-import { SKEW_MS } from '../5-store/followed-path.ts';
+import { neededSince } from '../5-store/followed-path.ts';
 import { concernsObject } from '../errors.ts';
 import { followedName } from '../2-format/names.ts';
 import { type Cluster } from '../5-store/cluster.ts';
@@ -41,10 +41,9 @@ function isGoing(
   listed: readonly ListedStretch[],
 ): (object: ListedStretch) => boolean {
   const isOld = ({ modified }: ListedStretch): boolean => keepMs === 0 || +now - +modified >= keepMs;
-  const base = taken.findLast((time) => +now - +time >= keepMs);
-  const neededFrom = base === undefined || listed.every(isOld) ? Infinity : +base - SKEW_MS;
+  const neededFrom = listed.every(isOld) ? Infinity : neededSince(taken, +now - keepMs);
   return (object) =>
-    (isOld(object) && +object.modified < neededFrom) ||
+    (isOld(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
 }
 

@@ -23,6 +23,7 @@ import { foundAgain, needsInPlace, readStandIns, type StandIns } from '../5-stor
 import { type ReadSummary } from '../5-store/summary-pack.ts';
 import { neededByVersions } from '../locks/needed-names.ts';
 import { type KeepReason } from '../retention/choose-kept.ts';
+import { canLead } from '../retention/followed-bases.ts';
 import { type History, lookAtHistory, neverGoing } from '../retention/forget.ts';
 import { findSuspicion } from '../retention/suspicions.ts';
 import { DoomedLists, goingRecord, listDoomed, putDoomed } from '../5-store/doomed-list.ts';
@@ -235,7 +236,7 @@ class PruneRun {
 
   async #removeFollowed(folder: Folder, history: History, now: Date): Promise<void> {
     const { keepFollowedMs: keepMs = KEEP_FOLLOWED_MS, dryRun, signal } = this.#options;
-    const taken = history.present.filter(({ worth }) => worth > 0).map(({ time }) => time);
+    const taken = history.present.filter(canLead).map(({ time }) => time);
     const window = { now, keepMs, taken, oldest: this.#oldestLeft(folder, history) };
     try {
       const warn = (sentence: string): void => void this.#warnings.add(sentence);

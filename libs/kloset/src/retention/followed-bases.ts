@@ -5,10 +5,21 @@ import { type PathHead, pathHeads, pathTowards, SKEW_MS } from '../5-store/follo
 /** A restore reads all that was followed since its snapshot: of a day at most. Daily snapshots are a little more or less apart. */
 const FURTHEST_MS = 25 * 3_600_000;
 
+/** Whether a moment can be made of a snapshot and what was followed. Of an imported file nobody knows which cluster wrote it. */
+export function canLead({
+  worth,
+  summary,
+}: {
+  readonly worth: number;
+  readonly summary: SnapshotSummary;
+}): boolean {
+  return worth > 0 && summary.encoding === 'rows' && summary.etcd.clusterId !== undefined;
+}
+
 /**
  * Which snapshots have to stay for all that was followed to be of use: the one that it begins with, the first behind each gap, and one a day.
  *
- * @param oldestFirst those that a restore can begin with
+ * @param oldestFirst those that {@link canLead}
  * @param stays whether one stays anyway
  * @returns ids of others
  * @throws StorageError; the signal's reason
@@ -26,9 +37,13 @@ export async function followedBases(
   /** When the last one was taken that stays, and leads to the one at hand. */
   let ledSince = -Infinity;
   for (const [at, summary] of oldestFirst.entries()) {
-    const taken = Date.parse(summary.time);
-    const { isBase, leadsToNext } = await wayOn(summary, oldestFirst[at + 1], heads);
-    if (!stays(summary.id) && isBase && taken - ledSince > FURTHEST_MS) bases.add(summary.id);
+    const next = oldestFirst[at + 1];
+    const [taken, until] = [Date.parse(summary.time), next === undefined ? Infinity : Date.parse(next.time)];
+    const near = heads.filter(
+      ({ seen, missed }) => seen >= taken - SKEW_MS && (seen <= until + FURTHEST_MS || missed !== undefined),
+    );
+    const { isBase, leadsToNext } = await wayOn(summary, next, near);
+    if (!stays(summary.id) && isBase && until - ledSince > FURTHEST_MS) bases.add(summary.id);
     if (stays(summary.id) || bases.has(summary.id)) ledSince = taken;
     if (!leadsToNext) ledSince = -Infinity;
   }
@@ -41,12 +56,17 @@ async function wayOn(
   next: SnapshotSummary | undefined,
   heads: readonly PathHead[],
 ): Promise<{ readonly isBase: boolean; readonly leadsToNext: boolean }> {
-  const [from, until] = [Date.parse(summary.time), next === undefined ? Infinity : Date.parse(next.time)];
-  const near = heads.filter(({ seen }) => seen >= from - SKEW_MS && seen <= until + FURTHEST_MS);
   const isSame = next !== undefined && next.etcd.clusterId === summary.etcd.clusterId;
   const goal = isSame && next.revision >= summary.revision ? next.revision : Infinity;
-  const { path, reached } = await pathTowards(summary, goal, near);
-  // What went beyond a snapshot before that was taken was undone by a restore.
-  const leadsToNext = reached === goal || (reached > goal && (path.at(-1)?.seen ?? until) >= until - SKEW_MS);
-  return { isBase: path.length > 0, leadsToNext };
+  const { path, reached } = await pathTowards(summary, goal, heads);
+  // What had gone beyond a snapshot before that was taken was undone by a restore.
+  const isUndone =
+    isSame &&
+    heads.some(
+      ({ etcdCluster, to, seen }) =>
+        etcdCluster === next.etcd.clusterId && to > goal && seen < Date.parse(next.time) - SKEW_MS,
+    );
+  if (isUndone)
+    return { isBase: (await pathTowards(summary, Infinity, heads)).path.length > 0, leadsToNext: false };
+  return { isBase: path.length > 0, leadsToNext: reached >= goal };
 }

@@ -9,7 +9,7 @@ import { isPinned, type Mark, putMark, readMarks, replaceMark, takeMarkBack } fr
 import { incompleteIn } from '../5-store/snapshots.ts';
 import { type ReadSummary, withSummaries } from '../5-store/summary-pack.ts';
 import { type Choice, chooseKept, type KeepReason } from './choose-kept.ts';
-import { followedBases } from './followed-bases.ts';
+import { canLead, followedBases } from './followed-bases.ts';
 import { requireRules, type RetentionRules } from './rules.ts';
 import { type BesidePruneOptions, requireStaying } from '../5-store/beside-prune.ts';
 import { type Dated, findSuspicion, type Suspicion, usualDistance } from './suspicions.ts';
@@ -100,7 +100,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       ],
     ]),
   );
-  const whole = present.filter(({ worth, summary }) => worth > 0 && summary.encoding === 'rows');
+  const whole = present.filter(canLead);
   const stays = (id: string): boolean => reasonsOf.get(id)?.length !== 0;
   for (const id of await followedBases(
     cluster,

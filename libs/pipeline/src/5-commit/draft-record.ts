@@ -4,9 +4,11 @@ import {
   idBetween,
   newAsideId,
   newId,
+  putMissed,
   readSummary,
   type SnapshotSummary,
   stampOfId,
+  unlessOfObject,
 } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
 import { type AttachmentFile } from '../attach/attachment-file.ts';
@@ -132,8 +134,9 @@ async function warnOfFollowed(options: RecordOptions, found: Found): Promise<voi
   if (rows === undefined) return;
   const held = { etcdCluster: facts.etcd.clusterId, time: facts.time, revision, compactRevision, rows };
   for (const { after, to } of await differingStretches(cluster, held, signal)) {
-    const reason = `what was followed from revision ${after + 1} to ${to} is not what etcd has there: unless the cluster was restored since, do not restore revisions between these two, and report it`;
+    const reason = `what was followed from revision ${after + 1} to ${to} is not what etcd has there, and no moment is made of it any more: unless the cluster was restored since, report it`;
     options.warn?.(reason);
+    await unlessOfObject(putMissed(cluster, facts.etcd.clusterId!, [after, to + 1]), signal);
     await options.onGap?.({ after, reason });
   }
 }

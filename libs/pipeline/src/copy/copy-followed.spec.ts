@@ -1,4 +1,6 @@
-import { followedName, listFollowed, putFollowed, type Store } from '@etcd-kloset/kloset';
+import { utimes } from 'node:fs/promises';
+import path from 'node:path';
+import { followedName, listFollowed, newId, putFollowed, type Store, timeOfId } from '@etcd-kloset/kloset';
 import { joinNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
 import { makeCopiedStores, putSnapshot, type CopiedStores } from '../spec-support/copied-stores.ts';
@@ -65,6 +67,14 @@ describe('copying what was followed', () => {
     expect(await there()).toEqual([ids[0]!, ids[1]!, late].sort());
     expect(await copyFollowed(stores.from, stores.to, which)).toMatchObject({ objects: 1 });
     expect(await there()).toEqual([...ids, late].sort());
+  });
+
+  it('carries what is older than a week where the first moments of the week need it', async () => {
+    const ids = [await follow(220), await follow(190), await follow(100)];
+    for (const id of ids)
+      await utimes(path.join(stores.test.folder, followedName(plan.cluster, id)), timeOfId(id), timeOfId(id));
+    await copyFollowed(stores.from, stores.to, { ...which, snapshots: [newId(ago(230)), newId(ago(200))] });
+    expect(await idsIn(stores.to)).toEqual(ids.slice(1));
   });
 
   it('leaves a damaged one behind, and says so', async () => {

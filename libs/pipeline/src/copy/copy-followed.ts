@@ -9,6 +9,7 @@ import {
   KlosetStoreError,
   type ListedStretch,
   listFollowedObjects,
+  neededSince,
   putObject,
   readSealedStretch,
   SKEW_MS,
@@ -16,6 +17,7 @@ import {
   stretchesIn,
   timeOfId,
 } from '@etcd-kloset/kloset';
+import { type Storage } from '@etcd-kloset/storage';
 import { abortableStore, abortedOr } from '../abortable.ts';
 
 export interface FollowedOptions {
@@ -70,10 +72,8 @@ export async function copyFollowed(
     if (!dryRun) onCarried?.(size);
   };
   try {
-    const oldest = snapshots.filter((id) => !isAside(id)).sort()[0];
-    if (oldest === undefined) return done;
-    const now = await from.storage.now().catch(() => new Date());
-    const since = { modified: +now - KEEP_FOLLOWED_MS, id: +timeOfId(oldest) - SKEW_MS };
+    const since = await wantedSince(from.storage, snapshots);
+    if (since === undefined) return done;
     const wanted = (await listFollowedObjects(source)).filter(
       ({ id, modified }) => +modified > since.modified && +timeOfId(id) >= since.id,
     );
@@ -113,4 +113,23 @@ async function joinedIn(
   const joined = objects.filter(({ id }) => isJoined(id) && hours.has(hourOfId(id)));
   const found = await allInOrder(joined, LIMITS.atOnce, (object) => stretchesIn(place, object));
   return found.flat().map(({ id }) => id);
+}
+
+/**
+ * Which stretches a copy takes: those that the moments of the last week need, as far as a snapshot leads to them.
+ *
+ * @param snapshots that the other store has
+ * @returns from when on, by the store's clock and by their ids; undefined without a snapshot
+ */
+export async function wantedSince(
+  source: Storage,
+  snapshots: readonly string[],
+): Promise<{ readonly modified: number; readonly id: number } | undefined> {
+  const taken = snapshots
+    .filter((id) => !isAside(id))
+    .sort()
+    .map(timeOfId);
+  if (taken.length === 0) return undefined;
+  const now = await source.now().catch(() => new Date());
+  return { modified: neededSince(taken, +now - KEEP_FOLLOWED_MS), id: +taken[0]! - SKEW_MS };
 }

@@ -7,18 +7,15 @@ import {
   decodeRowsPayload,
   type FollowedHead,
   followedHeads,
-  isAside,
-  KEEP_FOLLOWED_MS,
   listFollowed,
   openChunk,
   putFollowed,
   readRowsOf,
-  SKEW_MS,
   timeOfId,
   unlessOfObject,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, abortedOr } from '../abortable.ts';
-import { type FollowedOptions } from './copy-followed.ts';
+import { type FollowedOptions, wantedSince } from './copy-followed.ts';
 
 const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: FollowedHead) => rows.size };
 
@@ -39,15 +36,13 @@ export async function resealFollowed(
   { dryRun = false, signal, onCarried, warn }: FollowedOptions = {},
 ): Promise<{ readonly objects: number; readonly bytes: number }> {
   const done = { objects: 0, bytes: 0 };
-  const oldest = snapshots.filter((id) => !isAside(id)).sort()[0];
-  if (oldest === undefined) return done;
+  const since = await wantedSince(from.store.storage, snapshots);
+  if (since === undefined) return done;
   const [source, target] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   try {
-    const since = new Date(+timeOfId(oldest) - SKEW_MS);
-    const kept = +(await from.store.storage.now().catch(() => new Date())) - KEEP_FOLLOWED_MS;
     const there = new Set((await listFollowed(target)).map(({ id }) => id));
-    await eachOf(followedHeads(source, since, signal), LIMITS, async (head) => {
-      if (+head.arrived <= kept || there.has(head.id)) return;
+    await eachOf(followedHeads(source, new Date(since.id), signal), LIMITS, async (head) => {
+      if (+head.arrived <= since.modified || there.has(head.id)) return;
       const chunk = await unlessOfObject(readRowsOf(source, head, signal), signal);
       if (chunk === undefined) {
         warn?.(`what was followed is not copied whole: ${head.id} is damaged`);

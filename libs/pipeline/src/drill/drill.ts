@@ -21,6 +21,7 @@ import { restoreArguments } from '../restore/data-dir/restore-to-data-dir.ts';
 import { runTool } from '../restore/data-dir/restore-tool.ts';
 import { storedState } from '../restore/data-dir/stored-state.ts';
 import { atRevision, doubtOfName, type OpenedSnapshot } from '../restore/opened-snapshot.ts';
+import { laterCompaction } from '../restore/other-state.ts';
 import { restoreNotices } from '../restore/restore-notices.ts';
 import { restoreToFile } from '../restore/restore-to-file.ts';
 import { version } from '../version.ts';
@@ -242,16 +243,19 @@ function confirmable({ summary, whole }: OpenedSnapshot): SnapshotSummary {
     : { ...summary, hashKV: [], proof: 'unproven', proofReason: undefined };
 }
 
-/** What the database is without free pages; kept as it is, all of it. */
-function databaseBytes({ summary, map, whole = { summary, map } }: OpenedSnapshot): number {
-  const { encoding, buckets, stream } = summary;
-  if (encoding === 'opaque') return stream.bytes;
+/** Of followed rows that etcd had not compacted, besides those that are alive. */
+const HISTORY_BYTES = 256 * 1024 * 1024;
+
+/** What the database is without free pages; kept as it is, all of it. Where followed rows were compacted it is a guess: twice the snapshot at most. */
+function databaseBytes(snapshot: OpenedSnapshot): number {
+  const { summary, map, whole = snapshot } = snapshot;
+  if (summary.encoding === 'opaque') return summary.stream.bytes;
+  const own = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
   // They come behind the snapshot's own.
-  const followed = map.rowChunks.slice(whole.map.rowChunks.length);
-  return [...buckets.map(({ bytes }) => bytes), ...followed.map(({ plainBytes }) => plainBytes)].reduce(
-    (sum, bytes) => sum + bytes,
-    0,
-  );
+  const followed = map.rowChunks
+    .slice(whole.map.rowChunks.length)
+    .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
+  return own + Math.min(followed, laterCompaction(snapshot) === undefined ? Infinity : own + HISTORY_BYTES);
 }
 
 /** A file that was kept as it is may be damaged: what etcd makes of it counts. */

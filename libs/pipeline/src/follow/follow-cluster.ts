@@ -9,8 +9,8 @@ import {
 } from '@etcd-kloset/etcd';
 import {
   type Cluster,
-  type FollowedStretch,
   putFollowed,
+  putMissed,
   requireStillCurrent,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -91,7 +91,7 @@ class Watcher {
   /** Undefined until it is known from where on. */
   #position: Position | undefined;
   /** What nothing but a new snapshot leads over. */
-  #gap: (FollowedGap & Pick<FollowedStretch, 'missed'>) | undefined;
+  #gap: FollowedGap | undefined;
   /** KeyValues of the revision there: a cluster that was restored has others. */
   #last: readonly Uint8Array[] | undefined;
   /** Of the revision that the store has last, until that was seen. */
@@ -154,7 +154,7 @@ class Watcher {
       isSame || before === undefined
         ? this.#gap
         : { after: before.revision, reason: 'Another cluster is there now, or it was restored.' };
-    if (gap !== undefined) onGap?.({ after: gap.after, reason: gap.reason });
+    if (gap !== undefined) onGap?.(gap);
     if (!isSame) {
       const held = await inTurn(() =>
         inStore(async (cluster) => {
@@ -170,7 +170,7 @@ class Watcher {
         return this.#beginAt({ etcdCluster, revision }, Promise.resolve(true));
       }
     }
-    const why = gap?.reason ?? 'The store has no snapshot of this cluster.';
+    const why = gap?.reason ?? 'The store has no snapshot of this cluster to go on from.';
     const revision = Number(await client.linearizableRevision());
     const position = { etcdCluster, revision };
     // Its row tells this history from others. There is none in an empty cluster, and none to be had where etcd has compacted what is before.
@@ -182,12 +182,11 @@ class Watcher {
   }
 
   #beginAt(position: Position, isLed: Promise<boolean>): Position {
+    this.#gap = undefined;
     this.#position = position;
     this.#last = undefined;
     this.#compacted = { revision: 1, askedAt: 0 };
     this.#waiting.begin(position, isLed);
-    this.#waiting.tell({ missed: this.#gap?.missed });
-    this.#gap = undefined;
     this.#times.begin(position.revision, isLed);
     return position;
   }
@@ -235,8 +234,8 @@ class Watcher {
         const [after, before] = [Number(gap.after), Number(gap.before)];
         this.#waiting.cutBack(after);
         const reason = `etcd has left something out between the revisions ${after} and ${before}.`;
-        // What is stored cannot be taken back.
-        this.#gap = { after, reason, missed: after < this.#position!.revision ? [after, before] : undefined };
+        this.#gap = { after, reason };
+        if (after < this.#position!.revision) await this.#takeBack(from.etcdCluster, [after, before]);
         return;
       }
       if (rows.length === 0) continue;
@@ -254,6 +253,21 @@ class Watcher {
     }
   }
 
+  /** What is stored stays: the store is told that it is wrong, as soon as it listens. */
+  async #takeBack(etcdCluster: string, missed: [after: number, before: number]): Promise<void> {
+    const { inStore, warn, signal } = this.#options;
+    for (let tries = 0; ; tries++) {
+      try {
+        return await inStore((cluster) => putMissed(cluster, etcdCluster, missed));
+      } catch (error) {
+        if (!isKlosetError(error) || error.code === 'key.ended') throw error;
+        if (tries === 0)
+          warn?.(`${this.#gap!.reason} The store is away, and cannot be told yet: ${error.message}`);
+        await sleep(PAUSE_MS, undefined, { signal });
+      }
+    }
+  }
+
   /** A restore leaves out what etcd had compacted by then. */
   async #noteCompaction(client: EtcdClient, reached: number): Promise<void> {
     const known = this.#compacted;
@@ -263,7 +277,7 @@ class Watcher {
     const by = Number(await client.linearizableRevision());
     if (known !== this.#compacted) return;
     known.revision = oldest;
-    this.#waiting.tell({ compacted: [by, oldest] });
+    this.#waiting.noteCompaction([by, oldest]);
   }
 
   async *#remembered(watched: AsyncIterable<WatchedRevision>): AsyncGenerator<WatchedRevision> {

@@ -44,7 +44,8 @@ export async function heldRevision(
   const summary = latest.content?.summary ?? (await unlessOfObject(readSummary(cluster, latest.id)));
   if (summary?.etcd.clusterId !== etcdCluster) return undefined;
   const heads = pathHeads(cluster, new Date(summary.time), undefined);
-  const { path, reached } = await pathTowards(summary, Infinity, heads);
+  const { path, reached, cutBy } = await pathTowards(summary, Infinity, heads);
+  if (cutBy !== undefined) return undefined;
   const inSnapshot = async (): Promise<string | undefined> =>
     (await lastRowOf({ cluster, ...(await readFound({ cluster, id: latest.id }, true)) }))?.hash;
   const last = path.length > 0 ? path.at(-1)!.last : await unlessOfObject(inSnapshot());

@@ -27,8 +27,6 @@ interface WaitingRevision {
   readonly tombstones: readonly number[];
 }
 
-type Told = Pick<FollowedStretch, 'compacted' | 'missed'>;
-
 /** Revisions without a gap. */
 export class WaitingStretch {
   readonly from: Position;
@@ -36,8 +34,7 @@ export class WaitingStretch {
   readonly isLed: Promise<boolean>;
   /** CRC-32C of the first row of the revision that it begins behind, if that was seen. */
   before: number | undefined;
-  /** What else it is to tell. */
-  told: Told = {};
+  compacted: FollowedStretch['compacted'];
   revisions: WaitingRevision[] = [];
   bytes = 0;
 
@@ -67,7 +64,14 @@ export class WaitingStretch {
       else times.push([revision, second]);
     }
     const { etcdCluster, revision: after } = this.from;
-    return { etcdCluster, after, to: this.end.revision, times, before: this.before, ...this.told };
+    return {
+      etcdCluster,
+      after,
+      to: this.end.revision,
+      times,
+      before: this.before,
+      compacted: this.compacted,
+    };
   }
 
   get rows(): Parameters<typeof putFollowed>[2] {
@@ -148,8 +152,8 @@ export class WaitingRows {
   }
 
   /** Has the next stretch say it. */
-  tell(told: Told): void {
-    Object.assign(this.#open!.told, told);
+  noteCompaction(compacted: FollowedStretch['compacted']): void {
+    this.#open!.compacted = compacted;
   }
 
   /** @param isNew whether it was written just now, as far as anybody knows */

@@ -242,7 +242,9 @@ async function followedTo(cluster: Cluster, now: Date): Promise<FollowedTo | und
   const all = lately.length > 0 ? lately : await listFollowedObjects(cluster);
   for (const object of all.slice(-MOST_TRIED).reverse()) {
     const heads = (await unlessOfObject(headsIn(cluster, object))) ?? [];
-    const last = heads.findLast(({ epoch, arrived }) => !cameAfterEnd(cluster.ring, epoch, arrived));
+    const last = heads.findLast(
+      ({ epoch, arrived, missed }) => missed === undefined && !cameAfterEnd(cluster.ring, epoch, arrived),
+    );
     if (last === undefined) continue;
     const seconds = last.times.at(-1)?.[1];
     const time = seconds === undefined ? timeOfId(last.id) : new Date(seconds * 1000);

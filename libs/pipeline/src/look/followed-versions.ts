@@ -102,7 +102,7 @@ export class FollowedVersions {
     until: string | undefined,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<FollowedKeys> {
-    const { path } = await pathTowards(since, revision, this.#between(since.time, until));
+    const { path, reached } = await pathTowards(since, revision, this.#between(since.time, until));
     const { ring, id: cluster } = this.#cluster;
     let after = since.revision;
     for await (const { head, chunk } of readRowsOfAll(this.#cluster, path, signal)) {
@@ -115,7 +115,7 @@ export class FollowedVersions {
         place,
         chunkName(cluster, head.digest),
       );
-      yield { head, index: opened.index(), after, to: Math.min(revision, head.to) };
+      yield { head, index: opened.index(), after, to: Math.min(revision, reached, head.to) };
       after = head.to;
     }
   }

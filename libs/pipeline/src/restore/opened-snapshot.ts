@@ -9,7 +9,6 @@ import {
   liveRows,
   type Loss,
   markLive,
-  type PathHead,
   readFound,
   readSummary,
   type SnapshotMap,
@@ -39,8 +38,6 @@ export interface OpenedSnapshot {
   readonly loss?: Loss | undefined;
   /** What was backed up, where this is the state of another revision, or a part of it: see `atRevision` and `keysBelow`. */
   readonly whole?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
-  /** Between these two revisions what was followed lacks a change. */
-  readonly missed?: PathHead['missed'];
   /** Chunks that had to be opened to find this state, by digest: a restore need not read them again. */
   readonly held?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Which keys it has, where others were backed up as well: see `keysBelow`. */

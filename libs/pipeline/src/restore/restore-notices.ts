@@ -11,21 +11,16 @@ interface RestoreNotices {
 
 /** @param state what comes back with the snapshot, see `storedState` */
 export function restoreNotices(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'loss' | 'whole' | 'below' | 'missed'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'loss' | 'whole' | 'below'>,
   state: Pick<StoredState, 'alarms' | 'authEnabled'>,
 ): RestoreNotices {
-  const { summary, loss, missed } = snapshot;
+  const { summary, loss } = snapshot;
   return {
     warnings: [
       ...(loss === undefined
         ? []
         : [
             `${lossText(loss)} of this snapshot are lost: keys may have an older value, be gone, or be there again although they were deleted`,
-          ]),
-      ...(missed === undefined
-        ? []
-        : [
-            `etcd did not tell the follower of a change between the revisions ${missed[0]} and ${missed[1]}: a key may have an older value, or be there although it was deleted. A snapshot that holds the revision has no such fault`,
           ]),
       ...proofWarnings(summary),
       ...stateWarnings(state, 'snapshot'),

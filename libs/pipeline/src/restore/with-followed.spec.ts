@@ -1,9 +1,10 @@
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Followed, putFollowed } from '@etcd-kloset/kloset';
+import { type Followed, putFollowed, putMissed } from '@etcd-kloset/kloset';
 import { joinNow } from '@etcd-kloset/kloset/testing';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { importFile } from '../backup/import-file.ts';
+import { heldStretches } from '../inspect/held-stretches.ts';
 import { keysBelow } from '../inspect/keys-below.ts';
 import { type KeyView } from '../look/key-view.ts';
 import { viewFile } from '../look/view-file.ts';
@@ -13,7 +14,6 @@ import { Scratch } from '../spec-support/scanned-file.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { chunksOfSnapshot, planThaw } from '../thaw/thaw-plan.ts';
 import { atRevision, type OpenedSnapshot, openSnapshot } from './opened-snapshot.ts';
-import { restoreNotices } from './restore-notices.ts';
 import { restoreToFile } from './restore-to-file.ts';
 import { withFollowed } from './with-followed.ts';
 
@@ -80,14 +80,24 @@ describe('what was followed after a snapshot', () => {
     expect(await missingAt(60)).toBeUndefined();
   });
 
-  it('comes back with a warning where a later stretch says that etcd left a change out', async () => {
+  it('has a gap where a later stretch says that etcd had something else', async () => {
     await put(30, 40);
     await put(40, 50);
-    await put(55, 60, { missed: [42, 51] });
-    const warningsAt = async (revision: number): Promise<readonly string[]> =>
-      restoreNotices(await atRevision(snapshot, revision), { alarms: [], authEnabled: false }).warnings;
-    expect(await warningsAt(42)).toEqual([]);
-    expect(await warningsAt(43)).toEqual([expect.stringContaining('between the revisions 42 and 51')]);
+    await put(50, 60);
+    await putMissed(test.cluster, 'of another one', [35, 51]);
+    await putMissed(test.cluster, ETCD, [20, 31]);
+    expect(await missingAt(60)).toBeUndefined();
+    await putMissed(test.cluster, ETCD, [42, 51]);
+    expect(await Promise.all([42, 43, 60].map(missingAt))).toEqual([
+      undefined,
+      'revision 43 is missing',
+      'revisions 43 to 50 are missing',
+    ]);
+    await expect(viewSnapshot(snapshot, { revision: 43 })).rejects.toMatchObject({
+      code: 'moment.ahead',
+      advice: expect.stringContaining('The object followed/') as string,
+    });
+    expect(await heldStretches(test.cluster, [snapshot.summary])).toMatchObject([{ to: 42 }]);
   });
 
   it('has no rows that etcd had compacted by then, and all of them for who looks inside', async () => {

@@ -5,7 +5,7 @@ import {
   columnsOf,
   type DecodedRows,
   decodeRowsPayload,
-  followedHeads,
+  followedName,
   markLive,
   openChunk,
   type PathHead,
@@ -56,19 +56,11 @@ export async function asEtcdHadIt(
   revision: number,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary } = snapshot;
   const { moment, path } = await leadTo(snapshot, revision, MOST_HELD_BYTES, signal);
-  let { compactRevision } = summary;
+  let { compactRevision } = snapshot.summary;
   for (const { compacted: [at, upTo] = [0, 0] } of path)
     if (at < revision) compactRevision = Math.max(compactRevision, Math.min(at, upTo));
-  let missed: OpenedSnapshot['missed'];
-  // It shows when the key is written again, and so a later stretch says it.
-  for await (const head of followedHeads(cluster, new Date(path.at(-2)?.seen ?? summary.time), signal)) {
-    const [after, before] = head.missed ?? [0, 0];
-    const isOnTheWay = after < revision && before - 1 > summary.revision;
-    if (isOnTheWay && head.etcdCluster === summary.etcd.clusterId) missed ??= head.missed;
-  }
-  return { ...moment, summary: { ...moment.summary, compactRevision }, missed };
+  return { ...moment, summary: { ...moment.summary, compactRevision } };
 }
 
 /** @param mostHeld bytes of rows that may stay in memory */
@@ -122,9 +114,9 @@ async function pathTo(
 ): Promise<readonly PathHead[]> {
   const { cluster, summary } = snapshot;
   const heads = pathHeads(cluster, new Date(summary.time), signal);
-  const { path, reached, next } = await pathTowards(summary, revision, heads, without);
+  const { path, reached, next, cutBy } = await pathTowards(summary, revision, heads, without);
   if (reached >= revision) return path;
-  throw notFollowed(snapshot, revision, { from: reached + 1, to: Math.min(revision, next) });
+  throw notFollowed(snapshot, revision, { from: reached + 1, to: Math.min(revision, next), cutBy });
 }
 
 interface OpenedStretch {
@@ -247,9 +239,9 @@ class FollowedChunks {
 }
 
 function notFollowed(
-  { summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
+  { cluster: folder, summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
   revision: number,
-  { from, to }: { readonly from: number; readonly to: number },
+  { from, to, cutBy }: { readonly from: number; readonly to: number; readonly cutBy: string | undefined },
 ): PipelineError {
   const missing = from === to ? `revision ${from} is missing` : `revisions ${from} to ${to} are missing`;
   return new PipelineError(
@@ -259,6 +251,9 @@ function notFollowed(
       advice:
         `It holds the revisions from ${Math.max(1, compactRevision)} to ${Math.max(1, last)}` +
         `${from - 1 > last ? `, and what was followed leads on to ${from - 1}` : ''}. ` +
+        (cutBy === undefined
+          ? ''
+          : `The object ${followedName(folder.id, cutBy)} says that etcd had something else behind that than was followed. `) +
         `\`etcd-kloset moments --revision ${revision}\` looks for another snapshot of ${cluster} that has this one.`,
       context: { snapshot: id, revision, from, to },
     },
