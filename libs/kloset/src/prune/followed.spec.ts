@@ -123,7 +123,7 @@ describe('prune, of what was followed,', () => {
 
   it.each([
     ['is known to be wrong', () => putMissed(cluster, ETCD, [main - 1, main + 1])],
-    ['was undone by a restore', () => Promise.resolve(void main--)],
+    ['was undone by a restore', () => Promise.resolve(main--)],
   ])('has the snapshot stay that comes behind what %s', async (_, spoil) => {
     const ids: string[] = [];
     for (let hour = 0; hour < 4; hour++) {

@@ -258,7 +258,8 @@ class Watcher {
     const { inStore, warn, signal } = this.#options;
     for (let tries = 0; ; tries++) {
       try {
-        return await inStore((cluster) => putMissed(cluster, etcdCluster, missed));
+        await inStore((cluster) => putMissed(cluster, etcdCluster, missed));
+        return;
       } catch (error) {
         if (!isKlosetError(error) || error.code === 'key.ended') throw error;
         if (tries === 0)
