@@ -193,7 +193,7 @@ chunkWorker:
   spoolSize: 1Gi
   # Chunks at a time. Not one for each processor of the node, which may be many: each takes some 150 MiB of the limit above.
   concurrency: 4
-  # About as many chunks as a replica compresses in a few seconds.
+  # Twice as many chunks as a replica takes at a time.
   autoscaling: { minReplicas: 2, maxReplicas: 20, scaleDownSeconds: 120, jobs: { chunks: 8 } }
 
 storageWriter:

@@ -26,7 +26,7 @@ export {
   rowsOfKey,
 } from './1-rows/rows-by-key.ts';
 export { ByteReader, ByteWriter } from './2-format/bytes.ts';
-export { compress, decompress, release } from './2-format/compress.ts';
+export { compress, decompress, joinFrame, release, splitFrame } from './2-format/compress.ts';
 export {
   chunkName,
   clusterPrefix,
@@ -68,6 +68,7 @@ export { encodeColumns, newRowColumns, type RowColumns, type TableSection } from
 export { rowHasher } from './3-seal/digests.ts';
 export {
   type ChunkKind,
+  type HalfCompressed,
   openChunk,
   type OpenChunk,
   sealChunk,

@@ -97,13 +97,19 @@ function packed({
 }
 
 describe('a chunk of which one machine packs and another one seals', () => {
+  it('is taken in any one frame, as workers of other releases pack it', async () => {
+    const { index, values } = await opened(await sealPacked(sealStaged(key, aad, [packed()])));
+    expect([index, values].map((each) => Buffer.from(each).toString())).toEqual(['a', 'bc']);
+  });
+
   it.each(jobs)('of %s opens to the same as one that was made at once, and is as large', async (_, job) => {
     const chunk = job();
     const packed = await reader.packChunk({ chunk, key, aad });
     const size = packed.length;
     const [two, one] = [await sealPacked(packed), await reader.makeChunk(chunk)];
     expect(two.digest).toBe(hash('sha256', two.bytes));
-    expect(two.bytes.length).toBe(one.bytes.length);
+    // The header of a frame may be written in several ways.
+    expect(Math.abs(two.bytes.length - one.bytes.length)).toBeLessThanOrEqual(4);
     // They differ in the key that each was sealed with, and so in their names.
     expect(two.digest).not.toBe(one.digest);
     const [a, b] = [await opened(two), await opened(one)];

@@ -1,16 +1,19 @@
 import { parentPort } from 'node:worker_threads';
 import {
   BLOCK_SIZE,
-  compress,
   type ChunkKind,
+  compress,
   decompress,
   encodeBlocksPayload,
   encodeRowsPayload,
+  type HalfCompressed,
+  joinFrame,
   type PayloadSections,
   release,
+  sealChunk,
   sealedObject,
   type SealedObject,
-  sealChunk,
+  splitFrame,
 } from '@etcd-kloset/kloset';
 import { combineCrc32c, crc32c, readFully } from '@etcd-kloset/mvcc';
 import { SLAB_BYTES, TrailedDigest } from './2-scan/scan-result.ts';
@@ -134,7 +137,7 @@ export function sealJob(job: ChunkJob): SealedObject {
 function sealed(
   { publicKey, ...key }: SealTarget,
   kind: ChunkKind,
-  payload: PayloadSections,
+  payload: PayloadSections | HalfCompressed,
   level: number,
 ): SealedObject {
   const parts = sealChunk(publicKey, key, kind, payload, level);
@@ -191,24 +194,21 @@ function requireCrc(bytes: Uint8Array, crc: number): void {
 }
 
 /*
- * The chunk stage in two, for two machines: the one that has the spool file packs, the other one compresses well and
- * seals. A packed chunk is, encrypted as staged bytes are:
+ * The chunk stage in two, for two machines: the one that has the spool file packs, the other one makes the object and
+ * seals it. A packed chunk is, encrypted as staged bytes are:
  *
  *  1  version 2
  *  1  kind: 1 rows, 2 blocks
  *  4  bytes of the index section (u32, little-endian)
  *  4  bytes of both sections (u32, little-endian)
  *  …  index section, values section, in one frame of Zstandard
+ *
+ * Values are compressed once, as they are to lie in the store: plain ones would take longer through Redis than that. Workers of all
+ * releases take each other's chunks, so it is one frame all the same, and any other frame is unpacked and compressed again.
  */
 const VERSION = 2;
 const KINDS = ['rows', 'blocks'] as const;
 const HEAD_BYTES = 10;
-/**
- * One of Zstandard's fast levels: against level 1 it takes two thirds of the time, at both ends, for a quarter more
- * bytes. Not to compress at all would take longer: every byte is encrypted, sent through Redis and written into Redis'
- * append-only file, all of it twice; and staging holds several times as much.
- */
-const LEVEL = -3;
 
 const room = reusedRoom();
 
@@ -220,10 +220,10 @@ export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer>
   head[1] = KINDS.indexOf(chunk.kind) + 1;
   head.writeUInt32LE(index.length, 2);
   head.writeUInt32LE(index.length + values.length, 6);
-  const plain = room(index.length + values.length);
-  plain.set(index);
-  plain.set(values, index.length);
-  return sealStaged(key, aad, [head, compress(plain, LEVEL)]);
+  const frame = compress(values, chunk.level);
+  const packed = sealStaged(key, aad, [head, ...joinFrame(index, frame)]);
+  release(frame);
+  return packed;
 }
 
 /** Makes a chunk of what {@link packChunk} packed. @throws PipelineError `staging.does-not-open` */
@@ -231,11 +231,19 @@ function sealPackedJob({ bytes, key, aad, target, level }: SealPackedJob): Seale
   const packed = openStaged(key, aad, bytes, room) as Buffer;
   const kind = packed.length < HEAD_BYTES || packed[0] !== VERSION ? undefined : KINDS[packed[1]! - 1];
   if (kind === undefined) throw notPacked();
-  const indexEnd = packed.readUInt32LE(2);
-  const plain = unpacked(packed.subarray(HEAD_BYTES), packed.readUInt32LE(6));
-  if (indexEnd > plain.length) throw notPacked();
-  const payload = { index: plain.subarray(0, indexEnd), values: plain.subarray(indexEnd) };
-  return sealed(target, kind, payload, level);
+  const [indexEnd, size] = [packed.readUInt32LE(2), packed.readUInt32LE(6)];
+  if (indexEnd > size) throw notPacked();
+  const [frame, length] = [packed.subarray(HEAD_BYTES), size - indexEnd];
+  const split = splitFrame(frame, [indexEnd, length]);
+  if (split !== undefined)
+    return sealed(target, kind, { index: split.plain, values: { frame: split.frame, length } }, level);
+  const plain = unpacked(frame, size);
+  return sealed(
+    target,
+    kind,
+    { index: plain.subarray(0, indexEnd), values: plain.subarray(indexEnd) },
+    level,
+  );
 }
 
 function unpacked(frame: Uint8Array, size: number): Buffer {

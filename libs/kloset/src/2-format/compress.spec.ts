@@ -1,6 +1,7 @@
+import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { compress, decompress } from './compress.ts';
+import { compress, decompress, joinFrame, splitFrame } from './compress.ts';
 
 describe('compressed bytes', () => {
   it('come back, at every level that is used, and from nothing too', () => {
@@ -45,5 +46,29 @@ describe('compressed bytes', () => {
       }),
       { numRuns: 12 },
     );
+  });
+});
+
+describe('a frame that is joined of plain bytes and a compressed one', () => {
+  const sizes = [0, 1, 255, 256, 65_791, 65_792, 128 * 1024, 128 * 1024 + 1, 3_000_000, 9_000_000];
+  /** What lies far apart in it is the same. */
+  const bytesOf = (size: number): Buffer => Buffer.alloc(size, randomBytes(Math.ceil(size / 3) + 1));
+
+  it.each(sizes.map((size, at) => [sizes[(at + 3) % 8]!, size] as const))(
+    'unfolds to both for any reader, and comes apart again: %i and %i bytes',
+    (...lengths) => {
+      const [plain, rest] = lengths.map(bytesOf) as [Buffer, Buffer];
+      const joined = Buffer.concat(joinFrame(plain, compress(rest)));
+      expect(decompress(joined, plain.length + rest.length).equals(Buffer.concat([plain, rest]))).toBe(true);
+      const split = splitFrame(joined, lengths)!;
+      expect(split.plain.equals(plain)).toBe(true);
+      expect(decompress(split.frame, rest.length).equals(rest)).toBe(true);
+    },
+  );
+
+  it('is told from one that was compressed as a whole, or is cut short', () => {
+    expect(splitFrame(compress(bytesOf(5000)), [1000, 4000])).toBeUndefined();
+    const joined = Buffer.concat(joinFrame(bytesOf(1000), compress(bytesOf(4000))));
+    expect(splitFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
   });
 });

@@ -52,6 +52,57 @@ function bufferFor(size: number): number {
   return Math.ceil(Math.min(MOST_BUFFER, Math.max(LEAST_BUFFER, size)));
 }
 
+/* RFC 8878, 3.1.1: a frame is a header and blocks, and a block may be raw. No block refers to bytes before its own frame's first. */
+const MAGIC = [0x28, 0xb5, 0x2f, 0xfd];
+const WINDOW = (WINDOW_LOG - 10) << 3;
+/** Without a content size, which {@link compress} never leaves out. */
+const JOINED_HEADER = Buffer.from([...MAGIC, 0x00, WINDOW]);
+const MOST_BLOCK = 128 * 1024;
+
+/**
+ * One frame for some plain bytes and what is compressed already, behind them. Nothing is compressed for it.
+ *
+ * @param frame as {@link compress} made it
+ * @returns parts of the frame
+ */
+export function joinFrame(plain: Uint8Array, frame: Uint8Array): Uint8Array[] {
+  const parts: Uint8Array[] = [JOINED_HEADER];
+  for (let at = 0; at < plain.length; at += MOST_BLOCK) {
+    const block = plain.subarray(at, at + MOST_BLOCK);
+    const header = Buffer.alloc(3);
+    header.writeUIntLE(block.length << 3, 0, 3);
+    parts.push(header, block);
+  }
+  const descriptor = frame[MAGIC.length]!;
+  const hasWindow = (descriptor & 0x20) === 0;
+  const sizeBytes = [hasWindow ? 0 : 1, 2, 4, 8][descriptor >>> 6]!;
+  return [...parts, frame.subarray(MAGIC.length + 1 + Number(hasWindow) + sizeBytes)];
+}
+
+/**
+ * Takes apart what {@link joinFrame} made. Nothing is decompressed for it.
+ *
+ * @param sizes of the plain bytes, and of what the rest unfolds to
+ * @returns undefined for any other frame
+ */
+export function splitFrame(
+  joined: Buffer,
+  [plainBytes, restBytes]: readonly [number, number],
+): { readonly plain: Buffer; readonly frame: Buffer } | undefined {
+  let at = JOINED_HEADER.length;
+  if (!JOINED_HEADER.equals(joined.subarray(0, at))) return undefined;
+  const blocks: Buffer[] = [];
+  for (let left = plainBytes; left > 0; left -= MOST_BLOCK) {
+    const size = Math.min(left, MOST_BLOCK);
+    if (at + 3 + size > joined.length || joined.readUIntLE(at, 3) !== size << 3) return undefined;
+    blocks.push(joined.subarray(at + 3, (at += 3 + size)));
+  }
+  // With a content size of four bytes.
+  const header = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
+  header.writeUInt32LE(restBytes, JOINED_HEADER.length);
+  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joined.subarray(at)]) };
+}
+
 /** Node's pool for small buffers, which share their memory, is no larger. */
 const POOL_BYTES = 64 * 1024;
 

@@ -41,6 +41,13 @@ interface ChunkKey {
   readonly epoch: number;
 }
 
+/** Sections of which somebody has compressed the large one already. */
+export interface HalfCompressed {
+  readonly index: Uint8Array;
+  /** `length` is that of the plain bytes. */
+  readonly values: { readonly frame: Uint8Array; readonly length: number };
+}
+
 /**
  * Compresses and seals a chunk:
  *
@@ -59,10 +66,10 @@ export function sealChunk(
   publicKey: Uint8Array,
   key: ChunkKey,
   kind: ChunkKind,
-  { index, values }: PayloadSections,
+  { index, values }: PayloadSections | HalfCompressed,
   level = 3,
 ): Uint8Array[] {
-  const sections = [compress(index, level), compress(values, level)];
+  const sections = [compress(index, level), 'frame' in values ? values.frame : compress(values, level)];
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLC', key.epoch));
   head[HEADER_BYTES] = CHUNK_KINDS.indexOf(kind) + 1;
