@@ -29,7 +29,7 @@ import { numberOption, row } from './report.ts';
 const CLUSTERS = numberOption('clusters', 300);
 const SNAPSHOTS = numberOption('snapshots', 200_000);
 const HOUR = 3_600_000;
-const TIMES = 5;
+const TIMES = 9;
 
 const [chromium, redis] = await Promise.all([requireChromium(), requireRedis()]);
 if (spawnSync(process.execPath, ['tools/build-services.ts', 'embedded'], { stdio: 'inherit' }).status !== 0)
@@ -99,27 +99,34 @@ async function bench(): Promise<void> {
   const ended = once(child, 'exit');
   const browser = await openBrowser(chromium);
   try {
-    while (!(await isScanned(address, token))) await sleep(500);
+    while (!(await storeHas('scannedAt', address, token))) await sleep(500);
     const visitor = await visit(browser, address);
     await signIn(visitor.page, token);
     const storageState = await visitor.page.context().storageState();
     await visitor.leave();
     console.log(`${CLUSTERS} clusters with ${SNAPSHOTS} snapshots, in a new browser`);
-    for (const [what, view, bar] of [
-      ['the first view', '', 1],
-      ['a cluster', 'clusters/cluster-007', undefined],
-      ['all snapshots', 'snapshots', undefined],
-    ] as const) {
-      const first: number[] = [];
-      const again: number[] = [];
+    const secondsOf = async (view: string): Promise<readonly [first: number, again: number]> => {
+      const [first, again]: [number[], number[]] = [[], []];
       for (let time = 0; time < TIMES; time++) {
         const context = await browser.newContext({ storageState });
         for (const times of [first, again])
           times.push(await secondsUntilShown(context, `${address}/#/${view}`));
         await context.close();
       }
-      row(`${what}; in seconds`, median(first), bar);
-      row(`${what}, when it was seen before`, median(again), bar);
+      return [median(first), median(again)];
+    };
+    // An API that meets a store for the first time reads all records for its sizes, on the same processor.
+    if (!(await storeHas('sizes', address, token)))
+      row('the first view, while the API counts the store; in seconds', (await secondsOf(''))[0]);
+    while (!(await storeHas('sizes', address, token))) await sleep(500);
+    for (const [what, view, bar] of [
+      ['the first view', '', 1],
+      ['a cluster', 'clusters/cluster-007', undefined],
+      ['all snapshots', 'snapshots', undefined],
+    ] as const) {
+      const [first, again] = await secondsOf(view);
+      row(`${what}; in seconds`, first, bar);
+      row(`${what}, when it was seen before`, again, bar);
     }
   } finally {
     await browser.close();
@@ -150,9 +157,9 @@ async function secondsUntilShown(context: BrowserContext, address: string): Prom
   return ms / 1000;
 }
 
-async function isScanned(address: string, token: string): Promise<boolean> {
+async function storeHas(field: 'scannedAt' | 'sizes', address: string, token: string): Promise<boolean> {
   const answer = await fetch(`${address}/v1/stores/main`, {
     headers: { authorization: `Bearer ${token}` },
   }).catch(() => undefined);
-  return answer?.ok === true && ((await answer.json()) as { scannedAt?: string }).scannedAt !== undefined;
+  return answer?.ok === true && field in ((await answer.json()) as object);
 }

@@ -23,7 +23,7 @@ export function nameOf({ text, base64 }: Key): string {
 }
 
 /** So much is shown at once: a browser takes seconds for a megabyte. */
-export const SHOWN_CHARACTERS = 100_000;
+const SHOWN_CHARACTERS = 100_000;
 
 /** The beginning of a long text, up to the end of a line where one is near. */
 export function beginningOf(text: string, most = SHOWN_CHARACTERS): string {
