@@ -9,6 +9,7 @@ import {
   churnKubeHour,
   type ChurnReport,
   EtcdCluster,
+  type EtcdTools,
   type EtcdVersion,
   fillKube,
   requireEtcd,
@@ -90,7 +91,7 @@ export async function lightBackups(count: number, version: EtcdVersion): Promise
     const hours: { save: Cost; whole: MadeCost; light: MadeCost; alone: Alone; followed: Followed }[] = [];
     for (let hour = 1; hour <= count; hour++) {
       const followed = await followedMeanwhile(at, etcd.endpoints, () => churnKubeHour(client, state));
-      if (hour === count) await restores(at, followed.revision);
+      if (hour === count) await restores(at, followed.revision, tools);
       const saved = save();
       const alone = await askedAlone(etcd.endpoints);
       const whole = await backUp('whole');
@@ -264,26 +265,42 @@ async function followedIn(storage: TestStore['storage']): Promise<{ objects: num
 }
 
 /** Has the command line restore the snapshot before, and the moment to which what was followed leads from there, in turns. */
-async function restores({ storeFolder, folder }: TestStore, revision: number): Promise<void> {
-  const [file, passphrase] = [path.join(folder, 'restored.db'), path.join(folder, 'passphrase')];
+async function restores(
+  { storeFolder, folder }: TestStore,
+  revision: number,
+  tools: EtcdTools,
+): Promise<void> {
+  const [restored, passphrase] = [path.join(folder, 'restored'), path.join(folder, 'passphrase')];
   // That of tests' stores, which opens at once, as an identity does.
   writeFileSync(passphrase, 'open sesame', { mode: 0o600 });
   const restore = [
-    ...[PROGRAM, 'restore', 'latest', '--store', storeFolder, '--cluster', 'light', '--no-cache'],
-    ...['--passphrase-file', passphrase, '--output', file],
+    PROGRAM,
+    'restore',
+    'latest',
+    '--store',
+    storeFolder,
+    '--cluster',
+    'light',
+    '--no-cache',
+    '--passphrase-file',
+    passphrase,
   ];
-  const took: Record<'snapshot' | 'moment', number[]> = { snapshot: [], moment: [] };
-  for (let turn = 0; turn < 9; turn++)
-    for (const what of ['snapshot', 'moment'] as const) {
-      const words = what === 'snapshot' ? restore : [...restore, '--revision', String(revision)];
-      took[what].push((await measure(process.execPath, words)).ms);
-      rmSync(file);
-    }
-  const [snapshot, moment] = [median(took.snapshot), median(took.moment)];
-  console.log(
-    `  restored: the snapshot in ${Math.round(snapshot)} ms, a moment an hour later in ${Math.round(moment)} ms`,
-  );
-  row('a restore to any moment / that of a snapshot', moment / snapshot, 1.3);
+  for (const [where, target] of [
+    ['a file', ['--output', restored]],
+    ['a data directory', ['--data-dir', restored, '--etcdutl', tools.etcdutl ?? tools.etcdctl]],
+  ] as const) {
+    const took: [number[], number[]] = [[], []];
+    for (let turn = 0; turn < 9; turn++)
+      for (const [at, moment] of [[], ['--revision', String(revision)]].entries()) {
+        took[at]!.push((await measure(process.execPath, [...restore, ...target, ...moment])).ms);
+        rmSync(restored, { recursive: true });
+      }
+    const [snapshot, moment] = [median(took[0]), median(took[1])];
+    console.log(
+      `  restored to ${where}: the snapshot in ${Math.round(snapshot)} ms, a moment an hour later in ${Math.round(moment)} ms`,
+    );
+    row('a restore to any moment / that of a snapshot', moment / snapshot, 1.3);
+  }
 }
 
 function told({ ms, own, served, received }: Cost): string {
