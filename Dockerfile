@@ -2,7 +2,7 @@
 #
 #   docker build --target api .               the API
 #   docker build --target snapshot-worker .   reads etcd
-#   docker build --target chunk-worker .      compresses and encrypts
+#   docker build --target chunk-worker .      seals chunks
 #   docker build --target storage-writer .    writes to the stores
 #   docker build --target store-keeper .      forgets, removes and checks
 #   docker build --target drill-worker .      tries out backups, with an etcd of its own

@@ -294,7 +294,7 @@ spec:
         - { name: cache, emptyDir: { sizeLimit: 640Mi } }
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }
 ---
-# Compresses and encrypts.
+# Seals chunks.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -9,7 +9,7 @@ import {
 import { CHUNKS_QUEUE, putsQueue, Staging } from '@etcd-kloset/jobs';
 import { sealChunk, sharedThreads } from './seal-chunk.ts';
 
-/** Compresses chunks and seals them to their store's public key. */
+/** Makes chunks of packed rows, sealed to their store's public key. */
 export const chunkWorkerModule = workersModule(openSealWorker);
 
 function openSealWorker(boot: Boot): OpenedWorkers {

@@ -1,2 +1,2 @@
-# Compresses and encrypts.
+# Seals chunks.
 {{ include "etcd-kloset.deployment" (dict "root" . "service" "chunk-worker" "values" .Values.chunkWorker) | trim }}

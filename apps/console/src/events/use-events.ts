@@ -11,7 +11,7 @@ interface Wanted {
   readonly most: number;
   /** Where the type does not tell. */
   readonly isWanted?: (event: CloudEvent) => boolean;
-  /** Told of each that happens while the view is open. */
+  /** Told when something has happened while the view is open: once for all that come together. */
   readonly onNew?: () => void;
 }
 
@@ -34,7 +34,12 @@ export function useEvents(given: Wanted) {
     if (!isShown) return undefined;
     const { types, cluster, most, since, isWanted, onNew } = wanted;
     const end = new AbortController();
-    const drawing = setInterval(() => setSeen(heard.current.seen), DRAW_EVERY_MS);
+    let hasNew = false;
+    const drawing = setInterval(() => {
+      setSeen(heard.current.seen);
+      if (hasNew) onNew?.();
+      hasNew = false;
+    }, DRAW_EVERY_MS);
     const connect = async (request: Request): Promise<Response> => {
       const answer = await fetch(request);
       if (answer.ok) setLost(false);
@@ -49,7 +54,7 @@ export function useEvents(given: Wanted) {
         // An event may be told twice.
         const others = heard.current.seen.filter((each) => each.id !== event.id);
         heard.current.seen = [event, ...others].slice(0, most);
-        if (Date.parse(event.time) >= since) onNew?.();
+        hasNew ||= Date.parse(event.time) >= since;
       }
     };
     follow().catch(setError);

@@ -9,7 +9,7 @@ export const chunkRefSchema = z.strictObject({
 });
 export type ChunkRef = z.infer<typeof chunkRefSchema>;
 
-/** A job of the queue `chunks`: compress and seal what lies in staging. A child of its backup's job. */
+/** A job of the queue `chunks`: seal what lies in staging. A child of its backup's job. */
 export const sealJobSchema = z.strictObject({
   version: z.literal(1),
   chunk: chunkRefSchema,

@@ -5,7 +5,7 @@
 
 /** Requests for backups, from the API, from schedules and from other teams, before they are known to be good. */
 export const REQUESTS_QUEUE = 'requests';
-/** Plain chunks that wait to be compressed and sealed. */
+/** Plain chunks that wait to be sealed. */
 export const CHUNKS_QUEUE = 'chunks';
 /** Events on their way to webhooks, where they lay before each webhook had a queue of its own. */
 export const WEBHOOKS_QUEUE = 'webhooks';

@@ -72,9 +72,15 @@ export async function pathTowards<Head extends PathHead>(
   let reached = Math.max(1, summary.revision);
   const all: Head[] = [];
   let cut: Omit<Path<Head>, 'path'> = { reached: Infinity, next: Infinity };
+  let last: Noted | undefined;
+  let isRestored = false;
   for await (const head of heads) {
+    if (head.etcdCluster !== summary.etcd.clusterId) continue;
+    // What is said after a restore is of other writes.
+    isRestored ||= head.seen > taken && hasFallen(last, head.noted);
+    if (head.seen > taken && (head.noted?.[0] ?? 0) > (last?.[0] ?? 0)) last = head.noted;
     const [after, before] = head.missed ?? [0, 0];
-    const isOnTheWay = head.etcdCluster === summary.etcd.clusterId && before - 1 > reached;
+    const isOnTheWay = !isRestored && before - 1 > reached;
     if (isOnTheWay && after < cut.reached)
       cut = { reached: Math.max(after, reached), next: before - 1, cutBy: head.id };
     if (head.missed === undefined) all.push(head);
@@ -94,8 +100,7 @@ export async function pathTowards<Head extends PathHead>(
   for (const head of all) {
     if (reached >= revision) break;
     const { noted } = head;
-    const isOfOther = head.etcdCluster !== summary.etcd.clusterId || hasFallen(noted, known);
-    if (isOfOther || without.has(head.id)) continue;
+    if (hasFallen(noted, known) || without.has(head.id)) continue;
     if (hasFallen(known, noted)) break;
     if (head.to <= reached) continue;
     if (head.seen <= taken) early.push(head);

@@ -119,15 +119,16 @@ export async function putFollowed(
 /**
  * Puts on record that what was followed between two revisions is not what etcd had: no moment is made of it from then on.
  *
+ * @returns the id of the stretch that says so
  * @throws StorageError
  */
-export async function putMissed(
+export function putMissed(
   cluster: Cluster,
   etcdCluster: string,
   missed: [after: number, before: number],
-): Promise<void> {
+): Promise<string> {
   const none = { bytes: new Uint8Array(0), lengths: new Uint32Array(0), tombstones: new Uint8Array(0) };
-  await putFollowed(
+  return putFollowed(
     cluster,
     { etcdCluster, after: missed[0], to: missed[0], times: [], missed },
     none,

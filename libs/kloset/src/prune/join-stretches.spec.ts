@@ -126,6 +126,22 @@ describe('stretches that are joined', () => {
     expect(await counting()).toEqual([...ids.slice(0, 5), late, ...ids.slice(5)].sort());
   });
 
+  it('leave one that calls others wrong where it is', async () => {
+    await followTimes(3);
+    const none = rawRows([]);
+    const wrong = await putFollowed(
+      cluster,
+      { etcdCluster: 'c1', after: 2, to: 2, times: [], missed: [2, 4] },
+      none,
+      clock.now,
+    );
+    for (let prunes = 0; prunes < 2; prunes++) {
+      pass(180);
+      await run();
+    }
+    expect(await objects()).toEqual({ single: [wrong], joined: [expect.any(String)] });
+  });
+
   it('go alone only where all of the object can be read', async () => {
     const ids = await followTimes(3);
     pass(60);

@@ -148,15 +148,19 @@ async function join(
   });
 }
 
-/** @throws what is wrong with it: it stays alone then */
+/**
+ * @returns undefined for one that calls others wrong: it stays alone, so that it can be deleted alone
+ * @throws what is wrong with it: it stays alone then
+ */
 function readSealed(
   cluster: Cluster,
   { id, modified: arrived }: ListedStretch,
   signal: AbortSignal | undefined,
-): Promise<JoinedStretch & { readonly chunk: Uint8Array }> {
+): Promise<(JoinedStretch & { readonly chunk: Uint8Array }) | undefined> {
   const name = followedName(cluster.id, id);
   const open = (bytes: Buffer) => {
-    const { chunk, epoch } = openFollowed(cluster, id, bytes);
+    const { chunk, epoch, missed } = openFollowed(cluster, id, bytes);
+    if (missed !== undefined) return undefined;
     return { id, arrived, epoch, head: partsOfStretch(bytes, name).head, chunk };
   };
   return readObject(storeAlone(cluster).store, name, FOLLOWED_BYTES, open, signal);

@@ -1,5 +1,15 @@
 import { type Cluster, type FollowedHead, followedHeads } from '@etcd-kloset/kloset';
-import { combineCrc32c, CRC, LENGTH, MAIN, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
+import {
+  combineCrc32c,
+  CRC,
+  HASH,
+  LENGTH,
+  MAIN,
+  ROW_F64,
+  ROW_U32,
+  type RowSequence,
+  SUB,
+} from '@etcd-kloset/mvcc';
 
 /** Kubernetes has etcd compact what is older than five to ten minutes. */
 const LOOKED_AT_MS = 20 * 60_000;
@@ -9,6 +19,12 @@ export interface FollowedGap {
   /** It came after this revision, up to which nothing is missing. */
   readonly after: number;
   readonly reason: string;
+}
+
+/** A stretch that has other rows than etcd. */
+interface Differing extends Pick<FollowedHead, 'after' | 'to'> {
+  /** Whether its last revision is the same all the same: then no restore explains it. */
+  readonly endsAlike: boolean;
 }
 
 /** What was found in etcd. */
@@ -30,22 +46,28 @@ export async function differingStretches(
   cluster: Cluster,
   { etcdCluster, time, revision, compactRevision, rows }: Found,
   signal: AbortSignal | undefined,
-): Promise<readonly Pick<FollowedHead, 'after' | 'to'>[]> {
-  const compared: { readonly after: number; readonly to: number; readonly crc: number; found: number }[] = [];
+): Promise<readonly Differing[]> {
+  const compared: (Pick<FollowedHead, 'after' | 'to' | 'crc' | 'last'> & {
+    found: number;
+    endsAlike: boolean;
+  })[] = [];
   for await (const head of followedHeads(cluster, new Date(time.getTime() - LOOKED_AT_MS), signal)) {
-    const { after, to, crc } = head;
+    const { after, to, crc, last } = head;
     const isHeld = head.etcdCluster === etcdCluster && after >= compactRevision && to <= revision;
-    if (isHeld && crc !== undefined) compared.push({ after, to, crc, found: 0 });
+    if (isHeld && crc !== undefined) compared.push({ after, to, crc, last, found: 0, endsAlike: false });
   }
   const first = Math.min(...compared.map(({ after }) => after));
-  for (const { f64, u32, count } of compared.length === 0 ? [] : rows.batches()) {
+  for (const { f64, u32, bytes, count } of compared.length === 0 ? [] : rows.batches()) {
     for (let row = 0; row < count; row++) {
       const main = f64[row * ROW_F64 + MAIN]!;
       if (main <= first) continue;
       const at = row * ROW_U32;
-      for (const each of compared)
-        if (main > each.after && main <= each.to)
-          each.found = combineCrc32c(each.found, u32[at + CRC]!, u32[at + LENGTH]!);
+      for (const each of compared) {
+        if (main <= each.after || main > each.to) continue;
+        each.found = combineCrc32c(each.found, u32[at + CRC]!, u32[at + LENGTH]!);
+        if (main === each.to && u32[at + SUB] === 0)
+          each.endsAlike = bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) === each.last;
+      }
     }
   }
   return compared.filter(({ crc, found }) => found !== crc);

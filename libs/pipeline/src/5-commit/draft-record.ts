@@ -133,10 +133,16 @@ async function warnOfFollowed(options: RecordOptions, found: Found): Promise<voi
   const { sequence: rows, revision, compactRevision } = found;
   if (rows === undefined) return;
   const held = { etcdCluster: facts.etcd.clusterId, time: facts.time, revision, compactRevision, rows };
-  for (const { after, to } of await differingStretches(cluster, held, signal)) {
-    const reason = `what was followed from revision ${after + 1} to ${to} is not what etcd has there, and no moment is made of it any more: unless the cluster was restored since, report it`;
+  for (const { after, to, endsAlike } of await differingStretches(cluster, held, signal)) {
+    // Else the member that was read may be the wrong one, or the cluster was restored: moments are needed most then.
+    const isWrong = endsAlike && found.verdict.proof === 'proven';
+    const reason =
+      `what was followed from revision ${after + 1} to ${to} is not what etcd has there` +
+      (isWrong
+        ? ', and no moment is made of it any more: report it'
+        : ': unless the cluster was restored since, or its members differ, do not restore across these revisions, and report it');
     options.warn?.(reason);
-    await unlessOfObject(putMissed(cluster, facts.etcd.clusterId!, [after, to + 1]), signal);
+    if (isWrong) await unlessOfObject(putMissed(cluster, facts.etcd.clusterId!, [after, to + 1]), signal);
     await options.onGap?.({ after, reason });
   }
 }

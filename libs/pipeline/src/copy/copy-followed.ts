@@ -38,7 +38,7 @@ interface FollowedCluster {
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedStretch) => size };
 
 /**
- * Copies what was followed of a cluster in the last week and the other store lacks, as it is, from the oldest snapshot on that is
+ * Copies what the moments of the last week need and the other store lacks, as it is, from the oldest snapshot on that is
  * there. To be called when the snapshots were copied; what goes wrong is warned of, and costs no snapshot.
  *
  * @returns what was carried, or would be

@@ -20,7 +20,7 @@ import { type FollowedOptions, wantedSince } from './copy-followed.ts';
 const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: FollowedHead) => rows.size };
 
 /**
- * Copies what was followed of a cluster in the last week to a store with other keys: each stretch is opened and sealed again, and keeps
+ * Copies what the moments of a cluster's last week need to a store with other keys: each stretch is opened and sealed again, and keeps
  * its id. What goes wrong is warned of, and costs no snapshot.
  *
  * @param from with the owner's keys

@@ -15,7 +15,7 @@ import {
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd, TcpProxy } from '@etcd-kloset/testing';
 import { type FollowedGap } from '../5-commit/compare-followed.ts';
 import { backupCluster } from '../backup/backup.ts';
-import { rowOf } from '../spec-support/etcd-file.ts';
+import { rowOf, type Write } from '../spec-support/etcd-file.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { followCluster, type FollowOptions } from './follow-cluster.ts';
 
@@ -187,16 +187,35 @@ await describeWith(requireEtcd(), 'a cluster that is followed', () => {
     await stop();
     expect((await backUp()).warnings).toEqual([]);
     const { etcdCluster, to, times } = (await stretches()).at(-1)!;
-    const [key, value] = rowOf({ main: to, key: 'a', value: '4' });
-    const rows = {
-      bytes: Buffer.concat([key, value]),
-      lengths: Uint32Array.of(key.length + value.length),
-      tombstones: Uint8Array.of(0),
+    const put = async (writes: readonly Write[]): Promise<void> => {
+      const rows = writes.map((write) => Buffer.concat(rowOf(write)));
+      const raw = {
+        bytes: Buffer.concat(rows),
+        lengths: Uint32Array.from(rows, ({ length }) => length),
+        tombstones: new Uint8Array(rows.length),
+      };
+      await putFollowed(
+        test.cluster,
+        { etcdCluster, after: writes[0]!.main - 1, to: writes.at(-1)!.main, times },
+        raw,
+        new Date(),
+      );
     };
-    await putFollowed(test.cluster, { etcdCluster, after: to - 1, to, times }, rows, new Date());
+    const missed = async (): Promise<unknown[]> =>
+      (await stretches()).flatMap((each) => (each.missed ? [each.missed] : []));
+    // A cluster that was restored has another last row, too.
+    await put([{ main: to, key: 'a', value: '4' }]);
     expect((await backUp()).warnings).toEqual([
-      expect.stringContaining(`from revision ${to} to ${to} is not what etcd has`),
+      expect.stringContaining(`from revision ${to} to ${to} is not what etcd has there: unless`),
     ]);
+    expect(await missed()).toEqual([]);
+    const last = Number(await writer.put('c', 'right'));
+    await put([
+      { main: to, key: 'a', value: '4' },
+      { main: last, key: 'c', value: 'right' },
+    ]);
+    expect((await backUp()).warnings).toContainEqual(expect.stringContaining('no moment is made of it'));
+    expect(await missed()).toEqual([[to - 1, last + 1]]);
   });
 
   it('may have two followers, one of which goes', async () => {

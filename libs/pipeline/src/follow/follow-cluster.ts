@@ -255,10 +255,13 @@ class Watcher {
 
   /** What is stored stays: the store is told that it is wrong, as soon as it listens. */
   async #takeBack(etcdCluster: string, missed: [after: number, before: number]): Promise<void> {
-    const { inStore, warn, signal } = this.#options;
+    const { inStore, onPut, warn, signal } = this.#options;
     for (let tries = 0; ; tries++) {
       try {
-        await inStore((cluster) => putMissed(cluster, etcdCluster, missed));
+        await inStore(async (cluster) => {
+          const id = await putMissed(cluster, etcdCluster, missed);
+          onPut?.(cluster, id);
+        });
         return;
       } catch (error) {
         if (!isKlosetError(error) || error.code === 'key.ended') throw error;

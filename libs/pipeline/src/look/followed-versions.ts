@@ -37,12 +37,14 @@ export class FollowedVersions {
   readonly #cluster: Cluster;
   /** As they were seen. */
   readonly #heads: readonly TimedHead[];
+  readonly #missed: readonly TimedHead[];
   /** Those that had the key, by the name of their chunk. */
   readonly #stretches = new Map<string, PathHead>();
 
   private constructor(cluster: Cluster, heads: readonly TimedHead[]) {
     this.#cluster = cluster;
     this.#heads = heads;
+    this.#missed = heads.filter(({ missed }) => missed !== undefined);
   }
 
   /** @throws StorageError; the signal's reason */
@@ -102,7 +104,11 @@ export class FollowedVersions {
     until: string | undefined,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<FollowedKeys> {
-    const { path, reached } = await pathTowards(since, revision, this.#between(since.time, until));
+    const { path, reached } = await pathTowards(since, revision, [
+      ...this.#between(since.time, until),
+      // One that calls others wrong may come days later.
+      ...this.#missed.filter(({ seen }) => seen >= Date.parse(since.time)),
+    ]);
     const { ring, id: cluster } = this.#cluster;
     let after = since.revision;
     for await (const { head, chunk } of readRowsOfAll(this.#cluster, path, signal)) {

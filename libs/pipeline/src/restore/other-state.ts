@@ -46,12 +46,12 @@ export async function otherState(
   const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : whole?.summary.rows.total);
   let rowsBefore = 0;
   const firsts = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
-  let areAllNamed = true;
+  let nameless = 0;
   await eachKeyRow(snapshot, loadTable, (rows, row, chunk) => {
     const key = rows.userKey(row);
     leases.take(key ?? NO_KEY, rows.lease(row));
     // An empty one is that of a bumped revision.
-    if (key === undefined && rows.valueSize(row) > 0) areAllNamed = false;
+    if (key === undefined && rows.valueSize(row) > 0) nameless++;
     if (key === undefined || rows.main(row) > upTo) markLive(uses[chunk]!, row, 0);
     else compacted.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), firsts[chunk]! + row);
   });
@@ -62,7 +62,7 @@ export async function otherState(
   }
   return {
     // Where nobody here knows which rows are of one key, etcd compacts them when it starts.
-    rowChunks: areAllNamed ? uses.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
+    rowChunks: nameless === 0 ? uses.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
     leases: leases.rows(below !== undefined),
   };
 }

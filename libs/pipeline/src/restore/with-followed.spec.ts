@@ -100,6 +100,14 @@ describe('what was followed after a snapshot', () => {
     expect(await heldStretches(test.cluster, [snapshot.summary])).toMatchObject([{ to: 42 }]);
   });
 
+  it('has no gap for what is said of the writes after a restore', async () => {
+    const [now, later] = [Math.floor(Date.now() / 1000), new Date(Date.now() + 3_600_000)];
+    await put(30, 60, { times: [[60, now]] });
+    await put(35, 50, { times: [[50, now + 3600]] }, later);
+    await put(40, 40, { missed: [40, 50] }, new Date(+later + 1000));
+    expect(await missingAt(60)).toBeUndefined();
+  });
+
   it('has no rows that etcd had compacted by then, and all of them for who looks inside', async () => {
     await put(30, 50, { compacted: [48, 45] });
     const key = Buffer.from('/k/0');
