@@ -152,6 +152,13 @@ for (const version of testedEtcds()) {
           const served = await RestoredEtcd.fromFile(tools, file);
           try {
             expect(await stateOf(served.client)).toEqual(state);
+            // etcd counts versions by the rows that it finds: none may be missing between two of a key.
+            const { kvs } = await served.client.range('\0', { rangeEnd: '\0' });
+            for (const { key } of kvs) await served.client.put(key, '');
+            const written = await served.client.range('\0', { rangeEnd: '\0' });
+            expect(written.kvs.map(({ version, createRevision }) => [version, createRevision])).toEqual(
+              kvs.map(({ version, createRevision }) => [version + 1n, createRevision]),
+            );
           } finally {
             await served.stop();
           }
