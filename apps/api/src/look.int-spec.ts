@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { keys } from '@etcd-kloset/jobs';
+import { drillsQueue, keys, openQueue } from '@etcd-kloset/jobs';
 import { parse, parseAllDocuments } from 'yaml';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis, run } from '@etcd-kloset/testing';
 import { createHeldViews, type HeldViews } from './look/held-views.ts';
@@ -260,6 +260,43 @@ await describeWith(tools, 'what is in snapshots, over the API', ([program]) => {
     const [change] = (await (await fetch(diff, { headers })).text()).split('\n');
     expect(JSON.parse(change!)).toMatchObject({ key: WEB, after: { object: { data: { colour: 'green' } } } });
     await client.put(WEB, object('ConfigMap', 'web', { data: { colour: 'blue' } }));
+  });
+
+  it('tells which revisions can be had, and has one tried out, without an owner’s key', async () => {
+    const writing = await startTestApi({
+      redisUrl: redis.url,
+      stores: { main: { ...store, withOwner: false } },
+      config: { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } },
+    });
+    const queue = openQueue(writing.boot.redis, drillsQueue('main'));
+    try {
+      await untilSeen(writing, 'main');
+      const params = { cluster: 'prod' };
+      const taken = (await call(writing, 'readSnapshot', 200, { params: { snapshot } })).body.revision;
+      const { items } = (await call(writing, 'listMoments', 200, { params })).body;
+      expect(items).toMatchObject([{ from: 1, to: taken + 3, snapshots: [snapshot] }]);
+
+      const drill = (query: Record<string, string | number>): CallOptions => ({
+        key: 'operator',
+        params,
+        query,
+      });
+      await call(writing, 'drillCluster', 202, drill({ revision: first }));
+      const { headers } = await call(writing, 'drillCluster', 202, drill({ time: items[0]!.ends }));
+      expect(headers.get('x-kloset-moment')).toMatch(`revision=${taken + 3};`);
+      await call(writing, 'drillCluster', 202, drill({}));
+      for (const revision of [0, taken + 4])
+        expect((await call(writing, 'drillCluster', 409, drill({ revision }))).body.code).toBe('moment.none');
+      await call(writing, 'drillCluster', 400, drill({ revision: first, time: items[0]!.ends }));
+      expect((await queue.getJobs('waiting', 0, -1, true)).map(({ data }) => data.moment)).toEqual([
+        { snapshot, revision: first },
+        { snapshot, revision: taken + 3 },
+        undefined,
+      ]);
+    } finally {
+      await queue.close();
+      await writing.close();
+    }
   });
 
   it('has objects that kubectl can apply', async () => {

@@ -36,7 +36,9 @@ await describeWith(tools, 'who tries out snapshots', ([program, { etcd, etcdutl 
     made = await newStore(storage, { recipient: identity.recipient });
     const cluster = await EtcdCluster.start({ version: '3.5' });
     try {
-      await (await cluster.client()).put('/a', 'b');
+      const client = await cluster.client();
+      await client.put('/a', 'before');
+      await client.put('/a', 'b');
       backup = await backupCluster({
         ...{ store: made.store, ring: made.ring, cluster: 'prod' },
         connection: { endpoints: cluster.endpoints },
@@ -66,12 +68,14 @@ await describeWith(tools, 'who tries out snapshots', ([program, { etcd, etcdutl 
     rmSync(folder, { recursive: true, force: true });
   });
 
-  async function told(type: string): Promise<CloudEvent['data']> {
+  async function told(type: string, revision?: number): Promise<CloudEvent['data']> {
     for (;;) {
       const events = (await boot.redis.client.xrange(keys.events(boot.redis.prefix), '-', '+')).map(
         ([, fields]) => JSON.parse(fields[5]!) as CloudEvent,
       );
-      const found = events.find((event) => event.type === type);
+      const found = events.find(
+        (event) => event.type === type && (event.data as { revision?: number }).revision === revision,
+      );
       if (found !== undefined) return found.data;
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
@@ -104,6 +108,27 @@ await describeWith(tools, 'who tries out snapshots', ([program, { etcd, etcdutl 
     await Promise.all(another.workers.map((worker) => worker.close()));
     await another.close();
     expect(found).toMatchObject({ cluster: 'prod', snapshot: last.snapshot, passed: true });
+  });
+
+  it('tries out a moment that somebody asks for, which does not pass for the latest snapshot', async () => {
+    const id = made.ring.clusterIdOf('prod');
+    const reports = (): string[] => readdirSync(path.join(at('store'), 'clusters', id, 'reports'));
+    const before = [reports(), (await lastRuns(boot.redis, 'main')).drills];
+    const moment = { snapshot: backup.id, revision: backup.revision - 1 };
+    const queue = openQueue(boot.redis, drillsQueue('main'));
+    const [worker] = drilling.workers;
+    const ended = new Promise((resolve) =>
+      worker!.on('completed', (job) => job.id === 'asked' && resolve(job)),
+    );
+    const failed = new Promise((resolve) => worker!.once('failed', (_job, error) => resolve(error)));
+    const job = { version: 1, store: 'main', cluster: 'prod', folder: id } as const;
+    await addAgain(queue, 'asked', { ...job, moment });
+    await addAgain(queue, 'ahead', { ...job, moment: { ...moment, revision: 99 } });
+    await queue.close();
+    expect(await told('drill.passed', moment.revision)).toMatchObject({ cluster: 'prod', ...moment });
+    await ended;
+    expect(String(await failed)).toContain('holds revision 99');
+    expect([reports(), (await lastRuns(boot.redis, 'main')).drills]).toEqual(before);
   });
 
   it('tells that a snapshot does not bring its cluster back', async () => {

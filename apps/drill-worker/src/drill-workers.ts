@@ -170,40 +170,37 @@ async function lastInStore(
 
 /**
  * Tries out the latest snapshot of a cluster, and tells what came of it. The report is in the store before anybody is told.
+ * A moment that was asked for is told by its event alone: it must not pass for the latest snapshot, nor put off the drill of that.
  *
  * @returns undefined where the cluster has no snapshot
  */
 async function drillCluster(
   { config, log, redis, stores }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>,
   tools: DrillTools,
-  { store: name, folder, cluster: jobName }: DrillJob,
+  { store: name, folder, cluster: jobName, moment }: DrillJob,
   signal: AbortSignal,
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(name, 'decrypt');
   const cluster = clusterById(store, ring, folder);
-  const listing = await listCluster(cluster, signal);
-  const forgotten = await forgottenIn(cluster, listing);
-  const incomplete = await incompleteIn(cluster, listing.marks);
-  const latest = await latestOfCluster(
-    cluster,
-    listing.snapshots.filter((id) => !forgotten.has(id) && !incomplete.has(id)),
-    listing.arrivals,
-  );
-  if (latest === undefined) return undefined;
-  const said = await nameIn(cluster, latest.id);
+  const id = moment?.snapshot ?? (await latestWhole(cluster, signal));
+  if (id === undefined) return undefined;
+  const said = await nameIn(cluster, id);
   const of = {
     cluster: said !== undefined && ring.clusterIdOf(said) === folder ? said : jobName,
     store: name,
+    ...moment,
   };
   const { probe } = config.workers.drill;
-  const result = await drill(cluster, latest.id, {
+  const result = await drill(cluster, id, {
     tools,
+    revision: moment?.revision,
+    record: moment === undefined,
     temporaryFolder: config.limits.spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
     signal,
     ...(probe === undefined ? {} : { probe: { command: probe } }),
-    warn: (sentence) => log.warn(sentence, { ...of, snapshot: latest.id }),
-    note: (sentence) => log.debug(sentence, { ...of, snapshot: latest.id }),
+    warn: (sentence) => log.warn(sentence, { ...of, snapshot: id }),
+    note: (sentence) => log.debug(sentence, { ...of, snapshot: id }),
   });
   const { snapshot, passed, recoveryMs } = result;
   const error = passed ? undefined : failureFrom(result.failure);
@@ -218,8 +215,16 @@ async function drillCluster(
     log.error('A snapshot does not bring its cluster back.', { ...of, snapshot, error: result.failure });
     await emitEvent(redis, 'drill.failed', { ...of, snapshot, error });
   }
-  await noteDrill(redis, name, folder, run);
+  if (moment === undefined) await noteDrill(redis, name, folder, run);
   return run;
+}
+
+async function latestWhole(cluster: Cluster, signal: AbortSignal): Promise<string | undefined> {
+  const listing = await listCluster(cluster, signal);
+  const forgotten = await forgottenIn(cluster, listing);
+  const incomplete = await incompleteIn(cluster, listing.marks);
+  const whole = listing.snapshots.filter((id) => !forgotten.has(id) && !incomplete.has(id));
+  return (await latestOfCluster(cluster, whole, listing.arrivals))?.id;
 }
 
 /** As its record says it; the drill tells what ails a record that cannot be read. */

@@ -166,12 +166,34 @@ export interface paths {
     get?: never;
     put?: never;
     /**
-     * Try out whether the latest snapshot of a cluster brings it back
-     * @description A `drill-worker` restores it, starts an etcd on it that only that machine can reach, and compares what it answers. Then the event `drill.passed` or `drill.failed` comes, and `status.drill` of the cluster says the same.
+     * Try out whether the latest snapshot of a cluster, or a moment, brings it back
+     * @description A `drill-worker` restores it, starts an etcd on it that only that machine can reach, and compares what it answers. Then the event `drill.passed` or `drill.failed` comes, and `status.drill` of the cluster says the same. A moment is told by its event alone, which has its `revision`.
      *
      *     Needs the role `operator`.
      */
     post: operations['drillCluster'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/moments': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Which revisions of a cluster can be restored
+     * @description Stretches of revisions without a gap, held by snapshots or followed: what `etcd-kloset moments` says, newest first. After a restore of the cluster two may have the same revisions.
+     *
+     *     Any key may.
+     */
+    get: operations['listMoments'];
+    put?: never;
+    post?: never;
     delete?: never;
     options?: never;
     head?: never;
@@ -1637,6 +1659,7 @@ export interface components {
           data: {
             cluster: string;
             recoveryMs: number;
+            revision?: number;
             snapshot: string;
             store: string;
           };
@@ -1662,6 +1685,7 @@ export interface components {
               code: string;
               message: string;
             };
+            revision?: number;
             snapshot: string;
             store: string;
           };
@@ -2321,6 +2345,24 @@ export interface components {
       /** @enum {string} */
       status: 'ok' | 'failed';
     };
+    HeldRevisions: {
+      /**
+       * Format: date-time
+       * @description Revision `from` was written later than that.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      beginsAfter?: string;
+      /**
+       * Format: date-time
+       * @description The cluster was at revision `to` then.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      ends: string;
+      from: number;
+      /** @description Those that hold them, with what was followed; oldest first. */
+      snapshots: string[];
+      to: number;
+    };
     Job: {
       /** @description `made`: how often it was tried, with the try that is under way and those that were cut off with their worker; the latter do not count for `most`. */
       attempts: {
@@ -2743,6 +2785,21 @@ export interface components {
         storageVersion?: string;
         version: string;
       };
+    };
+    MomentsPage: {
+      /**
+       * @description The name of a cluster.
+       * @example prod-1
+       */
+      cluster: string;
+      items: components['schemas']['HeldRevisions'][];
+      /** @description The cursor of the next page. */
+      next?: string;
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store: string;
     };
     NewCluster: {
       /** @description Files below `secrets.folder` to keep sealed with each snapshot, by their names. */
@@ -4653,8 +4710,12 @@ export interface operations {
   drillCluster: {
     parameters: {
       query?: {
+        /** @description Any that `/moments` of the cluster has. */
+        revision?: number;
         /** @description Default: the one that the cluster is backed up to. */
         store?: string;
+        /** @description In place of `revision`. Where nobody followed the cluster then, it takes the owner’s key in the API. */
+        time?: string;
       };
       header?: never;
       path: {
@@ -4668,6 +4729,8 @@ export interface operations {
       /** @description It is queued, or was under way. */
       202: {
         headers: {
+          /** @description With `time`, or else `beforeTime`: the `revision` that the cluster was at; when it was `written`, as exactly as that is known; and when more was written, as `next`, where that is known. */
+          'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
         content: {
@@ -4694,7 +4757,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description This key may not do that: `auth.role-needed`. */
+      /** @description This key may not do that: `key.needs-owner`, `auth.role-needed`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -4703,7 +4766,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Not found: `cluster.unknown`, `store.unknown`. */
+      /** @description Not found: `cluster.unknown`, `store.unknown`, `snapshot.not-found`. */
       404: {
         headers: {
           [name: string]: unknown;
@@ -4712,7 +4775,16 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Too many at once: `http.too-many`. */
+      /** @description That does not go with how things are: `snapshot.ambiguous`, `snapshot.frozen`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many at once: `download.too-many`, `http.too-many`. */
       429: {
         headers: {
           /** @description Seconds. */
@@ -4732,7 +4804,96 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Not now: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
+      /** @description Not now: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  listMoments: {
+    parameters: {
+      query?: {
+        /** @description What the page before called `next`. Other text is refused. */
+        cursor?: string;
+        limit?: number;
+        /** @description In which store, where several have it. Default: one that answers, in the order of the configuration. */
+        store?: string;
+      };
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description One page of them. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['MomentsPage'];
+        };
+      };
+      /** @description The request cannot be understood: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description An API key is needed: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many at once: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description The service failed: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not now: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -32,7 +32,14 @@ export { type StoredUntil } from './follow/stored-until.ts';
 export { WaitingRoom } from './follow/waiting-rows.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
 export { type ClusterState, clusterStates, type Objectives } from './inspect/cluster-states.ts';
-export { type HeldStretch, heldStretches, holdersOf, isLater } from './inspect/held-stretches.ts';
+export {
+  endOfStretch,
+  hasMoments,
+  type HeldStretch,
+  heldStretches,
+  holdersOf,
+  isLater,
+} from './inspect/held-stretches.ts';
 export { countKeys, type KeyCounts } from './inspect/key-counts.ts';
 export { openerFor } from './look/encryption-configs.ts';
 export { type ExportedFile, exportObjects, type ExportResult } from './look/export-objects.ts';

@@ -1,6 +1,7 @@
 import { addAgain, type FailedRun, isFinished, orRedisError, type StoreTask } from '@etcd-kloset/jobs';
 import { type Principal } from '@etcd-kloset/platform';
-import { Controller, Inject } from '@nestjs/common';
+import { Controller, Inject, Res } from '@nestjs/common';
+import { type Response } from 'express';
 import { type z } from 'zod';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/maintenance.ts';
@@ -12,6 +13,7 @@ import {
 import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
 import { type Parts, PARTS } from '../parts.ts';
 import { queueOf } from '../queues.ts';
+import { heldMoment } from '../snapshots/at-moment.ts';
 
 @Controller()
 export class MaintenanceController {
@@ -41,15 +43,29 @@ export class MaintenanceController {
   async drill(
     @Input() { params, query }: InputOf<typeof routes.drillCluster>,
     @Caller() caller: Principal,
+    @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<z.infer<typeof queuedDrillSchema>>> {
     const { boot, book, pulse, queues } = this.#parts;
     const { name: cluster, store: home } = await book.require(caller, params.cluster);
     const store = query.store ?? home;
     const queue = queueOf(queues.drills, store);
     const folder = (await boot.stores.keyOf(store)).clusterIdOf(cluster);
+    const moment =
+      (query.revision ?? query.time) === undefined
+        ? undefined
+        : await heldMoment(this.#parts, caller, { ...query, cluster, store }, response);
+    const id = moment === undefined ? folder : `${folder}-${moment.snapshot}-${moment.revision}`;
+    const job = {
+      version: 1,
+      store,
+      cluster,
+      folder,
+      ...(moment && { moment }),
+      requestedBy: caller.name,
+    } as const;
     const state = await pulse.use(async () => {
-      await addAgain(queue, folder, { version: 1, store, cluster, folder, requestedBy: caller.name });
-      return orRedisError(queue.getJobState(folder));
+      await addAgain(queue, id, job);
+      return orRedisError(queue.getJobState(id));
     });
     return accepted({ state: state === 'active' ? 'running' : 'queued' });
   }

@@ -1,10 +1,11 @@
 import { clusterByName } from '@etcd-kloset/kloset';
 import {
   anyMemberCommand,
+  commandBump,
+  endOfStretch,
   keysBelow,
   keyText,
   latin1,
-  commandBump,
   newClusterToken,
   type OpenedSnapshot,
   openSnapshot,
@@ -32,10 +33,11 @@ import {
 } from '../contract/routes/snapshots.ts';
 import { retryCopy, withCopies } from '../copies/copy-state.ts';
 import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { byKey, pageOfSorted } from '../http/page.ts';
 import { goneOf, sendParts } from '../http/send-parts.ts';
 import { type Parts, PARTS } from '../parts.ts';
 import { readJudged } from '../stores/read-view.ts';
-import { atMoment } from './at-moment.ts';
+import { atMoment, heldOf } from './at-moment.ts';
 import { findSnapshot, requireThawed } from './find-snapshot.ts';
 import { keysPageOf } from './key-counts.ts';
 import { listSnapshots } from './list-snapshots.ts';
@@ -55,6 +57,22 @@ export class SnapshotsController {
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotPage>> {
     return ok(await listSnapshots(this.#parts, caller, query));
+  }
+
+  @Operation(routes.listMoments)
+  async moments(
+    @Input() { params, query }: InputOf<typeof routes.listMoments>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<z.infer<typeof routes.momentsPage>>> {
+    const { cluster, store } = await findSnapshot(this.#parts, caller, LATEST, { ...query, ...params });
+    const items = (await heldOf(this.#parts, { cluster, store })).map((held) => ({
+      ...{ from: held.from, to: held.to, ends: endOfStretch(held) },
+      ...(held.before && { beginsAfter: held.before.time }),
+      snapshots: held.snapshots.map(({ id }) => id),
+    }));
+    const firstOf = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
+    const newestFirst = items.sort(byKey(firstOf)).reverse();
+    return ok({ cluster, store, ...pageOfSorted(newestFirst, firstOf, query, { descending: true }) });
   }
 
   @Operation(routes.readSnapshot)

@@ -1,6 +1,5 @@
 import {
   type Cluster,
-  isAside,
   type KeyRing,
   listSnapshots,
   requireCluster,
@@ -9,11 +8,14 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import {
-  type ChangesBelow,
   changesBelow,
+  type ChangesBelow,
   doubtOfName,
+  endOfStretch,
   followedBehind,
   FollowedVersions,
+  hasMoments,
+  type HeldStretch,
   heldStretches,
   holdersOf,
   isKubernetes,
@@ -21,9 +23,8 @@ import {
   keyText,
   latin1,
   openSnapshot,
-  stretchOf,
-  type HeldStretch,
   type Stretch,
+  stretchOf,
 } from '@etcd-kloset/pipeline';
 import { CliError } from '../cli-error.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
@@ -60,15 +61,14 @@ export const moments: Action<typeof momentsOptions> = async (invocation) => {
       const doubt = await doubtOfName(newest);
       if (doubt !== undefined) report.warn(doubt);
     }
-    // What does not count as the latest one is not advised either.
-    const counting = snapshots.filter(({ summary: { id }, late }) => late !== 'after' && !isAside(id));
-    const clusters = [...Map.groupBy(counting, ({ cluster }) => cluster.id).values()]
+    const clusters = [...Map.groupBy(snapshots.filter(hasMoments), ({ cluster }) => cluster.id).values()]
       .map((list): OfCluster => ({
         cluster: list[0]!.cluster,
         summaries: list.map(({ summary }) => summary),
       }))
       .sort(({ summaries: [a] }, { summaries: [b] }) => (a!.cluster < b!.cluster ? -1 : 1));
-    if (clusters.length === 0) report.note('there are no snapshots');
+    if (clusters.length === 0)
+      report.note(`there are no snapshots${snapshots.length > 0 ? ' that count and are whole' : ''}`);
     if (at !== undefined) await tellTime({ store, ring }, clusters, at, invocation);
     else if (revision === undefined && prefix !== undefined) await tellChanges(clusters, prefix, invocation);
     else {
@@ -147,17 +147,13 @@ function tellAll(stretches: readonly HeldStretch[], { report }: MomentsInvocatio
               formatCount(from),
               formatCount(to),
               before === undefined ? '-' : formatTime(before.time),
-              formatTime(endOf(stretch)),
+              formatTime(endOfStretch(stretch)),
               formatCount(snapshots.length),
               last.id,
             ];
           }),
         ),
   );
-}
-
-function endOf({ snapshots, followedUntil }: HeldStretch): string {
-  return followedUntil?.toISOString() ?? snapshots.at(-1)!.time;
 }
 
 function stretchDocument(stretch: HeldStretch) {
@@ -169,7 +165,7 @@ function stretchDocument(stretch: HeldStretch) {
     from,
     to,
     beginsAfter: before?.time ?? null,
-    ends: endOf(stretch),
+    ends: endOfStretch(stretch),
     snapshots: snapshots.map((summary) => ({
       snapshot: summary.id,
       time: summary.time,

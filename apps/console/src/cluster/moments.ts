@@ -42,7 +42,9 @@ export function momentsOf({ snapshots, decisions, failed, events, drill }: Told)
   const byId = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
   const isTold = events.some(
     ({ type, data }) =>
-      (type === 'drill.passed' || type === 'drill.failed') && data.snapshot === drill?.snapshot,
+      (type === 'drill.passed' || type === 'drill.failed') &&
+      data.snapshot === drill?.snapshot &&
+      data.revision === undefined,
   );
   const moments = [
     ...(drill === undefined || isTold ? [] : [momentOfDrill(drill)]),

@@ -84,7 +84,8 @@ const WORDS: { readonly [Type in CloudEvent['type']]: Words<DataOf<Type>> } = {
     'drills',
     'good',
     'Drill passed',
-    (data) => `served after ${formatDuration(data.recoveryMs / 1000)}`,
+    ({ revision, recoveryMs }) =>
+      `${revision === undefined ? '' : `revision ${revision} `}served after ${formatDuration(recoveryMs / 1000)}`,
   ],
   'drill.failed': ['drills', 'bad', 'Drill failed', errorOf],
   'copy.completed': [

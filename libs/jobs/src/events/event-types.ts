@@ -11,7 +11,13 @@ import {
 const ofBackup = { backup: uuid, cluster: clusterName, store: storeName };
 /** `store` is the one that gets the copy. */
 const ofCopy = { cluster: clusterName, store: storeName, from: storeName, snapshot: z.string() };
-const ofDrill = { cluster: clusterName, store: storeName, snapshot: z.string() };
+const ofDrill = {
+  cluster: clusterName,
+  store: storeName,
+  snapshot: z.string(),
+  /** Where somebody asked for this moment in place of the latest snapshot. */
+  revision: z.number().optional(),
+};
 const ofThaw = {
   cluster: clusterName,
   store: storeName,

@@ -49,6 +49,8 @@ export const drillJobSchema = z.strictObject({
   store: storeName,
   cluster: clusterName,
   folder,
+  /** In place of the latest snapshot. */
+  moment: z.strictObject({ snapshot, revision: z.int().positive() }).optional(),
   requestedBy,
   outageSince,
 });

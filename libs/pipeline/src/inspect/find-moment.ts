@@ -1,7 +1,7 @@
-import { type Cluster, isAside, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { PipelineError } from '../errors.ts';
 import { type OpenedSnapshot, openSnapshot, requireCertain, stretchOf } from '../restore/opened-snapshot.ts';
-import { heldStretches, isLater } from './held-stretches.ts';
+import { hasMoments, heldStretches, isLater } from './held-stretches.ts';
 import { revisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 
 /** A snapshot that somebody named. */
@@ -76,9 +76,7 @@ async function countingOf(cluster: Cluster, latest: string): Promise<readonly Sn
   const { snapshots } = await listSnapshots([cluster]);
   const newest = snapshots.find(({ summary }) => summary.id === latest);
   if (newest !== undefined) await requireCertain(newest);
-  return snapshots
-    .filter(({ summary, late, isIncomplete }) => late !== 'after' && !isIncomplete && !isAside(summary.id))
-    .map(({ summary }) => summary);
+  return snapshots.filter(hasMoments).map(({ summary }) => summary);
 }
 
 /** The snapshot with which a revision of the latest history can be had. */

@@ -1,6 +1,8 @@
 import {
   type Cluster,
   hasFallen,
+  isAside,
+  type ListedSnapshot,
   type PathHead,
   pathHeads,
   pathTowards,
@@ -17,6 +19,16 @@ export interface HeldStretch extends Stretch {
   readonly before: SnapshotSummary | undefined;
   /** When its last revision was written, where that was followed after the last snapshot. */
   readonly followedUntil: Date | undefined;
+}
+
+/** Whether a snapshot counts and is whole: no other one is advised, or taken for a moment. */
+export function hasMoments({ summary, late, isIncomplete }: ListedSnapshot): boolean {
+  return late !== 'after' && !isIncomplete && !isAside(summary.id);
+}
+
+/** When the last revision of a stretch was written, as far as that is known. */
+export function endOfStretch({ snapshots, followedUntil }: HeldStretch): string {
+  return followedUntil?.toISOString() ?? snapshots.at(-1)!.time;
 }
 
 /**

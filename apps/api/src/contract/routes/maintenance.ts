@@ -1,6 +1,20 @@
 import { STORE_TASKS } from '@etcd-kloset/jobs';
 import * as z from 'zod';
-import { bytes, cluster, count, failure, inCluster, inStore, snapshotId, store, time } from '../common.ts';
+import {
+  bytes,
+  cluster,
+  count,
+  failure,
+  inCluster,
+  inStore,
+  momentHeaders,
+  optionalInteger,
+  optionalTime,
+  snapshotId,
+  store,
+  STORE_AWAY,
+  time,
+} from '../common.ts';
 import { defineRoute } from '../route.ts';
 
 const amount = { objects: count, bytes };
@@ -100,14 +114,40 @@ export const drillCluster = defineRoute({
   method: 'post',
   path: '/v1/clusters/{cluster}/drill',
   tag,
-  summary: 'Try out whether the latest snapshot of a cluster brings it back',
+  summary: 'Try out whether the latest snapshot of a cluster, or a moment, brings it back',
   description:
-    'A `drill-worker` restores it, starts an etcd on it that only that machine can reach, and compares what it answers. Then the event `drill.passed` or `drill.failed` comes, and `status.drill` of the cluster says the same.',
+    'A `drill-worker` restores it, starts an etcd on it that only that machine can reach, and compares what it answers. Then the event `drill.passed` or `drill.failed` comes, and `status.drill` of the cluster says the same. A moment is told by its event alone, which has its `revision`.',
   role: 'operator',
   params: inCluster,
   query: z.strictObject({
     store: store.optional().meta({ description: 'Default: the one that the cluster is backed up to.' }),
+    revision: optionalInteger().meta({ description: 'Any that `/moments` of the cluster has.' }),
+    time: optionalTime().meta({
+      description:
+        'In place of `revision`. Where nobody followed the cluster then, it takes the owner’s key in the API.',
+    }),
   }),
-  answers: { 202: { description: 'It is queued, or was under way.', schema: queuedDrillSchema } },
-  problems: ['cluster.unknown', 'store.unknown', 'redis.unreachable', 'redis.full', 'storage.unreachable'],
+  answers: {
+    202: {
+      description: 'It is queued, or was under way.',
+      schema: queuedDrillSchema,
+      headers: momentHeaders,
+    },
+  },
+  problems: [
+    'cluster.unknown',
+    'store.unknown',
+    'snapshot.not-found',
+    'snapshot.ambiguous',
+    'snapshot.frozen',
+    'key.needs-owner',
+    'moment.compacted',
+    'moment.ahead',
+    'moment.no-times',
+    'moment.none',
+    'download.too-many',
+    'redis.unreachable',
+    'redis.full',
+    ...STORE_AWAY,
+  ],
 });

@@ -4,10 +4,11 @@ import {
   cluster,
   count,
   failure,
+  inCluster,
   labelFilter,
   labels,
-  ofSnapshot,
   momentHeaders,
+  ofSnapshot,
   optionalInteger,
   optionalTime,
   pageOf,
@@ -178,6 +179,20 @@ export const keysPage = z
   })
   .meta({ id: 'KeyPrefixPage' });
 
+const heldSchema = z
+  .object({
+    from: revision,
+    to: revision,
+    beginsAfter: time.optional().meta({ description: 'Revision `from` was written later than that.' }),
+    ends: time.meta({ description: 'The cluster was at revision `to` then.' }),
+    snapshots: z
+      .array(snapshotId)
+      .meta({ description: 'Those that hold them, with what was followed; oldest first.' }),
+  })
+  .meta({ id: 'HeldRevisions' });
+
+export const momentsPage = pageOf('MomentsPage', heldSchema, { cluster, store });
+
 const tag = 'Snapshots';
 
 export const listSnapshots = defineRoute({
@@ -199,6 +214,20 @@ export const listSnapshots = defineRoute({
   }),
   answers: { 200: { description: 'One page of snapshots.', schema: snapshotPage } },
   problems: ['redis.unreachable', ...STORE_AWAY],
+});
+
+export const listMoments = defineRoute({
+  method: 'get',
+  path: '/v1/clusters/{cluster}/moments',
+  tag,
+  summary: 'Which revisions of a cluster can be restored',
+  description:
+    'Stretches of revisions without a gap, held by snapshots or followed: what `etcd-kloset moments` says, newest first. After a restore of the cluster two may have the same revisions.',
+  role: 'viewer',
+  params: inCluster,
+  query: z.strictObject({ ...pageQuery, store: whichSnapshot.store }),
+  answers: { 200: { description: 'One page of them.', schema: momentsPage } },
+  problems: ['snapshot.not-found', 'download.too-many', 'redis.unreachable', ...STORE_AWAY],
 });
 
 export const readSnapshot = defineRoute({
