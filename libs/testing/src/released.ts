@@ -7,6 +7,7 @@ const HOW_TO_ADD = 'Run this test with ADD_TO_RELEASED=true, which adds:';
 
 /** A JSON schema, as far as it tells what others may send or get. */
 interface Schema {
+  readonly $ref?: string | undefined;
   readonly type?: string | readonly string[] | undefined;
   readonly format?: string | undefined;
   readonly pattern?: string | undefined;
@@ -50,6 +51,8 @@ export function againstReleased(
 /** A line for each value that a document may have, by its path, such as `backup.progress.bytes: number`. */
 export function schemaLines(schema: Schema | boolean, at: string): string[] {
   if (typeof schema === 'boolean') return [`${at}: anything`];
+  // Whoever has such a schema lists it by itself.
+  if (schema.$ref !== undefined) return [`${at}: ${path.basename(schema.$ref)}`];
   const choices = schema.anyOf ?? schema.oneOf;
   if (choices !== undefined) return choices.flatMap((choice) => schemaLines(choice, at));
   if (schema.enum !== undefined) return schema.enum.map((each) => `${at}: ${JSON.stringify(each)}`);

@@ -22,7 +22,8 @@ interface Operation {
 
 /** Clients of others send and read these. */
 it('the API has every route, parameter, field and problem that was released', () => {
-  const paths = openApiDocument('0.0.0').paths as Record<string, Record<string, Operation>>;
+  const document = openApiDocument('0.0.0');
+  const paths = document.paths as Record<string, Record<string, Operation>>;
   const lines = ROUTES.flatMap(({ method, path, role }) => {
     const at = `${method.toUpperCase()} ${path}`;
     const { parameters = [], requestBody, responses } = paths[path]![method]!;
@@ -44,6 +45,8 @@ it('the API has every route, parameter, field and problem that was released', ()
       ]),
     ];
   });
+  const { schemas } = document.components as { readonly schemas: Record<string, Schema> };
+  const fields = Object.entries(schemas).flatMap(([name, schema]) => schemaLines(schema, `schema ${name}`));
   const problems = Object.entries(PROBLEMS).map(([code, status]) => `problem ${code}: ${status}`);
-  expect(againstReleased('api', [...lines, ...problems])).toEqual({ gone: [], toBeAdded: [] });
+  expect(againstReleased('api', [...lines, ...fields, ...problems])).toEqual({ gone: [], toBeAdded: [] });
 });
