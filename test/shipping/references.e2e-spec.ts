@@ -82,12 +82,17 @@ await describeWith(buildAll(), 'what objects for Kubernetes name', (kustomizatio
   });
 
   it('has values of the chart as they were released', () => {
-    const schema = JSON.parse(text('charts/etcd-kloset/values.schema.json')) as {
-      properties: Record<string, Parameters<typeof schemaLines>[0]>;
-    };
+    const schema = JSON.parse(text('charts/etcd-kloset/values.schema.json')) as Record<
+      'properties' | 'definitions',
+      Record<string, Parameters<typeof schemaLines>[0]>
+    >;
     // The configuration has a list of its own.
     const { config: _, ...properties } = schema.properties;
-    const lines = schemaLines({ properties }, 'values').map((line) => line.replaceAll('?', ''));
+    const { configuration: __, ...shared } = schema.definitions;
+    const lines = [
+      ...schemaLines({ properties }, 'values'),
+      ...schemaLines({ properties: shared }, 'shared'),
+    ].map((line) => line.replaceAll('?', ''));
     expect(againstReleased('chart', lines)).toEqual({ gone: [], toBeAdded: [] });
   });
 
