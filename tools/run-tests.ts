@@ -51,7 +51,7 @@ function build(): boolean {
   return runCommand('build', process.execPath, ['tools/build-services.ts']);
 }
 
-function runJest(projects: readonly string[], args: readonly string[]): Counts {
+export function runJest(projects: readonly string[], args: readonly string[]): Counts {
   const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-test-'));
   const outputFile = path.join(folder, 'report.json');
   try {
