@@ -21,7 +21,8 @@ await describeConsole('a person with the console', (stage) => {
     await page.getByText('Overdue.').waitFor();
     const asked = page.waitForResponse('**/clusters/payments/backups');
     await page.getByRole('button', { name: 'Back up now: payments', exact: true }).click();
-    await committed(api(), ((await (await asked).json()) as { job: { id: string } }).job.id);
+    // Chromium does not always keep the body for whoever drives it.
+    await committed(api(), path.basename((await asked).headers()['location']!));
     // The page asks again by itself.
     await page.clock.fastForward(15_000);
     await page.getByText('Overdue.').waitFor({ state: 'detached' });
