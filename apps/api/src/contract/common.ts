@@ -184,6 +184,8 @@ export const STORE_AWAY = [
   'store.not-a-store',
   'store.hangs',
 ] as const;
+/** Why a revision or a time cannot be had. */
+export const NO_MOMENT = ['moment.compacted', 'moment.ahead', 'moment.no-times', 'moment.none'] as const;
 /** Where several snapshots may be meant. */
 export const whichSnapshot = {
   cluster: cluster.optional(),
