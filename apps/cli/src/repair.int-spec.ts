@@ -146,6 +146,7 @@ await describeWith(requireEtcd(), 'a store that is looked after', (tools) => {
       const { sound, incomplete } = await program.json<CheckDocument>(['check', ...owner]);
       expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
       expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
+      expect((await program.run(['moments', '/', ...owner, '--json'])).stdout).toContain(SECOND);
       const words = ['restore', SECOND, ...owner, '--cluster', 'prod', '--output', at('left.db')];
       expect(await program.run(words)).toMatchObject({
         code: 1,

@@ -38,6 +38,7 @@ export {
   type HeldStretch,
   heldStretches,
   holdersOf,
+  isCounting,
   isLater,
 } from './inspect/held-stretches.ts';
 export { countKeys, type KeyCounts } from './inspect/key-counts.ts';

@@ -8,8 +8,8 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import {
-  changesBelow,
   type ChangesBelow,
+  changesBelow,
   doubtOfName,
   endOfStretch,
   followedBehind,
@@ -18,6 +18,7 @@ import {
   type HeldStretch,
   heldStretches,
   holdersOf,
+  isCounting,
   isKubernetes,
   isLater,
   keyText,
@@ -61,7 +62,10 @@ export const moments: Action<typeof momentsOptions> = async (invocation) => {
       const doubt = await doubtOfName(newest);
       if (doubt !== undefined) report.warn(doubt);
     }
-    const clusters = [...Map.groupBy(snapshots.filter(hasMoments), ({ cluster }) => cluster.id).values()]
+    const wantsChanges = at === undefined && revision === undefined && prefix !== undefined;
+    // What a snapshot has left still tells of changes.
+    const counting = snapshots.filter(wantsChanges ? isCounting : hasMoments);
+    const clusters = [...Map.groupBy(counting, ({ cluster }) => cluster.id).values()]
       .map((list): OfCluster => ({
         cluster: list[0]!.cluster,
         summaries: list.map(({ summary }) => summary),
@@ -70,7 +74,7 @@ export const moments: Action<typeof momentsOptions> = async (invocation) => {
     if (clusters.length === 0)
       report.note(`there are no snapshots${snapshots.length > 0 ? ' that count and are whole' : ''}`);
     if (at !== undefined) await tellTime({ store, ring }, clusters, at, invocation);
-    else if (revision === undefined && prefix !== undefined) await tellChanges(clusters, prefix, invocation);
+    else if (wantsChanges) await tellChanges(clusters, prefix, invocation);
     else {
       const stretches: (readonly HeldStretch[])[] = [];
       for (const { cluster, summaries } of clusters)

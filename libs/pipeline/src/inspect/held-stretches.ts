@@ -21,9 +21,14 @@ export interface HeldStretch extends Stretch {
   readonly followedUntil: Date | undefined;
 }
 
+/** Whether a snapshot can count as the latest one. */
+export function isCounting({ summary, late }: ListedSnapshot): boolean {
+  return late !== 'after' && !isAside(summary.id);
+}
+
 /** Whether a snapshot counts and is whole: no other one is advised, or taken for a moment. */
-export function hasMoments({ summary, late, isIncomplete }: ListedSnapshot): boolean {
-  return late !== 'after' && !isIncomplete && !isAside(summary.id);
+export function hasMoments(snapshot: ListedSnapshot): boolean {
+  return isCounting(snapshot) && !snapshot.isIncomplete;
 }
 
 /** When the last revision of a stretch was written, as far as that is known. */
