@@ -20,6 +20,7 @@ import { StoresModule } from './stores/stores.module.ts';
 import { ThawsModule } from './thaws/thaws.module.ts';
 import { WebhooksModule } from './webhooks/webhooks.module.ts';
 import { IncidentsModule } from './incidents/incidents.module.ts';
+import { TicketsModule } from './tickets/tickets.module.ts';
 
 /** The root module of the API. */
 @Module({
@@ -36,6 +37,7 @@ import { IncidentsModule } from './incidents/incidents.module.ts';
     InspectionModule,
     IncidentsModule,
     RecoveryModule,
+    TicketsModule,
     ThawsModule,
     MaintenanceModule,
     StoresModule,

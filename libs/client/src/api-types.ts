@@ -953,6 +953,28 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/snapshots/{snapshot}/restore-plan': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Resolve a restore point and check that it can be downloaded
+     * @description The API needs the store’s owner key. An API key that is limited to some clusters can also use a cluster that is no longer registered, if the snapshot has the key’s labels.
+     *
+     *     Needs the role `operator`.
+     */
+    get: operations['readRestorePlan'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/snapshots/{snapshot}/thaw': {
     parameters: {
       query?: never;
@@ -975,6 +997,28 @@ export interface paths {
      *     Needs the role `operator`.
      */
     post: operations['thawSnapshot'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/snapshots/{snapshot}/tickets': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Issue a ticket for downloading one restore point without an API key
+     * @description The ticket is valid for 15 minutes, and is recorded in the audit event `ticket.issued`. An API key that is limited to some clusters can also use a cluster that is no longer registered, if the snapshot has the key’s labels.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['createTicket'];
     delete?: never;
     options?: never;
     head?: never;
@@ -1141,6 +1185,26 @@ export interface paths {
      *     Needs the role `admin`. Not for keys that are limited to some clusters.
      */
     post: operations['runMaintenance'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/ticket/download': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Download the restore point that a ticket names
+     * @description The file is the same as that of `/v1/snapshots/{snapshot}/download`.
+     */
+    get: operations['downloadWithTicket'];
+    put?: never;
+    post?: never;
     delete?: never;
     options?: never;
     head?: never;
@@ -1347,6 +1411,7 @@ export interface components {
       | components['schemas']['EventThawCompletedOutput']
       | components['schemas']['EventThawFailedOutput']
       | components['schemas']['EventValuesReadOutput']
+      | components['schemas']['EventTicketIssuedOutput']
       | components['schemas']['EventStoreUnreachableOutput']
       | components['schemas']['EventStoreReachableOutput']
       | components['schemas']['EventStoreFullOutput']
@@ -1800,6 +1865,7 @@ export interface components {
           | 'thaw.completed'
           | 'thaw.failed'
           | 'values.read'
+          | 'ticket.issued'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'
@@ -4084,6 +4150,63 @@ export interface components {
        */
       type: 'thaw.failed';
     };
+    EventTicketIssued: {
+      data: {
+        approvedBy?: string;
+        cluster: string;
+        prefix?: string;
+        purpose?: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'ticket.issued';
+    };
+    EventTicketIssuedOutput: {
+      data: {
+        approvedBy?: string;
+        cluster: string;
+        prefix?: string;
+        purpose?: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'ticket.issued';
+    };
     EventValuesRead: {
       data: {
         cluster: string;
@@ -5099,6 +5222,45 @@ export interface components {
        */
       store?: string;
     };
+    RestorePlan: {
+      /** @description The revision bump that lifts the restored cluster above every known revision. */
+      bumpRevision: number;
+      /** @description The size of the snapshot file. */
+      bytes: number;
+      /**
+       * @description The name of a cluster.
+       * @example prod-1
+       */
+      cluster: string;
+      revision: number;
+      /**
+       * @description The base snapshot of the restore point.
+       * @example 20261124t193145123z-9f86d081
+       */
+      snapshot: string;
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      snapshotTime: string;
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store: string;
+      /**
+       * @description Whether etcd’s own hashes confirm the restore point.
+       * @enum {string}
+       */
+      verification: 'verified' | 'unverified' | 'mismatch';
+      warnings: string[];
+      /**
+       * Format: date-time
+       * @description For a restore point that was selected by `time`: when its revision was written.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      writtenAt?: string;
+    };
     RestorePoint: {
       /**
        * @description The name of a cluster.
@@ -5706,6 +5868,35 @@ export interface components {
       /** @enum {string} */
       tier: 'expedited' | 'standard' | 'bulk';
     };
+    Ticket: {
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      expiresAt: string;
+      /** @description Keep it secret. */
+      ticket: string;
+    };
+    TicketRequest: {
+      /** @description For the audit event. */
+      approvedBy?: string;
+      /**
+       * @description The name of a cluster.
+       * @example prod-1
+       */
+      cluster?: string;
+      /** @description Only keys with this prefix. */
+      prefix?: string;
+      /** @description For the audit event. */
+      purpose?: string;
+      /** @description Default: the snapshot’s last revision. */
+      revision?: number;
+      /**
+       * @description The store to use if several have the snapshot. Default: the first reachable one in the configuration.
+       * @example main
+       */
+      store?: string;
+    };
     Timeline: {
       /** @description Counts from the change log. `deletions` includes the routine ones, such as events, leases and pods. */
       activity: components['schemas']['Activity'][];
@@ -5838,6 +6029,7 @@ export interface components {
         | 'thaw.completed'
         | 'thaw.failed'
         | 'values.read'
+        | 'ticket.issued'
         | 'store.unreachable'
         | 'store.reachable'
         | 'store.full'
@@ -8638,6 +8830,7 @@ export interface operations {
           | 'thaw.completed'
           | 'thaw.failed'
           | 'values.read'
+          | 'ticket.issued'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'
@@ -11238,6 +11431,119 @@ export interface operations {
       };
     };
   };
+  readRestorePlan: {
+    parameters: {
+      query?: {
+        /** @description A revision that the cluster has reached, although the store may not know of it. */
+        aboveRevision?: number;
+        cluster?: string;
+        /** @description Only keys with this prefix. */
+        prefix?: string;
+        /** @description The revision to restore. */
+        revision?: number;
+        /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
+        store?: string;
+        /** @description The point in time to restore, instead of `revision`. */
+        time?: string;
+      };
+      header?: never;
+      path: {
+        /** @description A snapshot id, or `latest` together with the `cluster` parameter. */
+        snapshot: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The restore point. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['RestorePlan'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`, `look.no-such-key`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
   planThaw: {
     parameters: {
       query?: {
@@ -11472,6 +11778,144 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  createTicket: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description A snapshot id, or `latest` together with the `cluster` parameter. */
+        snapshot: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "purpose": "RestoreRun payments/undo-deletion",
+         *       "approvedBy": "kubernetes-admin"
+         *     }
+         */
+        'application/json': components['schemas']['TicketRequest'];
+      };
+    };
+    responses: {
+      /** @description The ticket. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['Ticket'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -12246,6 +12690,107 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  downloadWithTicket: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The ticket. */
+        'x-kloset-ticket'?: string;
+      };
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The file. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/octet-stream': string;
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`, `look.no-such-key`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -11,6 +11,7 @@ export { requireNoConflicts, writeAttachments } from './attachments/write-attach
 export { bumpedRow, requireBumpable } from './bump-revision.ts';
 export { OWN_PREFIX } from './data-dir/target-folder.ts';
 export {
+  computeClusterId,
   type InitialCluster,
   formatInitialCluster,
   newClusterToken,
@@ -46,6 +47,7 @@ export {
   parseMembers,
   parseAlarm,
   type StoredAlarm,
+  parseLeaseTtls,
   storedLeases,
   storedMembers,
   type StoredState,
@@ -76,7 +78,14 @@ export {
   revisionRange,
 } from './opened-snapshot.ts';
 export { findLaterCompactRevision } from './derived-state.ts';
-export { restorePointNotes, encryptionNotes, restoreNotices, stateWarnings } from './restore-notices.ts';
+export {
+  describeVerification,
+  verifyState,
+  restorePointNotes,
+  encryptionNotes,
+  restoreNotices,
+  stateWarnings,
+} from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './restored-bytes.ts';
 export { restoredHashKV } from './restored-hash-kv.ts';

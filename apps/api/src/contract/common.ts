@@ -218,3 +218,5 @@ export const ifNoneMatch = z
 export function decodeQueryBytes(text: string | undefined, base64: boolean): Uint8Array | undefined {
   return text === undefined ? undefined : Buffer.from(text, base64 ? 'base64' : 'utf8');
 }
+
+export const TICKET_LIFETIME_MINUTES = 15;

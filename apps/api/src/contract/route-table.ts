@@ -13,6 +13,7 @@ import * as session from './routes/session.ts';
 import * as snapshots from './routes/snapshots.ts';
 import * as stores from './routes/stores.ts';
 import * as thaws from './routes/thaws.ts';
+import * as tickets from './routes/tickets.ts';
 
 const SUBJECTS = {
   ...clusters,
@@ -21,6 +22,7 @@ const SUBJECTS = {
   ...look,
   ...incidents,
   ...recovery,
+  ...tickets,
   ...thaws,
   ...retention,
   ...stores,

@@ -141,7 +141,7 @@ export class DownloadService {
   }
 }
 
-function tooManyDownloadsError(): ApiError {
+export function tooManyDownloadsError(): ApiError {
   return new ApiError('download.too-many', 'Too many snapshots are being decrypted at the same time.', {
     advice: 'Try again when another download has finished.',
     retryAfterSeconds: 10,

@@ -20,6 +20,6 @@ import { SnapshotsService } from './snapshots.service.ts';
     DownloadService,
     ReadLimitsService,
   ],
-  exports: [SnapshotFinderService, RestorePointsService, ReadLimitsService],
+  exports: [SnapshotFinderService, RestorePointsService, DownloadService, ReadLimitsService],
 })
 export class SnapshotsModule {}

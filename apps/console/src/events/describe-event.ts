@@ -121,6 +121,13 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   ],
   'thaw.completed': ['stores', 'good', 'Retrieved from cold storage', ({ bytes }) => formatBytes(bytes)],
   'thaw.failed': ['stores', 'error', 'Retrieval from cold storage failed', describeFailure],
+  'ticket.issued': [
+    'people',
+    'none',
+    'Download ticket issued',
+    ({ requestedBy, purpose, approvedBy }) =>
+      `To ${requestedBy}${purpose === undefined ? '' : ` for ${purpose}`}${approvedBy === undefined ? '' : `, approved by ${approvedBy}`}`,
+  ],
   'values.read': [
     'people',
     'none',

@@ -156,6 +156,7 @@ const ids: IdBuilders = {
   'thaw.failed': ({ store, cluster, snapshot, requestedAt }) =>
     `${store}/${cluster}/thaw-failed/${snapshot}/${requestedAt}`,
   'values.read': undefined,
+  'ticket.issued': undefined,
   'store.unreachable': undefined,
   'store.reachable': undefined,
   'store.full': undefined,

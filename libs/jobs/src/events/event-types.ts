@@ -210,6 +210,20 @@ export const eventSchemas = {
     /** False if the values of Secrets were included. */
     masked: z.boolean(),
   }),
+  /** An audit event: the API issued a ticket for downloading a restore point, for example to the Jobs of a RestoreRun. */
+  'ticket.issued': z.object({
+    cluster: clusterName,
+    store: storeName,
+    snapshot: z.string(),
+    revision: z.number().optional(),
+    prefix: z.string().optional(),
+    /** The name of the API key, or of the person who signed in. */
+    requestedBy: z.string(),
+    /** What the requester stated that the ticket is for. */
+    purpose: z.string().optional(),
+    /** Who approved the restore, as the requester stated it. */
+    approvedBy: z.string().optional(),
+  }),
   'store.unreachable': z.object({ store: storeName, error: failure }),
   'store.reachable': z.object({ store: storeName }),
   /** The store rejected a write for lack of space. Its backups wait, and do not read etcd, until `store.writable`. */

@@ -66,6 +66,8 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
     `A snapshot of ${formatCluster(d)} could not be retrieved from cold storage ${formatErrorCode(d)}.`,
   'values.read': (d) =>
     `The values of ${formatCount(d.keys.length, 'key')} of ${formatCluster(d)} were read by ${d.requestedBy}.`,
+  'ticket.issued': (d) =>
+    `A download ticket for ${formatCluster(d)} was issued to ${d.requestedBy}${d.approvedBy === undefined ? '' : `, with the approval of ${d.approvedBy}`}.`,
   'store.unreachable': (d) => `The ${formatStore(d)} is unreachable ${formatErrorCode(d)}.`,
   'store.reachable': (d) => `The ${formatStore(d)} is reachable again.`,
   'store.full': (d) => `The ${formatStore(d)} is full.`,

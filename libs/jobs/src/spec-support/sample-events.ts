@@ -97,6 +97,10 @@ export const SAMPLES: { readonly [Type in EventType]: EventData<Type> } = {
     keys: ['/registry/configmaps/shop/web'],
     masked: true,
   },
+  'ticket.issued': {
+    ...{ cluster: 'prod', store: 'main', snapshot: '20261124t140500000z-0a1b2c3d' },
+    ...{ requestedBy: 'controller', purpose: 'RestoreRun payments/undo', approvedBy: 'kubernetes-admin' },
+  },
   'store.unreachable': { store: 'main', error },
   'store.reachable': { store: 'main' },
   'store.full': { store: 'main', error },

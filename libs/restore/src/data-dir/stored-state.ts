@@ -44,10 +44,14 @@ export async function storedMembers(snapshot: OpenedSnapshot): Promise<readonly 
   return parseMembers((name) => buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? []);
 }
 
-/** Reads the granted TTL of each lease in seconds (field 2 of leasepb.Lease), by lease id. */
+/** Reads the granted TTL of each lease in seconds, by lease id. */
 export async function storedLeases(snapshot: OpenedSnapshot): Promise<ReadonlyMap<bigint, number>> {
   const buckets = await readSmallBuckets(snapshot);
-  const rows = buckets.find(({ name }) => decodeUtf8(name) === 'lease')?.rows ?? [];
+  return parseLeaseTtls(buckets.find(({ name }) => decodeUtf8(name) === 'lease')?.rows ?? []);
+}
+
+/** Parses the rows of the bucket `lease`. The granted TTL is field 2 of leasepb.Lease. */
+export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, number> {
   return new Map(
     rows.map(({ key, value }) => [
       Buffer.from(key).readBigInt64BE(),

@@ -1,0 +1,120 @@
+import * as z from 'zod';
+import {
+  cluster,
+  optionalInteger,
+  optionalTime,
+  RESTORE_POINT_ERRORS,
+  revision,
+  snapshotId,
+  snapshotParams,
+  snapshotScope,
+  store,
+  STORE_UNAVAILABLE,
+  TICKET_LIFETIME_MINUTES,
+  time,
+} from '../common.ts';
+import { defineRoute } from '../route.ts';
+
+const tag = 'Recovery';
+const prefix = z.string().min(1).max(1000).optional().meta({ description: 'Only keys with this prefix.' });
+const UNREGISTERED =
+  'An API key that is limited to some clusters can also use a cluster that is no longer registered, if the snapshot has the key’s labels.';
+const DOWNLOAD_ERRORS = [
+  'snapshot.not-found',
+  'snapshot.ambiguous',
+  'snapshot.incomplete',
+  'key.needs-owner',
+  'snapshot.frozen',
+  'restore.opaque',
+  ...RESTORE_POINT_ERRORS,
+  'look.no-such-key',
+  'download.too-many',
+  'redis.unreachable',
+  ...STORE_UNAVAILABLE,
+] as const;
+
+const restorePlanSchema = z
+  .object({
+    cluster,
+    store,
+    snapshot: snapshotId.meta({ description: 'The base snapshot of the restore point.' }),
+    snapshotTime: time,
+    revision,
+    writtenAt: time.optional().meta({
+      description: 'For a restore point that was selected by `time`: when its revision was written.',
+    }),
+    verification: z.enum(['verified', 'unverified', 'mismatch']).meta({
+      description: 'Whether etcd’s own hashes confirm the restore point.',
+    }),
+    bytes: z.number().meta({ description: 'The size of the snapshot file.' }),
+    bumpRevision: z.number().meta({
+      description: 'The revision bump that lifts the restored cluster above every known revision.',
+    }),
+    warnings: z.array(z.string()),
+  })
+  .meta({ id: 'RestorePlan' });
+export type RestorePlanView = z.infer<typeof restorePlanSchema>;
+
+export const readRestorePlan = defineRoute({
+  method: 'get',
+  path: '/v1/snapshots/{snapshot}/restore-plan',
+  tag,
+  summary: 'Resolve a restore point and check that it can be downloaded',
+  description: `The API needs the store’s owner key. ${UNREGISTERED}`,
+  role: 'operator',
+  params: snapshotParams,
+  query: z.strictObject({
+    ...snapshotScope,
+    revision: optionalInteger().meta({ description: 'The revision to restore.' }),
+    time: optionalTime().meta({ description: 'The point in time to restore, instead of `revision`.' }),
+    prefix,
+    aboveRevision: optionalInteger().meta({
+      description: 'A revision that the cluster has reached, although the store may not know of it.',
+    }),
+  }),
+  answers: { 200: { description: 'The restore point.', schema: restorePlanSchema } },
+  problems: DOWNLOAD_ERRORS,
+});
+
+const ticketSchema = z
+  .object({ ticket: z.string().meta({ description: 'Keep it secret.' }), expiresAt: time })
+  .meta({ id: 'Ticket' });
+export type TicketView = z.infer<typeof ticketSchema>;
+
+export const createTicket = defineRoute({
+  method: 'post',
+  path: '/v1/snapshots/{snapshot}/tickets',
+  tag,
+  summary: 'Issue a ticket for downloading one restore point without an API key',
+  description: `The ticket is valid for ${TICKET_LIFETIME_MINUTES} minutes, and is recorded in the audit event \`ticket.issued\`. ${UNREGISTERED}`,
+  role: 'operator',
+  params: snapshotParams,
+  body: {
+    schema: z
+      .strictObject({
+        ...snapshotScope,
+        revision: revision.optional().meta({ description: 'Default: the snapshot’s last revision.' }),
+        prefix,
+        purpose: z.string().max(500).optional().meta({ description: 'For the audit event.' }),
+        approvedBy: z.string().max(1000).optional().meta({ description: 'For the audit event.' }),
+      })
+      .meta({ id: 'TicketRequest' }),
+    example: { purpose: 'RestoreRun payments/undo-deletion', approvedBy: 'kubernetes-admin' },
+  },
+  answers: { 200: { description: 'The ticket.', schema: ticketSchema } },
+  problems: ['snapshot.not-found', 'redis.unreachable', 'redis.full', ...STORE_UNAVAILABLE],
+});
+
+export const downloadWithTicket = defineRoute({
+  method: 'get',
+  path: '/v1/ticket/download',
+  tag,
+  summary: 'Download the restore point that a ticket names',
+  description: 'The file is the same as that of `/v1/snapshots/{snapshot}/download`.',
+  role: 'public',
+  headers: z.object({
+    'x-kloset-ticket': z.string().max(8000).optional().meta({ description: 'The ticket.' }),
+  }),
+  answers: { 200: { description: 'The file.', type: 'application/octet-stream' } },
+  problems: ['auth.unauthenticated', ...DOWNLOAD_ERRORS],
+});

@@ -1,0 +1,42 @@
+import { clusterByName, readSummary } from '@etcd-kloset/kloset';
+import { BOOT, type Boot, maySeeCluster, type Principal } from '@etcd-kloset/platform';
+import { Inject, Injectable } from '@nestjs/common';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import type { FoundSnapshot } from '../contract/routes/snapshots.ts';
+import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
+
+/** Decides who may restore a snapshot. A cluster is often restored after its registration was lost with it. */
+@Injectable()
+export class RestoreAccessService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
+
+  /**
+   * Finds a snapshot like {@link SnapshotFinderService.find}, but judges a cluster whose labels the API no longer knows by the
+   * labels of the snapshot.
+   */
+  async find(caller: Principal, snapshot: string, scope: SnapshotScope): Promise<FoundSnapshot> {
+    const found = await this.#findUnregistered(caller, snapshot, scope);
+    return found ?? this.finder.find(caller, snapshot, scope);
+  }
+
+  async #findUnregistered(
+    caller: Principal,
+    snapshot: string,
+    scope: SnapshotScope,
+  ): Promise<FoundSnapshot | undefined> {
+    if (caller.clusters === undefined || scope.cluster === undefined) return undefined;
+    await this.clusterAccess.all();
+    if (this.clusterAccess.knows(scope.cluster)) return undefined;
+    const found = await this.finder.find(withoutClusterLimit(caller), snapshot, scope);
+    const { store, ring } = await this.boot.stores.open(found.store, 'read');
+    const { labels } = await readSummary(clusterByName(store, ring, found.cluster), found.id);
+    return maySeeCluster(caller, labels) ? found : undefined;
+  }
+}
+
+/** For services that look a snapshot up again after {@link RestoreAccessService.find} has granted access to it. */
+export function withoutClusterLimit(caller: Principal): Principal {
+  return { ...caller, clusters: undefined };
+}

@@ -1,0 +1,86 @@
+import { findNewerChanges } from '@etcd-kloset/catalog';
+import { narrowToPrefix } from '@etcd-kloset/inspect';
+import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
+import {
+  computeSafeBump,
+  deriveSnapshotAtRevision,
+  describeVerification,
+  encryptionNotes,
+  findRevisionToExceed,
+  openSnapshot,
+  restoreNotices,
+  revisionRange,
+  storedState,
+  streamOpened,
+  verifyState,
+} from '@etcd-kloset/restore';
+import { Inject, Injectable } from '@nestjs/common';
+import { type InputOf } from '../contract/route.ts';
+import type * as routes from '../contract/routes/tickets.ts';
+import { tooManyDownloadsError } from '../snapshots/download.service.ts';
+import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
+import { RestorePointsService } from '../snapshots/restore-points.service.ts';
+import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
+import { RestoreAccessService, withoutClusterLimit } from './restore-access.service.ts';
+
+/** Describes a restore point before anything is stopped, and refuses one whose download would be refused. */
+@Injectable()
+export class RestorePlanService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
+  @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
+  @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
+
+  async plan(
+    caller: Principal,
+    reference: string,
+    query: InputOf<typeof routes.readRestorePlan>['query'],
+    signal: AbortSignal,
+  ): Promise<routes.RestorePlanView> {
+    const { cluster, store } = await this.access.find(caller, reference, query);
+    const request = { ...query, cluster, store, snapshot: reference };
+    const point = await this.restorePoints.find(withoutClusterLimit(caller), request, signal);
+    // A time may resolve to an older snapshot, which can have other labels.
+    const found = await this.access.find(caller, point.snapshot, { cluster, store });
+    const opened = await this.boot.stores.open(store, 'decrypt');
+    const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
+    try {
+      await requireThawed(this.boot, found);
+      const base = await openSnapshot(opened.store, opened.ring, found.id, cluster);
+      const revision = point.revision ?? revisionRange(base.summary).to;
+      const whole = await deriveSnapshotAtRevision(base, revision, signal);
+      const { prefix, aboveRevision = 0 } = query;
+      const snapshot =
+        prefix === undefined ? whole : await narrowToPrefix(whole, Buffer.from(prefix), signal);
+      const file = await streamOpened(() => Promise.resolve(snapshot), signal);
+      await file.close();
+
+      const verification = await verifyState(whole);
+      const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
+      const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
+      const state = prefix === undefined ? await storedState(whole) : { alarms: [], authEnabled: false };
+      return {
+        ...{ cluster, store, snapshot: found.id, snapshotTime: base.summary.time, revision },
+        writtenAt: point.at?.written.toISOString(),
+        verification: verification.status,
+        bytes: file.size,
+        bumpRevision: computeSafeBump(whole.summary.revision, Math.max(highest, aboveRevision)),
+        warnings: [
+          ...point.warnings,
+          ...restoreNotices(whole, state).warnings,
+          ...(whole.verify === undefined || verification.status === 'verified'
+            ? []
+            : [describeVerification(verification, revision)]),
+          ...(newer === undefined
+            ? []
+            : [
+                `the change log has newer writes, up to revision ${newer.revision}: the time "now" includes them`,
+              ]),
+          ...encryptionNotes(base.summary),
+        ],
+      };
+    } finally {
+      free();
+    }
+  }
+}

@@ -1,0 +1,42 @@
+import type { Principal } from '@etcd-kloset/platform';
+import { Controller, Inject, Req, Res } from '@nestjs/common';
+import { type Request, type Response } from 'express';
+import { type InputOf } from '../contract/route.ts';
+import * as routes from '../contract/routes/tickets.ts';
+import type { RestorePlanView, TicketView } from '../contract/routes/tickets.ts';
+import { type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
+import { abortOnClose } from '../http/stream-response.ts';
+import { RestorePlanService } from './restore-plan.service.ts';
+import { TicketsService } from './tickets.service.ts';
+
+@Controller()
+export class TicketsController {
+  @Inject(RestorePlanService) private readonly plans!: RestorePlanService;
+  @Inject(TicketsService) private readonly tickets!: TicketsService;
+
+  @Operation(routes.readRestorePlan)
+  async plan(
+    @Input() { params, query }: InputOf<typeof routes.readRestorePlan>,
+    @Caller() caller: Principal,
+    @Res({ passthrough: true }) response: Response,
+  ): Promise<Answer<RestorePlanView>> {
+    return ok(await this.plans.plan(caller, params.snapshot, query, abortOnClose(response)));
+  }
+
+  @Operation(routes.createTicket)
+  async issue(
+    @Input() { params, body }: InputOf<typeof routes.createTicket>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<TicketView>> {
+    return ok(await this.tickets.issue(caller, params.snapshot, body));
+  }
+
+  @Operation(routes.downloadWithTicket)
+  async download(
+    @Input() { headers }: InputOf<typeof routes.downloadWithTicket>,
+    @Req() request: Request,
+    @Res() response: Response,
+  ): Promise<void> {
+    await this.tickets.redeem(headers['x-kloset-ticket'] ?? '', request, response);
+  }
+}

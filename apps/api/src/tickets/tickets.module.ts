@@ -1,0 +1,15 @@
+import { Module } from '@nestjs/common';
+import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
+import { RestoreAccessService } from './restore-access.service.ts';
+import { RestorePlanService } from './restore-plan.service.ts';
+import { TicketsController } from './tickets.controller.ts';
+import { TicketsService } from './tickets.service.ts';
+
+/** Restores that run elsewhere without a key: their plans, and the tickets with which they download. */
+@Module({
+  imports: [ClusterAccessModule, SnapshotsModule],
+  controllers: [TicketsController],
+  providers: [RestoreAccessService, RestorePlanService, TicketsService],
+})
+export class TicketsModule {}

@@ -1,0 +1,68 @@
+import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
+import { Inject, Injectable } from '@nestjs/common';
+import { type Request, type Response } from 'express';
+import { createTokens, type Tokens } from '../auth/tokens.ts';
+import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
+import { type InputOf } from '../contract/route.ts';
+import { type createTicket, type TicketView } from '../contract/routes/tickets.ts';
+import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
+import { DownloadService } from '../snapshots/download.service.ts';
+import { RestoreAccessService } from './restore-access.service.ts';
+
+/** The one restore point that a ticket grants. */
+type TicketContent = {
+  readonly requestedBy: string;
+  readonly cluster: string;
+  readonly store: string;
+  readonly snapshot: string;
+  readonly revision?: number | undefined;
+  readonly prefix?: string | undefined;
+};
+
+/** Issues and redeems download tickets. A ticket is encrypted with the API's own key, so Redis can neither read nor forge one. */
+@Injectable()
+export class TicketsService {
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
+  @Inject(DownloadService) private readonly downloads!: DownloadService;
+  readonly #tokens: Tokens;
+
+  constructor(@Inject(BOOT) { definitionKeys }: Boot) {
+    this.#tokens = createTokens(definitionKeys.signing, 'download ticket');
+  }
+
+  /** The audit event is emitted first, so that no ticket goes unrecorded. */
+  async issue(
+    caller: Principal,
+    reference: string,
+    { revision, prefix, purpose, approvedBy, ...scope }: InputOf<typeof createTicket>['body'],
+  ): Promise<TicketView> {
+    const { cluster, store, id: snapshot } = await this.access.find(caller, reference, scope);
+    const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
+    await this.redisMonitor.run(() =>
+      emitEvent(this.redis, 'ticket.issued', { ...content, purpose, approvedBy }),
+    );
+    const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
+    return {
+      ticket: await this.#tokens.seal(content, expiresAt),
+      expiresAt: new Date(expiresAt).toISOString(),
+    };
+  }
+
+  /** Sends the ticket's restore point. A download that has started continues after the ticket expires. */
+  async redeem(ticket: string, request: Request, response: Response): Promise<void> {
+    const content = (await this.#tokens.open(ticket)) as TicketContent | undefined;
+    if (content === undefined) {
+      throw new PlatformError('auth.unauthenticated', 'The ticket is missing, invalid or expired.', {
+        advice:
+          'Send a new ticket in the header X-Kloset-Ticket. API replicas accept each other’s tickets only if definitions.signingKeyFile is set.',
+      });
+    }
+    const { requestedBy, cluster, store, snapshot, revision, prefix } = content;
+    const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
+    const query = { cluster, store, revision, prefix, base64: false };
+    await this.downloads.send(holder, snapshot, query, request, response);
+  }
+}
