@@ -101,6 +101,7 @@ const layers = [
     sourceTag: 'layer:controller',
     onlyDependOnLibsWithTags: [
       'layer:base',
+      'layer:hosts',
       'layer:kubernetes',
       'layer:client',
       'layer:platform',
@@ -122,6 +123,7 @@ const layers = [
     sourceTag: 'layer:app',
     onlyDependOnLibsWithTags: [
       'layer:base',
+      'layer:client',
       'layer:storage',
       'layer:etcd',
       'layer:kloset',

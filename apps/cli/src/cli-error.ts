@@ -1,6 +1,10 @@
 import { KlosetError } from '@etcd-kloset/errors';
 
 type CliErrorCode =
+  /** The Job of a RestoreRun could not download its restore point. */
+  | 'restore-job.download-failed'
+  /** The data that the Job of a RestoreRun wrote or checked is not the planned one. */
+  | 'restore-job.not-verified'
   /** No key matches the selection. */
   | 'export.nothing'
   | 'export.folder-not-empty'

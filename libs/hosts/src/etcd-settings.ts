@@ -52,7 +52,7 @@ export async function effectiveSettings(
 /**
  * Merges flags and variables as etcd does: a flag overrides its variable, and an empty variable is ignored.
  */
-function parseCommandSettings({ args, variables }: StartedCommand): EtcdSettings {
+export function parseCommandSettings({ args, variables }: Omit<StartedCommand, 'program'>): EtcdSettings {
   const settings = new Map<string, string>();
   for (const [name, value] of variables) {
     if (name.startsWith('ETCD_') && value !== '') {

@@ -5,6 +5,7 @@
 
 export { findApiServerPod } from './api-server.ts';
 export { HostError } from './errors.ts';
+export { type EtcdContainer, findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
 export { findApiServer, findHost } from './find-host.ts';
 export { type HostFiles, resolveHostPath, isOnHost, listHostFolder } from './host-files.ts';
@@ -16,4 +17,5 @@ export {
   describeProcessesUsing,
 } from './processes.ts';
 export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './rancher.ts';
+export { isUnresolved } from './shell-commands.ts';
 export { kubeletFolder, readManifestFolder } from './static-pods.ts';

@@ -75,4 +75,5 @@ export {
   skipChangedKeys,
   type WriteBackPlan,
 } from './write-back/plan-write-back.ts';
-export { leaseTtl, writeBack, type WriteOutcome } from './write-back/write-back.ts';
+export { replacePrefix } from './write-back/replace-prefix.ts';
+export { leaseTtl, withExpiredLeases, writeBack, type WriteOutcome } from './write-back/write-back.ts';

@@ -19,4 +19,12 @@ export { type KnownTypes } from './objects/served-version.ts';
 export { resolveObjectName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';
 export { parseCustomResource, type Resource } from './keys/resources.ts';
+export type {
+  EtcdAccess,
+  FillVolumeTask,
+  ReplacePrefixTask,
+  RestoreTask,
+  TicketSource,
+  VerifyClusterTask,
+} from './restore-task.ts';
 export { toYaml } from './to-yaml.ts';

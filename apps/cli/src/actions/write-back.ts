@@ -20,6 +20,7 @@ import {
   writeBack as writeKeys,
   type WriteBackPlan,
   type WriteOutcome,
+  withExpiredLeases,
 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { storedLeases, revisionRange } from '@etcd-kloset/restore';
@@ -95,7 +96,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || objects.length > 0);
-      const leases = attachesLeases ? await loadLeaseTtls(snapshot, objects) : undefined;
+      const leases = attachesLeases ? withExpiredLeases(await storedLeases(snapshot), objects) : undefined;
       const facts = { then, now, summary, plan, leases, objects, endpoints: options.endpoints };
       const preview = formatPreview(facts);
       refuseKubernetesObjects(facts, invocation);
@@ -222,24 +223,6 @@ async function planRemainingWrites(
   } finally {
     await seen.close();
   }
-}
-
-/** The TTL for a Kubernetes object whose lease had already expired when the snapshot was taken. */
-const EXPIRED_LEASE_TTL_SECONDS = 60;
-
-/**
- * Returns the TTL in seconds of each lease, by id. Kubernetes uses leases for objects that must expire, such
- * as events and API server addresses. Without a lease, clients would be sent to such an address indefinitely.
- */
-async function loadLeaseTtls(
-  snapshot: OpenedSnapshot,
-  objects: readonly KeyPair[],
-): Promise<ReadonlyMap<bigint, number>> {
-  const ids = objects.flatMap(({ then }) => (then === undefined || then.lease === 0n ? [] : [then.lease]));
-  return new Map([
-    ...ids.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const),
-    ...(await storedLeases(snapshot)),
-  ]);
 }
 
 /**

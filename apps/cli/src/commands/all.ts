@@ -24,6 +24,7 @@ import { moments } from './restore-points.ts';
 import { recover, recoverAgent } from './recover.ts';
 import { repair } from './repair.ts';
 import { restore } from './restore.ts';
+import { restoreJob } from './restore-job.ts';
 import { show } from './show.ts';
 import { snapshots } from './snapshots.ts';
 import { stats } from './stats.ts';
@@ -51,6 +52,7 @@ export const shownCommands: readonly CommandDefinition[] = [
 export const allCommands: readonly CommandDefinition[] = [
   ...shownCommands,
   recoverAgent,
+  restoreJob,
   unpin,
   stats,
   alias('moments', moments),

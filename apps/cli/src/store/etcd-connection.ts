@@ -138,7 +138,7 @@ async function resolveAuth(
   return { user, password: await way.read!() };
 }
 
-async function readPassword(file: string, report: Report): Promise<string> {
+export async function readPassword(file: string, report: Report): Promise<string> {
   const { passphrase, warnings } = await readPassphraseFile(file, 'password file');
   warnings.forEach(report.warn);
   return passphrase;

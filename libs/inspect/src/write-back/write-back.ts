@@ -234,3 +234,18 @@ export function leaseTtl(lease: bigint, leases: ReadonlyMap<bigint, number>): nu
   const ttl = leases.get(lease) ?? 0;
   return ttl > 0 ? ttl : LEASE_SECONDS;
 }
+
+/** The TTL for a Kubernetes object whose lease had already expired when the snapshot was taken. */
+const EXPIRED_LEASE_TTL_SECONDS = 60;
+
+/**
+ * Adds a short TTL for each lease of these Kubernetes objects that the snapshot lacks. Kubernetes uses leases for objects that must
+ * expire, such as events and API server addresses. Without a lease, clients would be sent to such an address indefinitely.
+ */
+export function withExpiredLeases(
+  stored: ReadonlyMap<bigint, number>,
+  objects: readonly KeyPair[],
+): ReadonlyMap<bigint, number> {
+  const ids = objects.flatMap(({ then }) => (then === undefined || then.lease === 0n ? [] : [then.lease]));
+  return new Map([...ids.map((id) => [id, EXPIRED_LEASE_TTL_SECONDS] as const), ...stored]);
+}

@@ -47,7 +47,8 @@ export async function checkEtcd(
   }
 }
 
-async function compareMembers(client: EtcdClient, ownName: string): Promise<Check> {
+/** Checks that all voters answer, have no alarm, and have the same hash as the named one. */
+export async function compareMembers(client: EtcdClient, ownName: string): Promise<Check> {
   const voters = (await client.members()).filter(({ isLearner }) => !isLearner);
   const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
   const silent = voters.filter((_, at) => statuses[at] === undefined);

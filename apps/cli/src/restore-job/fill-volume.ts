@@ -1,0 +1,39 @@
+import { chmod, mkdir, readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
+import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
+import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
+import { isRefusal } from '../recover/check-member.ts';
+import { downloadWithTicket } from './download-with-ticket.ts';
+import { type JobContext, toConnection } from './job-context.ts';
+
+/** Creates a member's data directory. A volume that already holds data is refused, not overwritten. */
+export async function fillVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
+  const { report, signal } = context;
+  await requireAcceptedCredentials({ ...(await toConnection(task.etcd, context)), signal });
+  const created = await mkdir(task.dataDir, { recursive: true });
+  const plan = await planFileRestore({ ...task, signal });
+  const file = await downloadWithTicket(task.source, context);
+  await restoreFileToDataDir({ file, hasChecksum: true }, plan, {
+    note: report.note,
+    warn: report.warn,
+    signal,
+  });
+  if (task.shareFiles) await shareTree(created ?? path.join(task.dataDir, 'member'));
+  return `${plan.tool.program} ${plan.tool.version} created the data directory of ${task.name}`;
+}
+
+/** The restored cluster is verified with these credentials. An etcd that is down is no reason to stop, but one that rejects them is. */
+async function requireAcceptedCredentials(connection: EtcdConnection): Promise<void> {
+  try {
+    (await connectEtcd(connection)).close();
+  } catch (error) {
+    if (!(error instanceof EtcdError) || isRefusal(error)) throw error;
+  }
+}
+
+async function shareTree(folder: string): Promise<void> {
+  await chmod(folder, 0o777);
+  for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }))
+    await chmod(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o777 : 0o666);
+}

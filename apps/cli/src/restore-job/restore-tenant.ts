@@ -1,0 +1,41 @@
+import { formatKey, replacePrefix } from '@etcd-kloset/inspect';
+import { type ReplacePrefixTask } from '@etcd-kloset/kubernetes';
+import { CliError } from '../cli-error.ts';
+import { plural } from '../output/format.ts';
+import { downloadWithTicket } from './download-with-ticket.ts';
+import { type JobContext, toConnection } from './job-context.ts';
+
+/** @throws CliError `restore-job.not-verified` unless the tenant's keys end up equal to the restore point */
+export async function restoreTenant(
+  { source, etcd, prefix, mode }: ReplacePrefixTask,
+  context: JobContext,
+): Promise<string> {
+  const file = await downloadWithTicket(source, context).catch((error: unknown) => {
+    const hadNoKeys = error instanceof CliError && error.context['apiCode'] === 'look.no-such-key';
+    if (mode !== 'undo' || !hadNoKeys) throw error;
+    return undefined;
+  });
+  const options = { dryRun: mode === 'check', signal: context.signal };
+  const { written, differing } = await replacePrefix(
+    file,
+    await toConnection(etcd, context),
+    Buffer.from(prefix),
+    options,
+  );
+  const [first] = differing;
+  if (first !== undefined) {
+    throw new CliError(
+      'restore-job.not-verified',
+      `after writing, ${plural(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(first.latin1)}`,
+      {
+        advice: `Stop every client that writes below ${prefix}. A value may also exceed etcd's --max-request-bytes.`,
+      },
+    );
+  }
+  const created = written.filter(({ now }) => now === undefined).length;
+  const deleted = written.filter(({ then }) => then === undefined).length;
+  const overwritten = written.length - created - deleted;
+  return mode === 'check'
+    ? `${created} keys to create, ${overwritten} to overwrite, ${deleted} to delete`
+    : `${created} keys created, ${overwritten} overwritten, ${deleted} deleted; all keys equal the restore point`;
+}

@@ -1,0 +1,75 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
+import { type VerifyClusterTask } from '@etcd-kloset/kubernetes';
+import { computeClusterId, parseInitialCluster } from '@etcd-kloset/restore';
+import { CliError } from '../cli-error.ts';
+import { disarmRestoredAlarms } from '../recover/check-member.ts';
+import { compareMembers } from '../recover/checks/etcd-check.ts';
+import { type JobContext, toConnection } from './job-context.ts';
+
+const RETRY_DELAY_MS = 500;
+/** Members are still starting, so a short timeout and another attempt are faster than waiting. */
+const CALL_TIMEOUT_MS = 3000;
+
+type Verdict = { readonly status: 'passed' | 'pending' | 'failed'; readonly detail: string };
+
+/**
+ * Waits until the planned members serve as one cluster with equal hashes. The cluster id derives from the restore's own token, so
+ * it also shows that no member started from other data.
+ *
+ * @throws CliError `restore-job.not-verified`
+ */
+export async function verifyRestoredCluster(task: VerifyClusterTask, context: JobContext): Promise<string> {
+  const { signal } = context;
+  const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
+  const connection = { ...(await toConnection(task.etcd, context)), ...timeouts, signal };
+  const deadline = performance.now() + task.timeoutSeconds * 1000;
+  for (;;) {
+    const { status, detail } = await checkCluster(task, connection, context).catch(
+      (error: unknown): Verdict => {
+        if (!(error instanceof EtcdError) || signal.aborted) throw error;
+        return {
+          status: error.code === 'etcd.different-clusters' ? 'failed' : 'pending',
+          detail: error.message,
+        };
+      },
+    );
+    if (status === 'passed') return detail;
+    if (status === 'failed' || performance.now() > deadline) {
+      throw new CliError('restore-job.not-verified', `the restored cluster cannot be verified: ${detail}`, {
+        advice: 'Check that the members can reach each other, and that nothing else changes the StatefulSet.',
+      });
+    }
+    await sleep(RETRY_DELAY_MS, undefined, { signal });
+  }
+}
+
+async function checkCluster(
+  { initialCluster, initialClusterToken }: VerifyClusterTask,
+  connection: EtcdConnection,
+  { report }: JobContext,
+): Promise<Verdict> {
+  const planned = parseInitialCluster(initialCluster);
+  const clusterId = computeClusterId(planned, initialClusterToken);
+  const client = await connectEtcd(connection);
+  try {
+    if (client.clusterId !== clusterId)
+      return {
+        status: 'failed',
+        detail: `etcd has the cluster id ${client.clusterId} instead of ${clusterId}`,
+      };
+    await client.linearizableRevision();
+    const members = await client.members();
+    const [names, wanted] = [members.map(({ name }) => name), [...planned.keys()]].map((list) =>
+      list.sort().join(', '),
+    );
+    if (names !== wanted)
+      return { status: 'pending', detail: `etcd has the members ${names!} instead of ${wanted!}` };
+    const alarms = (await client.alarms()).map(({ type }) => type);
+    await disarmRestoredAlarms(client, members, alarms, report);
+    const { status, detail } = await compareMembers(client, members[0]!.name);
+    return { status: status === 'passed' ? 'passed' : 'pending', detail };
+  } finally {
+    client.close();
+  }
+}

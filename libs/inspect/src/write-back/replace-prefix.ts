@@ -1,0 +1,97 @@
+import { open } from 'node:fs/promises';
+import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
+import { PipelineError } from '@etcd-kloset/pipeline';
+import { parseLeaseTtls } from '@etcd-kloset/restore';
+import { type KeyView, latin1 } from '../keys/key-view.ts';
+import { viewCluster } from '../keys/view-cluster.ts';
+import { viewFile } from '../keys/view-file.ts';
+import { type KeyPair, pairKeys, planWriteBack } from './plan-write-back.ts';
+import { withExpiredLeases, writeBack } from './write-back.ts';
+
+interface ReplaceOptions {
+  /** Only finds the differences. */
+  readonly dryRun?: boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Replaced {
+  /** The keys that were created, overwritten or deleted. */
+  readonly written: readonly KeyPair[];
+  /** The keys that still differed when the cluster was read again. Another client wrote them, or they are too large. */
+  readonly differing: readonly KeyPair[];
+}
+
+/**
+ * Makes the keys with a prefix in a live cluster equal to those in a snapshot file, with their leases, and compares them again.
+ * It touches no other key, and can be repeated after an interruption.
+ *
+ * @param file undefined deletes all keys with the prefix
+ * @throws EtcdError; PipelineError `import.damaged`, and what `viewFile` throws
+ */
+export async function replacePrefix(
+  file: string | undefined,
+  connection: EtcdConnection,
+  prefix: Uint8Array,
+  { dryRun = false, signal }: ReplaceOptions = {},
+): Promise<Replaced> {
+  const source = file === undefined ? NO_KEYS : await viewFile(file, { signal, warn: refuseCorruptFile });
+  try {
+    const written = await findDifferences(source, connection, prefix, signal);
+    if (dryRun) return { written, differing: [] };
+    const leases = withExpiredLeases(file === undefined ? new Map() : await readLeaseTtls(file), written);
+    const client = await connectEtcd(connection);
+    try {
+      await writeBack(client, source, written, { leases, told: () => undefined, signal });
+    } finally {
+      client.close();
+    }
+    const remaining = await findDifferences(source, connection, prefix, signal);
+    // A key whose lease has expired in the meantime is rightly missing.
+    return {
+      written,
+      differing: remaining.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
+    };
+  } finally {
+    await source.close();
+  }
+}
+
+async function findDifferences(
+  source: KeyView,
+  connection: EtcdConnection,
+  prefix: Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<readonly KeyPair[]> {
+  const live = await viewCluster(connection, { signal });
+  try {
+    const pairs = await pairKeys(source, live, [{ key: prefix, isPrefix: true }], signal);
+    const choices = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
+    return (await planWriteBack(source, live, pairs, choices)).writes;
+  } finally {
+    await live.close();
+  }
+}
+
+async function readLeaseTtls(file: string): Promise<ReadonlyMap<bigint, number>> {
+  await using handle = await open(file);
+  for (const bucket of BoltFile.open(fileSource(handle.fd, (await handle.stat()).size)).buckets()) {
+    if (latin1(bucket.name) !== 'lease') continue;
+    return parseLeaseTtls(
+      Array.from(bucket.rows(), ({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) })),
+    );
+  }
+  return new Map();
+}
+
+function refuseCorruptFile(reason: string): never {
+  throw new PipelineError('import.damaged', reason, { advice: 'Download the file again.' });
+}
+
+const NO_KEYS: KeyView = {
+  ...{ title: 'an empty database', revision: 1, compactRevision: 0, kubernetes: [] },
+  entries: () => ReadableStream.from([]),
+  read: () => Promise.resolve(),
+  versions: () => Promise.resolve([]),
+  close: () => Promise.resolve(),
+};

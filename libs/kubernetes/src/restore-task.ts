@@ -1,0 +1,62 @@
+/* The controller passes a task as JSON to `etcd-kloset restore-job`. Tasks name files, and contain no secret. */
+
+export type RestoreTask = (FillVolumeTask | VerifyClusterTask | ReplacePrefixTask) & {
+  /** Receives one sentence about a successful task. */
+  readonly resultFile?: string;
+};
+
+/** Where a Job downloads its restore point. */
+export interface TicketSource {
+  readonly apiUrl: string;
+  /** The controller renews the ticket in this file while the Job runs. */
+  readonly ticketFile: string;
+  /** A folder with space for the snapshot file. */
+  readonly scratchFolder: string;
+}
+
+export interface EtcdAccess {
+  readonly endpoints: readonly string[];
+  readonly tls?: {
+    readonly caFile?: string;
+    readonly certFile?: string;
+    readonly keyFile?: string;
+    readonly serverName?: string;
+  };
+  readonly auth?: { readonly user: string; readonly passwordFile: string };
+}
+
+/** The identity of the restored cluster, in the formats of etcd's flags. */
+interface NewCluster {
+  readonly initialCluster: string;
+  readonly initialClusterToken: string;
+}
+
+/** Creates one member's data directory on a new volume. */
+export interface FillVolumeTask extends NewCluster {
+  readonly task: 'fill-volume';
+  readonly source: TicketSource;
+  /** Only used to find out early whether etcd rejects the credentials. */
+  readonly etcd: EtcdAccess;
+  readonly name: string;
+  readonly dataDir: string;
+  readonly bumpRevision: number;
+  /** Set if etcd's user id is unknown. The files are then accessible to every user of the volume. */
+  readonly shareFiles: boolean;
+}
+
+/** Waits until exactly the planned members form the new cluster and have equal hashes. */
+export interface VerifyClusterTask extends NewCluster {
+  readonly task: 'verify-cluster';
+  readonly etcd: EtcdAccess;
+  readonly timeoutSeconds: number;
+}
+
+/** Makes the keys with a prefix equal to those of the restore point. */
+export interface ReplacePrefixTask {
+  readonly task: 'replace-prefix';
+  readonly source: TicketSource;
+  readonly etcd: EtcdAccess;
+  readonly prefix: string;
+  /** `check` writes nothing. `undo` also accepts a restore point without any such key, and then deletes them all. */
+  readonly mode: 'check' | 'write' | 'undo';
+}
