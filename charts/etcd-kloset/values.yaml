@@ -308,7 +308,7 @@ follower:
     limits: { memory: 512Mi, ephemeral-storage: 960Mi }
   spoolSize: 64Mi
 
-# Reconciles BackupTarget and BackupRun resources: see docs/services/controller.md.
+# Reconciles BackupTarget, BackupRun and RestoreRun resources: see docs/services/controller.md.
 controller:
   enabled: false
   replicaCount: 1
@@ -332,6 +332,11 @@ controller:
     discover: []
   # The namespaces in which the controller may read Secrets. They must exist. Default: all namespaces.
   secretNamespaces: []
+  # RestoreRun resources: see docs/services/restore-run.md. They need Kubernetes 1.30 or later, and ownerKey.mountInApi.
+  restores:
+    enabled: false
+    # The namespaces in which the controller may run Jobs, stop workloads and swap claims. They must exist. Default: all namespaces.
+    namespaces: []
   # The ports of the Kubernetes API server, for the network policy.
   kubernetesPorts: [443, 6443]
   resources:

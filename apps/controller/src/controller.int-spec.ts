@@ -46,6 +46,7 @@ describe('reconciling BackupTargets and BackupRuns', () => {
       labels: {},
       retentions: [],
       allowedEndpoints: [],
+      allowRestores: false,
       maxClusters,
     };
     targets = new TargetReconciler({

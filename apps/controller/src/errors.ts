@@ -7,6 +7,8 @@ type ControllerErrorCode =
   | 'controller.not-configured'
   /** The kubeconfig is unreadable or incomplete, or its credentials cannot be obtained. */
   | 'controller.bad-kubeconfig'
+  /** The controller no longer holds the Lease of a restore. */
+  | 'controller.lease-expired'
   /** The Kubernetes API server did not respond. */
   | 'kubernetes.unreachable'
   /** The Kubernetes API server responded with an error status. */
@@ -26,6 +28,15 @@ export class KubeApiError extends ControllerError {
 
 export function hasKubeStatus(error: unknown, status: number): boolean {
   return error instanceof KubeApiError && error.status === status;
+}
+
+/** Whether Kubernetes refused to create an object because its namespace is being deleted. */
+export function isNamespaceTerminating(error: unknown): boolean {
+  return (
+    error instanceof KubeApiError &&
+    error.status === 403 &&
+    error.message.includes('because it is being terminated')
+  );
 }
 
 /** Joins an error's message and its advice into one line. */

@@ -9,7 +9,7 @@ import {
   type Logger,
   readSecretSync,
 } from '@etcd-kloset/platform';
-import { type KlosetApi, createKlosetApi } from './api/kloset-api.ts';
+import { type KlosetApi, createKlosetApi, type RestoreApi } from './api/kloset-api.ts';
 import { type Skipped } from './discovery/find-targets.ts';
 import { Discovery } from './discovery/discovery.ts';
 import { ControllerError } from './errors.ts';
@@ -19,6 +19,7 @@ import { watchManagementCluster } from './management-cluster.ts';
 import { RunReconciler } from './runs/run-reconciler.ts';
 import { LegacySecrets } from './legacy-secrets.ts';
 import { TargetReconciler } from './targets/target-reconciler.ts';
+import { startRestoreReconciler } from './restores/restore-reconciler.ts';
 
 /** A round also starts whenever a resource is created, changed or deleted. */
 const TARGETS_INTERVAL_MS = 15_000;
@@ -70,6 +71,14 @@ export function openController({
     throw new ControllerError('controller.not-configured', 'The controller has no API key.', {
       advice: 'Set controller.apiKeyFile. See docs/services/controller.md for how to create the key.',
     });
+  if (config.restores.enabled && config.restores.image === undefined)
+    throw new ControllerError(
+      'controller.not-configured',
+      'Restores are enabled, but their Jobs have no image.',
+      {
+        advice: 'Set controller.restores.image.',
+      },
+    );
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
   const api = createKlosetApi(config.apiUrl, apiKey);
   const home = openHomeCluster(config);
@@ -114,7 +123,7 @@ interface ManagementOptions {
   readonly name: string | undefined;
   readonly kube: KubeClient;
   readonly config: ControllerConfig;
-  readonly api: KlosetApi;
+  readonly api: KlosetApi & RestoreApi;
   readonly apiKey: string;
   readonly log: Logger;
 }
@@ -172,6 +181,9 @@ function startReconcileLoops({
   });
   const runs = keepRunning(task('runs', RUNS_INTERVAL_MS), () => runReconciler.round());
   const discoveryLoop = keepRunning(task('discovery', DISCOVERY_INTERVAL_MS), () => discovery.round());
+  const restores = config.restores.enabled
+    ? startRestoreReconciler({ config, api, kube, management: name }, log)
+    : undefined;
   return {
     state: () => ({
       name,
@@ -181,7 +193,7 @@ function startReconcileLoops({
       skipped: discovery.skipped,
     }),
     async stop() {
-      await Promise.all([targets.stop(), runs.stop(), discoveryLoop.stop()]);
+      await Promise.all([targets.stop(), runs.stop(), discoveryLoop.stop(), restores?.stop()]);
       await management.stop();
     },
   };

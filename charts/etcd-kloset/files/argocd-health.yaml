@@ -1,4 +1,4 @@
-# Health checks that make Argo CD wait for a BackupRun or a BackupTarget, and fail when one fails. Add them with:
+# Health checks that make Argo CD wait for a BackupRun, a BackupTarget or a RestoreRun, and fail when one fails. Add them with:
 #
 #   kubectl --namespace argocd patch configmap argocd-cm --patch-file argocd-health.yaml
 data:
@@ -19,3 +19,4 @@ data:
     end
     return health
   resource.customizations.health.etcd-kloset.io_BackupTarget: *health
+  resource.customizations.health.etcd-kloset.io_RestoreRun: *health

@@ -8,6 +8,7 @@ so every template includes this first. Including it again changes nothing.
 {{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" }}
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
+{{- include "etcd-kloset.setDefault" (list $values.controller "restores" dict) }}
 {{- $hasSetup := not (empty $values.setup.recipient) }}
 {{- $needsVolume := or (not $hasSetup) (not (empty (include "etcd-kloset.hasStore" (dict "root" . "kind" "local")))) }}
 {{- include "etcd-kloset.setDefault" (list $values.persistence "enabled" $needsVolume) }}

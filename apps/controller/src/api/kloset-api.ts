@@ -6,15 +6,24 @@ import {
   createClient,
   itemsOf,
   type KlosetClient,
+  ApiProblem,
 } from '@etcd-kloset/client';
 
 type Schemas = components['schemas'];
 export type ClusterView = Schemas['Cluster'];
 export type ClusterProbe = Schemas['ClusterProbe'];
 export type JobView = Schemas['Job'];
+export type TicketRequest = Schemas['TicketRequest'];
+
+interface RestorePlanQuery extends Pick<TicketRequest, 'cluster' | 'store' | 'revision' | 'prefix'> {
+  readonly time?: string | undefined;
+  readonly aboveRevision: number;
+}
 
 const PAGE_SIZE = '200';
 const TIMEOUT_MS = 60_000;
+/** Planning a restore may replay a long change log. */
+const PLAN_TIMEOUT_MS = 600_000;
 const LONGEST_WAIT_MS = 60_000;
 
 /** The operations of the public etcd-kloset REST API that the controller uses. */
@@ -39,8 +48,27 @@ export interface KlosetApi {
   snapshotLabels(cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>>;
 }
 
-export function createKlosetApi(url: string, key: string): KlosetApi {
-  const client: KlosetClient = createClient({ url, key, fetch: fetchWithRateLimitRetry });
+/** The operations that a RestoreRun needs. */
+export interface RestoreApi extends Pick<KlosetApi, 'backUp' | 'job' | 'cluster'> {
+  planRestore(snapshot: string, query: RestorePlanQuery): Promise<Schemas['RestorePlan']>;
+  issueTicket(snapshot: string, request: TicketRequest): Promise<Schemas['Ticket']>;
+}
+
+/** API error codes that are temporary, although their HTTP status is 4xx. */
+const TEMPORARY_ERROR_CODES: readonly string[] = ['idempotency.under-way', 'auth.unauthenticated'];
+
+/** Whether the API refused a request for good, so that repeating it cannot help. */
+export function isFinalApiError(error: unknown): error is ApiProblem & { readonly code: string } {
+  if (!(error instanceof ApiProblem) || error.code === undefined) return false;
+  return error.status >= 400 && error.status < 429 && !TEMPORARY_ERROR_CODES.includes(error.code);
+}
+
+export function createKlosetApi(url: string, key: string): KlosetApi & RestoreApi {
+  const client: KlosetClient = createClient({
+    url,
+    key,
+    fetch: (request) => fetchWithRateLimitRetry(request),
+  });
   const clusterParams = (cluster: string) => ({ path: { cluster } });
   return {
     async clusters(labels) {
@@ -83,6 +111,15 @@ export function createKlosetApi(url: string, key: string): KlosetApi {
       const params = { path: { snapshot }, query: { cluster } };
       return (await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }))).labels;
     },
+    planRestore: (snapshot, query) =>
+      bodyOf(
+        client.GET('/v1/snapshots/{snapshot}/restore-plan', {
+          params: { path: { snapshot }, query },
+          fetch: (request) => fetchWithRateLimitRetry(request, PLAN_TIMEOUT_MS),
+        }),
+      ),
+    issueTicket: (snapshot, body) =>
+      bodyOf(client.POST('/v1/snapshots/{snapshot}/tickets', { params: { path: { snapshot } }, body })),
   };
 }
 
@@ -90,9 +127,9 @@ export function createKlosetApi(url: string, key: string): KlosetApi {
  * Retries after HTTP 429, honouring Retry-After. Creating many resources at once can exceed the API's rate
  * limit.
  */
-async function fetchWithRateLimitRetry(request: Request): Promise<Response> {
+async function fetchWithRateLimitRetry(request: Request, timeoutMs = TIMEOUT_MS): Promise<Response> {
   for (;;) {
-    const answer = await fetch(request.clone(), { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const answer = await fetch(request.clone(), { signal: AbortSignal.timeout(timeoutMs) });
     const seconds = Number(answer.headers.get('retry-after'));
     if (answer.status !== 429 || !(seconds > 0)) return answer;
     await answer.body?.cancel();

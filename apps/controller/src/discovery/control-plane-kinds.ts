@@ -1,6 +1,11 @@
 import { type ControllerConfig } from '@etcd-kloset/platform';
 import { type KubeObject } from '../kube/kube-object.ts';
 import { type SecretEntry } from '../resources/backup-target.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { type StatefulSet } from '../kube/workloads.ts';
+import { planHyperShiftRestore } from '../restores/products/hypershift.ts';
+import { planDataStoreRestore } from '../restores/products/kamaji.ts';
+import { findOwner, isOwnedBy, type ProductSteps } from '../restores/products/product-steps.ts';
 
 export type DiscoveredKind = ControllerConfig['discover'][number]['kind'];
 
@@ -45,6 +50,15 @@ interface Kind {
   readonly includes?: (object: ControlPlaneObject) => boolean;
   /** Returns how to connect to the object's etcd, or a string with the reason why it cannot be backed up. */
   readonly find: (object: ControlPlaneObject) => EtcdConnection | string;
+  /**
+   * Returns what a RestoreRun must pause and stop for this etcd StatefulSet, a string with the reason why it cannot be restored
+   * safely, or undefined if it does not belong to this product.
+   */
+  readonly restore?: (
+    set: StatefulSet,
+    kube: KubeRequests,
+    isOwnEndpoint: (endpoint: string) => boolean,
+  ) => Promise<ProductSteps | undefined> | string | undefined;
 }
 
 const entry = (secretName: string, key: string): SecretEntry => ({ secretName, key });
@@ -54,10 +68,24 @@ const CLIENT_PORT = 2379;
 const MAX_ENDPOINTS = 50;
 const STATEFUL_SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', plural: 'statefulsets' };
 
-/** The supported kinds of hosted control plane, and how to find the etcd of each. */
+const SEE_MANUAL = 'See docs/services/hosted-control-planes.md.';
+
+function refuseOwnedBy(group: string, reason: string): Kind['restore'] {
+  return (set) => (isOwnedBy(set, group) ? `${reason} ${SEE_MANUAL}` : undefined);
+}
+
+function cannotPause(operator: string): string {
+  return `${operator} manages this etcd, and cannot be paused for one cluster.`;
+}
+
+/** The supported kinds of hosted control plane, and how to find and restore the etcd of each. */
 export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   kamaji: {
     ...{ apiVersion: 'kamaji.clastix.io/v1alpha1', kind: 'DataStore', plural: 'datastores' },
+    restore: (set, kube, isOwnEndpoint) =>
+      findOwner(set) === undefined
+        ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.find)
+        : undefined,
     find({ spec }) {
       const reference = (...path: string[]): Fields | undefined =>
         getObject(spec, 'tlsConfig', ...path, 'secretReference');
@@ -84,6 +112,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   hypershift: {
     ...{ apiVersion: 'hypershift.openshift.io/v1beta1', kind: 'HostedControlPlane' },
     plural: 'hostedcontrolplanes',
+    restore: (set, kube) =>
+      isOwnedBy(set, 'hypershift.openshift.io')
+        ? planHyperShiftRestore(kube, set, KINDS.hypershift.find)
+        : undefined,
     find({ metadata, spec }) {
       const namespace = metadata.namespace!;
       const etcd = getObject(spec, 'etcd');
@@ -110,6 +142,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'etcd-druid': {
     ...{ apiVersion: 'druid.gardener.cloud/v1alpha1', kind: 'Etcd', plural: 'etcds' },
+    restore: refuseOwnedBy(
+      'druid.gardener.cloud',
+      "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
+    ),
     find({ metadata: { name, namespace = '' }, spec }) {
       const etcd = getObject(spec, 'etcd');
       const port = (etcd?.['clientPort'] as number | undefined) ?? CLIENT_PORT;
@@ -129,6 +165,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   k0smotron: {
     ...STATEFUL_SET,
     selector: 'component=etcd',
+    restore: refuseOwnedBy('k0smotron.io', cannotPause('k0smotron')),
     // A label `app` on the k0smotron Cluster replaces k0smotron's own.
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
@@ -146,6 +183,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   vcluster: {
     ...STATEFUL_SET,
     selector: 'app=vcluster-etcd',
+    restore: ({ metadata }) =>
+      metadata.labels?.['app'] === 'vcluster-etcd'
+        ? `vCluster deletes restored pods when it starts, unless its own restore has reset them. ${SEE_MANUAL}`
+        : undefined,
     find: (set) =>
       locateLabelledStatefulSet(set, 'release', (name) => ({
         ca: entry(`${name}-certs`, 'etcd-ca.crt'),
@@ -155,6 +196,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'etcd-operator': {
     ...{ apiVersion: 'operator.etcd.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
+    restore: refuseOwnedBy('operator.etcd.io', cannotPause('etcd-operator')),
     find({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
       // certificates.
@@ -184,6 +226,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'aenix-etcd-operator': {
     ...{ apiVersion: 'etcd.aenix.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
+    restore: refuseOwnedBy('etcd.aenix.io', cannotPause("Ænix's operator")),
     find({ metadata: { name, namespace = '' }, spec }) {
       const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
       const host = `${service}.${namespace}.svc:${CLIENT_PORT}`;

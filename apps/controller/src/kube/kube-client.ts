@@ -3,7 +3,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { HttpMethod, type KubeConfig, RequestContext, Watch } from '@kubernetes/client-node';
 import { type Dispatcher, getGlobalDispatcher } from 'undici';
-import { ControllerError, KubeApiError } from '../errors.ts';
+import { ControllerError, KubeApiError, hasKubeStatus } from '../errors.ts';
 import { type KubeList } from './kube-object.ts';
 import { type KubeconfigSource } from './kubeconfig.ts';
 
@@ -28,6 +28,12 @@ interface SignedIn {
   readonly headers: Readonly<Record<string, string>>;
   until: number;
 }
+
+/** The requests of a {@link KubeClient}, for code that may get a restricted one. */
+export type KubeRequests = Pick<
+  KubeClient,
+  'get' | 'find' | 'list' | 'create' | 'replace' | 'patch' | 'removeIfPresent'
+>;
 
 /** A minimal client for the Kubernetes REST API. Objects are addressed by their API paths. */
 export class KubeClient {
@@ -59,6 +65,21 @@ export class KubeClient {
 
   get<Answer>(path: string): Promise<Answer> {
     return this.#call('GET', path);
+  }
+
+  /** Like `get`, but returns undefined if the object does not exist. */
+  find<Answer>(path: string): Promise<Answer | undefined> {
+    return this.get<Answer>(path).catch(ignoreNotFound);
+  }
+
+  /** Applies a JSON merge patch (RFC 7386). */
+  patch<Answer>(path: string, patch: object): Promise<Answer> {
+    return this.#call('PATCH', path, patch);
+  }
+
+  /** @param options Kubernetes' DeleteOptions */
+  async removeIfPresent(path: string, options?: object): Promise<void> {
+    await this.#call('DELETE', path, options).catch(ignoreNotFound);
   }
 
   create<Answer>(path: string, object: object): Promise<Answer> {
@@ -108,7 +129,11 @@ export class KubeClient {
       const { origin, pathname, search } = new URL(server + path);
       answer = await dispatcher.request({
         ...{ origin, path: pathname + search, method },
-        headers: { ...headers, accept: 'application/json', 'content-type': 'application/json' },
+        headers: {
+          ...headers,
+          accept: 'application/json',
+          'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+        },
         body: body === undefined ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
@@ -179,6 +204,11 @@ async function authenticate(config: KubeConfig, request: RequestContext): Promis
       { advice: 'Check the user of the kubeconfig, and the files that it names.', retryable: true, cause },
     );
   }
+}
+
+function ignoreNotFound(error: unknown): undefined {
+  if (!hasKubeStatus(error, 404)) throw error;
+  return undefined;
 }
 
 async function closeDispatcher(signedIn: SignedIn | undefined): Promise<void> {

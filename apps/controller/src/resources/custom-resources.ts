@@ -1,5 +1,14 @@
 import { configurationJsonSchema } from '@etcd-kloset/platform';
-import { GROUP, VERSION } from './api-group.ts';
+import {
+  buildCrd,
+  column,
+  CONDITIONS,
+  integer,
+  object,
+  OBSERVED_GENERATION,
+  text,
+  time,
+} from './crd-schema.ts';
 import { toStructuralSchema, withDescriptions } from './structural-schema.ts';
 import { DEFINITION, type Schema, defaultSecretKey, withSecretReferences } from './target-schema.ts';
 
@@ -33,42 +42,7 @@ export function customResources(): object[] {
   ];
 }
 
-const text = (description?: string): Schema => ({
-  type: 'string',
-  ...(description === undefined ? {} : { description }),
-});
-const time = (description?: string): Schema => ({ ...text(description), format: 'date-time' });
-const integer = (description?: string): Schema => ({
-  ...text(description),
-  type: 'integer',
-  format: 'int64',
-});
-const object = (properties: Record<string, Schema>, more: object = {}): Schema => ({
-  type: 'object',
-  properties,
-  ...more,
-});
-
-const CONDITIONS: Schema = {
-  type: 'array',
-  'x-kubernetes-list-type': 'map',
-  'x-kubernetes-list-map-keys': ['type'],
-  items: object(
-    {
-      ...{ type: text(), status: { ...text(), enum: ['True', 'False', 'Unknown'] } },
-      ...{ reason: text(), message: text(), lastTransitionTime: time(), observedGeneration: integer() },
-    },
-    { required: ['type', 'status', 'reason', 'message', 'lastTransitionTime'] },
-  ),
-};
-
 const SNAPSHOT = object({ snapshot: text(), time: time(), revision: integer(), proof: text() });
-
-/** The default of -1 tells kstatus that a resource is in progress until the controller has reconciled it. */
-const OBSERVED_GENERATION: Schema = {
-  ...integer('The generation of the spec that this status describes.'),
-  default: -1,
-};
 
 const TARGET_STATUS = object({
   observedGeneration: OBSERVED_GENERATION,
@@ -108,7 +82,7 @@ const ATTACH: Schema = {
   ),
 };
 
-function targetSpec(): Schema {
+export function targetSpec(): Schema {
   const spec = withSecretReferences(
     toStructuralSchema(withDescriptions(DEFINITION, getConfiguredClusterSchema())),
     (field) =>
@@ -175,35 +149,6 @@ const RUN_STATUS = object({
   error: object({ code: text(), message: text(), advice: text() }),
   conditions: CONDITIONS,
 });
-
-function buildCrd(kind: string, plural: string, spec: Schema, status: Schema, columns: object[]): object {
-  return {
-    apiVersion: 'apiextensions.k8s.io/v1',
-    kind: 'CustomResourceDefinition',
-    metadata: { name: `${plural}.${GROUP}` },
-    spec: {
-      group: GROUP,
-      scope: 'Namespaced',
-      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase() },
-      versions: [
-        {
-          name: VERSION,
-          served: true,
-          storage: true,
-          subresources: { status: {} },
-          additionalPrinterColumns: columns,
-          schema: {
-            openAPIV3Schema: object({ spec, status: { ...status, default: {} } }, { required: ['spec'] }),
-          },
-        },
-      ],
-    },
-  };
-}
-
-function column(name: string, type: string, jsonPath: string, description?: string): object {
-  return { name, type, jsonPath, ...(description === undefined ? {} : { description }) };
-}
 
 function conditionPath(type: string, field: string): string {
   return `.status.conditions[?(@.type=="${type}")].${field}`;

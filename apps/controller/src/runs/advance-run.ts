@@ -9,8 +9,8 @@ export interface NextStatus extends Omit<RunStatus, 'conditions'> {
 }
 
 interface RunContext {
-  readonly api: KlosetApi;
-  readonly run: BackupRun;
+  readonly api: Pick<KlosetApi, 'backUp' | 'job' | 'cluster'>;
+  readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels'> };
   /** The name of the cluster in the API. */
   readonly cluster: string;
   readonly now: Date;
@@ -65,7 +65,11 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
     : { ...status, waitsFor: `The backup job is ${job.state}.` };
 }
 
-async function findClusterJob(api: KlosetApi, id: string, cluster: string): Promise<JobView | undefined> {
+async function findClusterJob(
+  api: RunContext['api'],
+  id: string,
+  cluster: string,
+): Promise<JobView | undefined> {
   try {
     const job = await api.job(id);
     // A user who can write the status could enter the job ID of another tenant's cluster.
@@ -102,8 +106,8 @@ function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now:
  * or use reserved ones.
  */
 async function findLabelConflict(
-  api: KlosetApi,
-  { spec: { labels = {} } }: BackupRun,
+  api: RunContext['api'],
+  { spec: { labels = {} } }: RunContext['run'],
   cluster: string,
 ): Promise<RunStatus['error'] | undefined> {
   if (Object.keys(labels).length === 0) return undefined;
@@ -130,7 +134,7 @@ const DRILL_REQUEST_INTERVAL_MS = 30_000;
  * or a later one.
  */
 export async function advanceDrillRun(
-  { api, run, cluster, now }: RunContext,
+  { api, run, cluster, now }: RunContext & { readonly api: KlosetApi },
   askedAt: Map<string, number>,
 ): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };

@@ -1,6 +1,5 @@
-import { ApiProblem } from '@etcd-kloset/client';
 import { describeError } from '@etcd-kloset/errors';
-import { type KlosetApi } from '../api/kloset-api.ts';
+import { type KlosetApi, isFinalApiError } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace } from '../namespace-fairness.ts';
@@ -108,8 +107,7 @@ export class RunReconciler {
         ? await advanceDrillRun(asked, this.#drillRequestedAt)
         : await advanceBackupRun(asked);
     } catch (error) {
-      const isFinal = error instanceof ApiProblem && error.status >= 400 && error.status < 429;
-      if (isFinal && error.code !== undefined && !TEMPORARY_ERROR_CODES.includes(error.code))
+      if (isFinalApiError(error))
         return toFailedStatus(
           status,
           {
@@ -132,9 +130,6 @@ export class RunReconciler {
       for (const key of known.keys()) if (!keys.has(key)) known.delete(key);
   }
 }
-
-/** API error codes that are temporary, although their HTTP status is 4xx. */
-const TEMPORARY_ERROR_CODES: readonly string[] = ['idempotency.under-way', 'auth.unauthenticated'];
 
 function findTarget({ targets }: ManagementCluster, { spec, metadata }: BackupRun): BackupTarget | undefined {
   return targets

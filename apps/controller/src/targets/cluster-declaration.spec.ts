@@ -15,6 +15,7 @@ const rules: ControllerConfig['rules'] = [
     stores: ['berlin'],
     labels: {},
     maxClusters: 250,
+    allowRestores: false,
     retentions: [],
     allowedEndpoints: ['*.{namespace}.berlin.example.net'],
   },
@@ -23,6 +24,7 @@ const rules: ControllerConfig['rules'] = [
     ...{
       labels: { team: 'shop' },
       maxClusters: 250,
+      allowRestores: false,
       retentions: ['gold', 'silver'],
       allowedEndpoints: ['192.0.2.0/24'],
     },

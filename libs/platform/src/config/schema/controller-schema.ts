@@ -2,7 +2,7 @@ import { isEndpointPattern } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import { ENDPOINT_PATTERN_RULE, labelsSchema } from '../definition-schema.ts';
 import { urlProblem } from './api-schema.ts';
-import { choice, filePath, folderBelowSecrets, text, integer } from './scalars.ts';
+import { choice, filePath, folderBelowSecrets, text, integer, boolean } from './scalars.ts';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
@@ -50,6 +50,9 @@ const rule = z.strictObject({
   maxClusters: integer(1, 100_000).prefault(250).meta({
     description: 'How many clusters each of these namespaces may declare.',
   }),
+  allowRestores: boolean().prefault(false).meta({
+    description: 'Whether these namespaces may restore their own clusters with a `RestoreRun`.',
+  }),
   labels: labelsSchema.default({}).meta({
     description: 'Labels that are forced onto every cluster in these namespaces.',
   }),
@@ -82,6 +85,24 @@ const discovery = z.strictObject({
     description:
       'The `spec` of each generated `BackupTarget` apart from endpoints and certificates, such as `store` and `schedule`.',
   }),
+});
+
+const restores = z.strictObject({
+  enabled: boolean()
+    .prefault(false)
+    .meta({ description: 'Whether the controller executes `RestoreRun` resources.' }),
+  image: text()
+    .optional()
+    .meta({ description: 'The image of the Jobs. It must contain `etcd-kloset` and `etcdutl`.' }),
+  imagePullSecrets: z.array(text()).max(20).prefault([]).meta({
+    description: 'Secrets for pulling that image, in the namespace of the `RestoreRun`.',
+  }),
+  apiUrl: text({ problemOf: urlProblem }).optional().meta({
+    description: 'The URL at which the Jobs reach the API. Default: `controller.apiUrl`.',
+  }),
+  jobMemory: text({ pattern: /^[1-9]\d{0,6}[MG]i$/, otherwise: 'is not a quantity such as 512Mi or 2Gi' })
+    .prefault('1Gi')
+    .meta({ description: 'The memory limit of each Job.' }),
 });
 
 export const controllerSchema = z
@@ -132,6 +153,7 @@ export const controllerSchema = z
       description:
         'Which namespaces may declare clusters, and which stores and addresses they may use. The first matching rule applies.',
     }),
+    restores: restores.prefault({}).meta({ description: 'Restores of hosted control planes.' }),
     discover: z
       .array(discovery)
       .max(100)

@@ -1,0 +1,115 @@
+import { describeError } from '@etcd-kloset/errors';
+import { isNamespaceTerminating } from '../errors.ts';
+import { type RestoreRun, type RestoreStatus, type StepRecord } from '../resources/restore-run.ts';
+import { type RestoreEnvironment } from './plan/plan-restore.ts';
+import { classifyFailure } from './restore-failure.ts';
+import { hasStarted, listSteps, type StepName, STEPS } from './step-order.ts';
+import { done, type StepResult, waiting } from './steps/step.ts';
+
+type Failure = NonNullable<RestoreStatus['error']>;
+
+const CANCELLED: Failure = { code: 'restore-run.cancelled', message: 'The RestoreRun was deleted.' };
+/** After the point of no return, only these steps may give up. The others are retried until they succeed. */
+const ABANDONABLE: readonly string[] = ['StartClients', 'KeepOldVolumes'] satisfies StepName[];
+
+export interface Progress {
+  readonly status: RestoreStatus;
+  /** Set if the step threw an error and will be retried. */
+  readonly hasFailed?: boolean;
+}
+
+/** Calls the current step of an approved run once, and returns the status to save. */
+export async function advanceRestore(
+  environment: RestoreEnvironment,
+  run: RestoreRun,
+  now = (): Date => new Date(),
+): Promise<Progress> {
+  const status = run.status!;
+  const current = status.steps!.at(-1)!;
+  const canRollBack = status.phase === 'Running' && !hasStarted(status, 'StartClients');
+  if (canRollBack && run.metadata.deletionTimestamp !== undefined)
+    return { status: beginRollback(status, CANCELLED, now()) };
+
+  let result: StepResult;
+  let failure: Failure | undefined;
+  let hasFailed = false;
+  try {
+    const context = { ...environment, run, status, plan: status.plan!, namespace: run.metadata.namespace! };
+    result = await STEPS[current.name as StepName](context);
+  } catch (error) {
+    hasFailed = true;
+    failure = classifyFailure(error);
+    // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
+    const isTerminating = !canRollBack && isNamespaceTerminating(error);
+    result = isTerminating
+      ? done('Skipped, because the namespace is being deleted.')
+      : waiting(describeError(error));
+  }
+  const recorded = { ...status, ...result.record };
+  if (result.isDone) return { status: finishStep(recorded, result.message, now()) };
+
+  const { stepTimeoutSeconds } = run.spec;
+  if (now().getTime() - Date.parse(current.startedAt) > stepTimeoutSeconds * 1000) {
+    const message = `The step ${current.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
+    failure ??= { code: 'restore-run.timeout', message };
+    if (status.phase === 'Running' && ABANDONABLE.includes(current.name))
+      return { status: finishStep({ ...recorded, error: status.error ?? failure }, failure.message, now()) };
+  }
+  if (failure !== undefined && canRollBack) return { status: beginRollback(recorded, failure, now()) };
+  return {
+    status: {
+      ...recorded,
+      message: result.message,
+      steps: updateCurrent(status, { message: result.message }),
+    },
+    hasFailed,
+  };
+}
+
+/** Records the start of a step. Nothing is changed for it until this status is saved. */
+export function beginStep(status: RestoreStatus, name: StepName, now: Date): RestoreStatus {
+  return {
+    ...status,
+    message: `${name} has started.`,
+    steps: [...(status.steps ?? []), { name, startedAt: now.toISOString() }],
+  };
+}
+
+function beginRollback(status: RestoreStatus, error: Failure, now: Date): RestoreStatus {
+  const steps = updateCurrent(status, { message: error.message, finishedAt: now.toISOString() });
+  const rollingBack = { ...status, steps, error, phase: 'RollingBack' } as const;
+  return beginStep(rollingBack, listSteps(rollingBack)[0]!, now);
+}
+
+function finishStep(status: RestoreStatus, message: string, now: Date): RestoreStatus {
+  const finished = { ...status, steps: updateCurrent(status, { message, finishedAt: now.toISOString() }) };
+  const order = listSteps(status);
+  const next = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
+  return next === undefined ? finishRun(finished, now) : beginStep(finished, next, now);
+}
+
+const OUTCOMES = {
+  Restored: 'The data is restored.',
+  RolledBack: 'The restore was rolled back, and etcd has its old data.',
+  Unchanged: 'Nothing was stopped or changed.',
+} as const;
+
+function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
+  const { phase, error, steps = [] } = status;
+  const outcome =
+    phase === 'Running' ? 'Restored' : hasStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged';
+  const stoppedAt = steps.find(({ name }) => name === 'StopClients')?.startedAt;
+  const startedAt = steps.find(({ name }) => name === 'StartClients')?.finishedAt;
+  return {
+    ...status,
+    ...{ outcome, phase: error === undefined ? 'Complete' : 'Failed', finishedAt: now.toISOString() },
+    message: error === undefined ? OUTCOMES[outcome] : `${OUTCOMES[outcome]} ${error.message}`,
+    // Only a complete restore has waited for its clients.
+    downtimeSeconds:
+      error === undefined ? Math.round((Date.parse(startedAt!) - Date.parse(stoppedAt!)) / 1000) : undefined,
+  };
+}
+
+function updateCurrent({ steps = [] }: RestoreStatus, change: Partial<StepRecord>): StepRecord[] {
+  return steps.with(-1, { ...steps.at(-1)!, ...change });
+}

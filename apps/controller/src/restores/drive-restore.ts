@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeError } from '@etcd-kloset/errors';
+import { type Logger } from '@etcd-kloset/platform';
+import { hasKubeStatus } from '../errors.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { GROUP, resourcePath } from '../resources/api-group.ts';
+import {
+  ADMISSION_POLICY,
+  APPROVED_BY,
+  APPROVED_PLAN,
+  isRestoreActive,
+  isRestoreFinished,
+  type RestoreRun,
+  type RestoreStatus,
+} from '../resources/restore-run.ts';
+import { isAdmissionPolicyEnforced } from './admission-check.ts';
+import { advanceRestore, beginStep } from './advance-restore.ts';
+import { NamespaceLock } from './namespace-lock.ts';
+import { planRestore, type RestoreEnvironment } from './plan/plan-restore.ts';
+import { classifyFailure } from './restore-failure.ts';
+import { saveStatus } from './save-status.ts';
+import { listSteps } from './step-order.ts';
+
+/** Deleting a run that has this finalizer rolls it back first. */
+const FINALIZER = `${GROUP}/finish-restore`;
+const NO_POLICY = `The ValidatingAdmissionPolicy ${ADMISSION_POLICY} is not enforced. Apply charts/etcd-kloset/files/restore-run.yaml; it needs Kubernetes 1.30 or later.`;
+
+export interface DriveOptions extends RestoreEnvironment {
+  readonly log: Logger;
+  /** Names this controller in the namespace's Lease. */
+  readonly identity: string;
+  /** The pause between two calls of a waiting step. After an error it is ten times as long. */
+  readonly pollMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Whether the controller has anything to do for a run. */
+export function needsWork(run: RestoreRun): boolean {
+  const { metadata, status } = run;
+  if (isRestoreActive(run)) return true;
+  if (isRestoreFinished(run) || metadata.deletionTimestamp !== undefined) return hasFinalizer(run);
+  return status?.plan === undefined || findApprover(run) !== undefined;
+}
+
+function hasFinalizer({ metadata }: RestoreRun): boolean {
+  return metadata.finalizers?.includes(FINALIZER) === true;
+}
+
+/** Returns who approved the published plan. An approval of any other plan does not count. */
+function findApprover({ metadata: { annotations = {} }, status }: RestoreRun): string | undefined {
+  return status?.plan !== undefined && annotations[APPROVED_PLAN] === status.plan.id
+    ? annotations[APPROVED_BY]
+    : undefined;
+}
+
+/**
+ * Takes a run as far as it can go: to its plan, or after its approval to its end. All state is in the run's status, so this may be
+ * interrupted anywhere, and called again by any controller.
+ *
+ * @throws ControllerError; the caller calls it again later
+ */
+export async function driveRestore(options: DriveOptions, known: RestoreRun): Promise<void> {
+  const { kube, signal } = options;
+  const path = resourcePath('restoreruns', known.metadata);
+  const reread = async (): Promise<RestoreRun | undefined> => {
+    const run = await kube.find<RestoreRun>(path);
+    return run !== undefined && run.metadata.uid === known.metadata.uid && needsWork(run) ? run : undefined;
+  };
+  const lock = new NamespaceLock(kube, known, options.identity);
+  let isPolicyChecked = false;
+  try {
+    for (let run; !signal.aborted && (run = await reread()) !== undefined;) {
+      if (!isRestoreActive(run) && (isRestoreFinished(run) || run.metadata.deletionTimestamp !== undefined)) {
+        await lock.release();
+        return await setFinalizer(kube, run, false);
+      }
+      const pause = (message: string): Promise<void> =>
+        saveStatus(kube, run!, { phase: 'Pending', ...run!.status, message });
+      isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
+      if (!isPolicyChecked) return await pause(NO_POLICY);
+      if (run.status?.plan === undefined) return await saveStatus(kube, run, await publishPlan(options, run));
+      const wasHeld = lock.isHeld;
+      if (!(await lock.acquire()))
+        return isRestoreActive(run)
+          ? undefined
+          : await pause('Another RestoreRun in this namespace has to finish first.');
+      // Another controller may have advanced the run until just now.
+      if (!wasHeld) continue;
+      if (!(await proceed(options, run, lock).catch(retryAfterConflict))) return await lock.release();
+    }
+  } finally {
+    if (signal.aborted) await lock.release();
+  }
+}
+
+function retryAfterConflict(error: unknown): true {
+  if (hasKubeStatus(error, 409)) return true;
+  throw error;
+}
+
+/** Starts an approved run, or calls its current step. Returns false if the run could not start. */
+async function proceed(options: DriveOptions, run: RestoreRun, lock: NamespaceLock): Promise<boolean> {
+  const { kube, log, pollMs, signal } = options;
+  const fields = {
+    restoreRun: `${run.metadata.namespace!}/${run.metadata.name}`,
+    plan: run.status!.plan!.id,
+  };
+  if (!hasFinalizer(run) && run.metadata.deletionTimestamp === undefined) {
+    await setFinalizer(kube, run, true);
+    return true;
+  }
+  if (!isRestoreActive(run)) {
+    const status = await acceptApproval(options, run);
+    // Planning may have outlasted the Lease.
+    if (!(await lock.acquire())) return false;
+    await saveStatus(kube, run, status);
+    if (status.approval !== undefined)
+      log.info('A restore was approved.', { ...fields, approvedBy: status.approval.by });
+    return status.phase === 'Running' || status.phase === 'Failed';
+  }
+  const { status, hasFailed = false } = await advanceRestore({ ...options, kube: lock.guardWrites() }, run);
+  await saveStatus(kube, run, status);
+  if (status.finishedAt !== undefined)
+    log.info('A restore has ended.', { ...fields, outcome: status.outcome, error: status.error?.message });
+  else if (status.steps!.length === run.status!.steps!.length)
+    await sleep(hasFailed ? 10 * pollMs : pollMs, undefined, { signal }).catch(() => undefined);
+  return true;
+}
+
+/** Plans again, because the plan may be days old. The run starts only if the plan is still the approved one. */
+async function acceptApproval(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
+  const status = await publishPlan(options, run);
+  const by = findApprover({ ...run, status });
+  if (by === undefined || status.plan === run.status!.plan) return status;
+  const now = new Date();
+  const running = {
+    ...status,
+    phase: 'Running',
+    approval: { plan: status.plan!.id, by, at: now.toISOString() },
+  } as const;
+  return beginStep(running, listSteps(running)[0]!, now);
+}
+
+/** If planning fails, the returned status keeps the earlier plan object. */
+async function publishPlan(options: DriveOptions, run: RestoreRun): Promise<RestoreStatus> {
+  const { status = { phase: 'Pending' } } = run;
+  try {
+    const plan = await planRestore(options, run);
+    const changed = status.plan === undefined ? '' : 'The destination has changed since the last plan. ';
+    return {
+      phase: 'AwaitingApproval',
+      plan,
+      message: `${changed}Read status.plan.summary, and approve the plan ${plan.id}.`,
+    };
+  } catch (thrown) {
+    const error = classifyFailure(thrown);
+    if (error === undefined)
+      return { ...status, message: `Planning failed and will be retried: ${describeError(thrown)}` };
+    return {
+      ...status,
+      error,
+      phase: 'Failed',
+      outcome: 'Unchanged',
+      message: error.message,
+      finishedAt: new Date().toISOString(),
+    };
+  }
+}
+
+async function setFinalizer(kube: KubeRequests, { metadata }: RestoreRun, isSet: boolean): Promise<void> {
+  const finalizers = [
+    ...(metadata.finalizers ?? []).filter((each) => each !== FINALIZER),
+    ...(isSet ? [FINALIZER] : []),
+  ];
+  await kube.patch(resourcePath('restoreruns', metadata), {
+    metadata: { finalizers, resourceVersion: metadata.resourceVersion },
+  });
+}

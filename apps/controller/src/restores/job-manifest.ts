@@ -1,0 +1,168 @@
+import { type EtcdAccess, type RestoreTask, type TicketSource } from '@etcd-kloset/kubernetes';
+import { type ControllerConfig } from '@etcd-kloset/platform';
+import { type TicketRequest } from '../api/kloset-api.ts';
+import { GROUP, VERSION } from '../resources/api-group.ts';
+import { type TargetSpec } from '../resources/backup-target.ts';
+import { type Plan, type RestoreRun } from '../resources/restore-run.ts';
+import { listSecretReferences, toClusterDefinition } from '../resources/target-schema.ts';
+
+/** The user of the product's image. */
+export const IMAGE_USER = 65532;
+/** The label with the run's UID, on its Jobs and their pods. */
+export const RUN_LABEL = `${GROUP}/restore-run`;
+export const VOLUME_MOUNT = '/volume';
+const SECRETS_MOUNT = '/secrets';
+
+export interface PlanContext {
+  readonly config: ControllerConfig;
+  readonly run: RestoreRun;
+  readonly plan: Plan;
+}
+
+export interface JobDescription {
+  /** Unique within a run. */
+  readonly suffix: string;
+  readonly task: RestoreTask;
+  /** The restore point that the Job downloads, if any. */
+  readonly download?: TicketRequest & { readonly snapshot: string };
+  /** The claim to mount at {@link VOLUME_MOUNT}, and the node selector terms where its volume should be. */
+  readonly volume?: { readonly claim: string; readonly nodes: readonly object[] | undefined };
+}
+
+interface JobManifest {
+  readonly metadata: { readonly name: string };
+  readonly spec: {
+    readonly backoffLimit: number;
+    readonly template: { readonly metadata: object; readonly spec: object };
+  };
+}
+
+/** The name of a Job, and of the Secret with its ticket. It fits the 63 characters of a label. */
+export function nameJob({ run, plan }: PlanContext, suffix: string): string {
+  return `${run.metadata.name.slice(0, 30).replaceAll('.', '-')}-${plan.id.slice(0, 6)}-${suffix}`;
+}
+
+/** The metadata of an object that Kubernetes deletes together with the run. */
+export function buildOwnedMetadata(
+  { metadata: { name: owner, uid } }: RestoreRun,
+  name: string,
+): { readonly name: string } {
+  const ownerReferences = [{ apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', name: owner, uid }];
+  return { name, ...{ labels: { [RUN_LABEL]: uid }, ownerReferences } };
+}
+
+export function describeTicketSource({ config }: PlanContext): TicketSource {
+  return {
+    apiUrl: config.restores.apiUrl ?? config.apiUrl,
+    ticketFile: `${SECRETS_MOUNT}/ticket`,
+    scratchFolder: '/tmp',
+  };
+}
+
+export function describeEtcdAccess({ plan }: PlanContext): EtcdAccess {
+  const spec = plan.destination.connection as TargetSpec;
+  return toClusterDefinition(spec, ({ field }) => `${SECRETS_MOUNT}/${field}`) as unknown as EtcdAccess;
+}
+
+/** Builds a Job that meets the Pod Security level `restricted`, and has no access to Kubernetes. */
+export function buildJob(
+  context: PlanContext,
+  { suffix, task, download, volume }: JobDescription,
+): JobManifest {
+  const { config, run, plan } = context;
+  const { image, imagePullSecrets, jobMemory } = config.restores;
+  const name = nameJob(context, suffix);
+  const secrets = [
+    ...listSecretReferences(plan.destination.connection as TargetSpec),
+    ...(download === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),
+  ].map(({ secretName, key, field }) => ({ secret: { name: secretName, items: [{ key, path: field }] } }));
+  const volumes = [
+    { name: 'scratch', mountPath: '/tmp', source: { emptyDir: {} } },
+    ...(secrets.length === 0
+      ? []
+      : [
+          {
+            name: 'secrets',
+            mountPath: SECRETS_MOUNT,
+            source: { projected: { sources: secrets, defaultMode: 0o440 } },
+          },
+        ]),
+    ...(volume === undefined
+      ? []
+      : [
+          {
+            name: 'data',
+            mountPath: VOLUME_MOUNT,
+            source: { persistentVolumeClaim: { claimName: volume.claim } },
+          },
+        ]),
+  ];
+  const container = {
+    ...{
+      name: 'restore',
+      image,
+      command: [
+        'etcd-kloset',
+        'restore-job',
+        JSON.stringify({ ...task, resultFile: '/dev/termination-log' }),
+      ],
+    },
+    // The last lines of the log become the error in the run's status.
+    terminationMessagePolicy: 'FallbackToLogsOnError',
+    securityContext: {
+      allowPrivilegeEscalation: false,
+      readOnlyRootFilesystem: true,
+      capabilities: { drop: ['ALL'] },
+    },
+    resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: jobMemory } },
+    volumeMounts: volumes.map(({ name: volumeName, mountPath }) => ({ name: volumeName, mountPath })),
+  };
+  const spec = {
+    ...plan.pod,
+    ...{ restartPolicy: 'Never', automountServiceAccountToken: false, enableServiceLinks: false },
+    securityContext: {
+      ...plan.pod.securityContext,
+      runAsNonRoot: true,
+      seccompProfile: { type: 'RuntimeDefault' },
+    },
+    imagePullSecrets: [
+      ...(plan.pod.imagePullSecrets ?? []),
+      ...imagePullSecrets.map((secret) => ({ name: secret })),
+    ],
+    affinity: buildAffinity(context, volume),
+    containers: [container],
+    volumes: volumes.map(({ name: volumeName, source }) => ({ name: volumeName, ...source })),
+  };
+  const labels = { 'app.kubernetes.io/name': 'etcd-kloset-restore', [RUN_LABEL]: run.metadata.uid };
+  return {
+    metadata: buildOwnedMetadata(run, name),
+    spec: { backoffLimit: task.task === 'verify-cluster' ? 0 : 1, template: { metadata: { labels }, spec } },
+  };
+}
+
+/**
+ * A volume is created where its first pod runs, so the Jobs must spread as the members do. They avoid each other instead of the
+ * members, which still run.
+ */
+function buildAffinity({ run, plan }: PlanContext, volume: JobDescription['volume']): object {
+  const { nodeAffinity, podAntiAffinity } = plan.pod.affinity ?? {};
+  const labelSelector = { matchLabels: { [RUN_LABEL]: run.metadata.uid } };
+  const apart =
+    volume === undefined ? [] : (podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []);
+  return {
+    nodeAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
+      preferredDuringSchedulingIgnoredDuringExecution: volume?.nodes?.map((preference) => ({
+        weight: 100,
+        preference,
+      })),
+    },
+    podAntiAffinity: {
+      requiredDuringSchedulingIgnoredDuringExecution: apart.map(({ topologyKey }) => ({
+        topologyKey,
+        labelSelector,
+      })),
+    },
+  };
+}

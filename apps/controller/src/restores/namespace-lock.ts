@@ -1,0 +1,112 @@
+import { hasKubeStatus, isNamespaceTerminating, ControllerError } from '../errors.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { objectPath } from '../kube/workloads.ts';
+import { resourcePath } from '../resources/api-group.ts';
+import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
+
+const NAME = 'etcd-kloset-restore';
+const DURATION_SECONDS = 30;
+const RENEW_AFTER_MS = 5000;
+/** A write must start this long before the Lease expires. */
+const MARGIN_MS = 10_000;
+
+interface Lease extends KubeObject {
+  readonly spec?: { readonly holderIdentity?: string; readonly renewTime?: string };
+}
+
+/**
+ * A Lease that admits one RestoreRun per namespace, and one controller per run. Without it, a second controller could repeat an
+ * earlier step, such as stopping etcd, after the first has moved on.
+ */
+export class NamespaceLock {
+  readonly #kube: KubeRequests;
+  readonly #namespace: string;
+  readonly #runUid: string;
+  readonly #holder: string;
+  #heldUntil = 0;
+
+  /** @param controller names this controller. A restarted container keeps its name, and so continues without waiting */
+  constructor(kube: KubeRequests, { metadata }: RestoreRun, controller: string) {
+    this.#kube = kube;
+    this.#namespace = metadata.namespace!;
+    this.#runUid = metadata.uid!;
+    this.#holder = `${this.#runUid}/${controller}`;
+  }
+
+  /** Whether it is safe to start a write. */
+  get isHeld(): boolean {
+    return Date.now() < this.#heldUntil - MARGIN_MS;
+  }
+
+  /** Returns a client that refuses to write once the Lease is about to expire. */
+  guardWrites(): KubeRequests {
+    const kube = this.#kube;
+    const guarded = <Result>(write: () => Promise<Result>): Promise<Result> =>
+      this.isHeld
+        ? write()
+        : Promise.reject(
+            new ControllerError('controller.lease-expired', 'The Lease has to be renewed first.', {
+              retryable: true,
+            }),
+          );
+    return {
+      get: (path) => kube.get(path),
+      find: (path) => kube.find(path),
+      list: (path, selector) => kube.list(path, selector),
+      create: (path, object) => guarded(() => kube.create(path, object)),
+      replace: (path, object) => guarded(() => kube.replace(path, object)),
+      patch: (path, patch) => guarded(() => kube.patch(path, patch)),
+      removeIfPresent: (path, options) => guarded(() => kube.removeIfPresent(path, options)),
+    };
+  }
+
+  /** Takes or renews the Lease. Returns false while another controller or another run has it. */
+  async acquire(): Promise<boolean> {
+    const path = objectPath('Lease', this.#namespace, NAME);
+    const lease = await this.#kube.find<Lease>(path);
+    const now = Date.now();
+    const renewedAt = Date.parse(lease?.spec?.renewTime ?? '') || 0;
+    const isOwn = lease?.spec?.holderIdentity === this.#holder;
+    this.#heldUntil = isOwn ? renewedAt + DURATION_SECONDS * 1000 : 0;
+    if (isOwn && now - renewedAt < RENEW_AFTER_MS) return true;
+    if (!isOwn && (now - renewedAt < DURATION_SECONDS * 1000 || (await this.#isAnotherRunActive())))
+      return false;
+    const renewTime = new Date(now).toISOString().replace('Z', '000Z');
+    const renewed = {
+      metadata: { name: NAME, resourceVersion: lease?.metadata.resourceVersion },
+      spec: { holderIdentity: this.#holder, leaseDurationSeconds: DURATION_SECONDS, renewTime },
+    };
+    try {
+      await (lease === undefined
+        ? this.#kube.create(objectPath('Lease', this.#namespace), renewed)
+        : this.#kube.replace(path, renewed));
+    } catch (error) {
+      if (hasKubeStatus(error, 409)) return false;
+      if (!isNamespaceTerminating(error)) throw error;
+      // The run must still resume its operator and drop its finalizer, or the namespace would never be deleted.
+    }
+    this.#heldUntil = now + DURATION_SECONDS * 1000;
+    return true;
+  }
+
+  /** Lets the next run or controller continue at once. */
+  async release(): Promise<void> {
+    const path = objectPath('Lease', this.#namespace, NAME);
+    this.#heldUntil = 0;
+    const lease = await this.#kube.find<Lease>(path);
+    if (lease?.spec?.holderIdentity === this.#holder)
+      await this.#kube.removeIfPresent(path, {
+        preconditions: { resourceVersion: lease.metadata.resourceVersion },
+      });
+  }
+
+  /** An active run keeps its turn while its controller is down. */
+  async #isAnotherRunActive(): Promise<boolean> {
+    const { items } = await this.#kube.list<RestoreRun>(
+      resourcePath('restoreruns', { namespace: this.#namespace }),
+    );
+    const active = items.filter(isRestoreActive).map(({ metadata }) => metadata.uid);
+    return active.length > 0 && !active.includes(this.#runUid);
+  }
+}

@@ -1,0 +1,69 @@
+import { hasLabels } from '@etcd-kloset/platform';
+import { type KubeRequests } from '../../kube/kube-client.ts';
+import { objectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
+import { type RestoreSpec, type Scalable } from '../../resources/restore-run.ts';
+import { findWorkloads } from '../products/product-steps.ts';
+import { unsupported } from '../restore-failure.ts';
+
+/** Returns a test for whether an endpoint addresses the StatefulSet, through a Service or the name of a pod. */
+export function createEndpointMatcher(
+  set: StatefulSet,
+  services: readonly Service[],
+): (endpoint: string) => boolean {
+  const labels = set.spec.template.metadata?.labels ?? {};
+  const names = services
+    .filter(({ spec }) => spec.selector !== undefined && hasLabels(labels, spec.selector))
+    .map(({ metadata }) => metadata.name);
+  const pod = `${set.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
+  const host = `(${pod})?(${names.join('|')})(\\.${set.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
+  const pattern = new RegExp(`^(https?://)?${host}:\\d+/?$`);
+  return (endpoint) => names.length > 0 && pattern.test(endpoint);
+}
+
+/** Finds the Deployments and StatefulSets of the namespace whose command line or variables name this etcd. */
+export async function findEtcdClients(
+  kube: KubeRequests,
+  set: StatefulSet,
+  isOwnEndpoint: (endpoint: string) => boolean,
+): Promise<Scalable[]> {
+  const namespace = set.metadata.namespace!;
+  const clients: Scalable[] = [];
+  for (const kind of ['Deployment', 'StatefulSet'] as const) {
+    for (const { metadata, spec } of (await kube.list<Workload>(objectPath(kind, namespace))).items) {
+      const words = spec.template.spec.containers
+        .flatMap(({ command = [], args = [], env = [] }) => [
+          ...command,
+          ...args,
+          ...env.map(({ value = '' }) => value),
+        ])
+        .flatMap((text) => text.split(/[\s,;="']+/));
+      if (metadata.uid !== set.metadata.uid && words.some(isOwnEndpoint))
+        clients.push({ kind, namespace, name: metadata.name, replicas: spec.replicas });
+    }
+  }
+  return clients;
+}
+
+/** @throws RestoreFailure if one of the listed workloads does not exist */
+export async function readListedClients(
+  kube: KubeRequests,
+  namespace: string,
+  listed: NonNullable<RestoreSpec['into']['clients']>,
+): Promise<Scalable[]> {
+  const found = await findWorkloads(
+    kube,
+    listed.map((each) => ({ ...each, namespace })),
+  );
+  const missing = listed.find(
+    ({ kind, name }) => !found.some((each) => each.kind === kind && each.name === name),
+  );
+  if (missing === undefined) return found;
+  throw unsupported(`The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`);
+}
+
+/** Removes duplicates, such as a client that is both listed and part of a product. */
+export function mergeClients(...lists: readonly (readonly Scalable[])[]): Scalable[] {
+  return [
+    ...new Map(lists.flat().map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each])).values(),
+  ];
+}

@@ -1,0 +1,142 @@
+import { hash } from 'node:crypto';
+import { type ControllerConfig } from '@etcd-kloset/platform';
+import { type RestoreApi } from '../../api/kloset-api.ts';
+import { type KubeRequests } from '../../kube/kube-client.ts';
+import { resourcePath } from '../../resources/api-group.ts';
+import { type BackupTarget } from '../../resources/backup-target.ts';
+import {
+  type Destination,
+  type Plan,
+  type RestorePoint,
+  type RestoreRun,
+} from '../../resources/restore-run.ts';
+import { readCredentials } from '../../secrets/read-secrets.ts';
+import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
+import { findRule } from '../../targets/namespace-rules.ts';
+import { notAllowed, unsupported } from '../restore-failure.ts';
+import { START_REVISION } from '../steps/volume-steps.ts';
+import { chooseJobPod } from './job-pod.ts';
+import { formatPlan } from './format-plan.ts';
+import { inspectTenant } from './tenant-destination.ts';
+import { type InspectedVolumes, inspectVolumes } from './volumes-destination.ts';
+
+/** What planning and executing a restore need. */
+export interface RestoreEnvironment {
+  readonly config: ControllerConfig;
+  readonly api: RestoreApi;
+  readonly kube: KubeRequests;
+  /** The name of the management cluster in `controller.clusters`. */
+  readonly management: string | undefined;
+}
+
+type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<InspectedVolumes>;
+
+/**
+ * Checks a RestoreRun against the rules, resolves its restore point and inspects its destination. It changes nothing. A run that
+ * already has a plan keeps its restore point, so that `latest` or "10m ago" cannot move between the plan and its approval.
+ *
+ * @throws RestoreFailure; TargetProblem; ApiProblem; ControllerError
+ */
+export async function planRestore(environment: RestoreEnvironment, run: RestoreRun): Promise<Plan> {
+  const stores = requireAllowed(environment, run);
+  const inspected = await inspectDestination(environment, run);
+  const { destination } = inspected;
+  await readCredentials(environment.kube, {
+    metadata: run.metadata,
+    spec: { store: '', ...destination.connection },
+  });
+
+  const { from } = run.spec;
+  const earlier = run.status?.plan;
+  const wanted = earlier?.point ?? {
+    ...from,
+    store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
+  };
+  const { warnings, ...resolved } = await environment.api.planRestore(wanted.snapshot, {
+    ...{ cluster: wanted.cluster, store: wanted.store, revision: wanted.revision },
+    time: earlier === undefined ? from.time : undefined,
+    prefix: destination.tenant?.prefix,
+    aboveRevision: findStartRevision(destination),
+  });
+  requireAllowedStore(resolved.store, stores);
+  const point: RestorePoint = { ...resolved, writtenAt: earlier?.point.writtenAt ?? resolved.writtenAt };
+  const identity = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
+  const id = hash('sha256', JSON.stringify(identity)).slice(0, 12);
+  const draft = {
+    ...{ id, point, destination },
+    warnings: [
+      ...new Set([
+        ...(earlier?.id === id ? earlier.warnings : []),
+        ...warnings,
+        ...inspected.warnings,
+        ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
+      ]),
+    ],
+  };
+  const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspected);
+  return { ...draft, pod, summary: formatPlan(run, draft) };
+}
+
+const NO_CLIENTS =
+  'no client is stopped: stop the API servers yourself before you approve, or list them in into.clients';
+
+/** @returns the stores that the namespace may read */
+function requireAllowed(
+  { config, management }: RestoreEnvironment,
+  { metadata, spec: { from } }: RestoreRun,
+): readonly string[] {
+  const namespace = metadata.namespace!;
+  const rule = findRule(config.rules, { management, namespace });
+  if (!rule.allowRestores)
+    throw notAllowed(
+      `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
+    );
+  if (parseClusterName(from.cluster, management)?.namespace !== namespace) {
+    const example = formatClusterName(management, { namespace, name: 'NAME' });
+    throw notAllowed(
+      `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${example}.`,
+    );
+  }
+  if (from.store !== undefined) requireAllowedStore(from.store, rule.stores);
+  return rule.stores;
+}
+
+function requireAllowedStore(store: string, allowed: readonly string[]): void {
+  if (!allowed.includes(store))
+    throw notAllowed(
+      `The store ${store} is not allowed in this namespace. Set from.store to one of: ${allowed.join(', ')}.`,
+    );
+}
+
+/** @throws RestoreFailure; TargetProblem; ControllerError */
+export async function inspectDestination(
+  { config, kube, management }: RestoreEnvironment,
+  run: RestoreRun,
+): Promise<Inspected> {
+  const { from, into } = run.spec;
+  const name = into.target ?? parseClusterName(from.cluster, management)!.name;
+  const path = resourcePath('backuptargets', {
+    namespace: run.metadata.namespace,
+    name: encodeURIComponent(name),
+  });
+  const target = await kube.find<BackupTarget>(path);
+  if (target === undefined && into.target !== undefined)
+    throw unsupported(`The BackupTarget ${name} does not exist in this namespace.`);
+  if (into.statefulSet !== undefined) return inspectVolumes(kube, run, target);
+  if (target === undefined) {
+    throw unsupported(
+      'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
+    );
+  }
+  // This also checks the target's endpoints and store against the rule.
+  const { cluster } = buildDeclaration(config, { management, managementId: '', target });
+  return { destination: await inspectTenant(kube, run, target, cluster), warnings: [] };
+}
+
+/** The revision at which an earlier restore started this etcd. The store does not know it until the next backup. */
+function findStartRevision({ volumes }: Destination): number {
+  const revisions = (volumes?.members ?? []).map(({ claimAnnotations }) =>
+    Number(claimAnnotations[START_REVISION]),
+  );
+  return Math.max(0, ...revisions.filter(Number.isSafeInteger));
+}

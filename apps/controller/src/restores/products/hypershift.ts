@@ -1,0 +1,54 @@
+/* Checked against openshift/hypershift of August 2026: hostedcluster_controller.go, and the assets of the control-plane operator. */
+import { type KubeRequests } from '../../kube/kube-client.ts';
+import { type KubeObject } from '../../kube/kube-object.ts';
+import { namespacedPath, type StatefulSet } from '../../kube/workloads.ts';
+import { type Connection, type Pause } from '../../resources/restore-run.ts';
+import { unsupported } from '../restore-failure.ts';
+import { findOwner, findWorkloads, type ProductSteps } from './product-steps.ts';
+
+const API = '/apis/hypershift.openshift.io/v1beta1';
+const API_SERVERS = ['kube-apiserver', 'openshift-apiserver', 'openshift-oauth-apiserver'];
+
+interface Pausable extends KubeObject {
+  readonly spec?: { readonly pausedUntil?: string };
+}
+
+/**
+ * Pauses the HostedCluster, which would otherwise undo the pause of its HostedControlPlane and replace members that are down.
+ *
+ * @param locate returns the connection to the etcd of a HostedControlPlane, or the reason why it has none
+ */
+export async function planHyperShiftRestore(
+  kube: KubeRequests,
+  set: StatefulSet,
+  locate: (controlPlane: KubeObject) => Connection | string,
+): Promise<ProductSteps> {
+  const namespace = set.metadata.namespace!;
+  const controlPlanePath = namespacedPath(API, 'hostedcontrolplanes', namespace, findOwner(set)!.name);
+  const controlPlane = await kube.get<Pausable>(controlPlanePath);
+  const [home = '', name = ''] =
+    controlPlane.metadata.annotations?.['hypershift.openshift.io/cluster']?.split('/') ?? [];
+  // The annotation is the namespace's own claim. HyperShift derives the namespace's name from the HostedCluster, which proves it.
+  if (namespace !== `${home}-${name.replaceAll('.', '-')}`) {
+    throw unsupported(
+      `The HostedControlPlane ${controlPlane.metadata.name} does not name the HostedCluster of this namespace, so HyperShift cannot be paused.`,
+    );
+  }
+  const clusterPath = namespacedPath(API, 'hostedclusters', home, name);
+  const pause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
+    ...{ object: `${kind} ${metadata.namespace!}/${metadata.name}`, path },
+    ...{ field: ['spec', 'pausedUntil'], value: 'true', previous: spec?.pausedUntil },
+  });
+  const found = locate(controlPlane);
+  return {
+    pauses: [
+      pause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
+      pause('HostedControlPlane', controlPlanePath, controlPlane),
+    ],
+    clients: await findWorkloads(
+      kube,
+      API_SERVERS.map((each) => ({ kind: 'Deployment', namespace, name: each })),
+    ),
+    credentials: typeof found === 'string' ? undefined : { tls: found.tls },
+  };
+}

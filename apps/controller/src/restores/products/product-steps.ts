@@ -1,0 +1,39 @@
+import { type KubeRequests } from '../../kube/kube-client.ts';
+import { type KubeObject } from '../../kube/kube-object.ts';
+import { objectPath, type Workload } from '../../kube/workloads.ts';
+import { type Connection, type Pause, type Scalable } from '../../resources/restore-run.ts';
+
+/** What a product needs besides the restore of its etcd. */
+export interface ProductSteps {
+  readonly pauses: readonly Pause[];
+  readonly clients: readonly Scalable[];
+  /** The product's own credentials, for a restore without a BackupTarget. */
+  readonly credentials?: Omit<Connection, 'endpoints'> | undefined;
+}
+
+/** Returns the controlling owner of an object, such as the operator's resource. */
+export function findOwner({
+  metadata,
+}: KubeObject): NonNullable<KubeObject['metadata']['ownerReferences']>[number] | undefined {
+  return (
+    metadata.ownerReferences?.find(({ controller }) => controller === true) ?? metadata.ownerReferences?.[0]
+  );
+}
+
+/** Whether the object's owner belongs to this API group. */
+export function isOwnedBy(object: KubeObject, group: string): boolean {
+  return findOwner(object)?.apiVersion?.startsWith(`${group}/`) === true;
+}
+
+/** Reads the current replicas of those workloads that exist. */
+export async function findWorkloads(
+  kube: KubeRequests,
+  wanted: readonly Omit<Scalable, 'replicas'>[],
+): Promise<Scalable[]> {
+  const found: Scalable[] = [];
+  for (const { kind, namespace, name } of wanted) {
+    const workload = await kube.find<Workload>(objectPath(kind, namespace, name));
+    if (workload !== undefined) found.push({ kind, namespace, name, replicas: workload.spec.replicas });
+  }
+  return found;
+}

@@ -1,0 +1,42 @@
+import { isFinalApiError } from '../api/kloset-api.ts';
+import { formatWithAdvice, KubeApiError } from '../errors.ts';
+import { TargetProblem } from '../target-problem.ts';
+
+/** Ends a RestoreRun, because trying again would not help. The message says what to do. */
+export class RestoreFailure extends Error {
+  override readonly name = 'RestoreFailure';
+  readonly code: string;
+
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export function notAllowed(message: string): RestoreFailure {
+  return new RestoreFailure('restore-run.not-allowed', message);
+}
+
+/** The destination is missing, or cannot be restored safely. */
+export function unsupported(message: string): RestoreFailure {
+  return new RestoreFailure('restore-run.unsupported', message);
+}
+
+/** HTTP statuses below 500 that can pass: a renewed key, a conflict with another writer, and a rate limit. */
+const TEMPORARY_STATUSES = [401, 408, 409, 429];
+
+/** Returns the error for the status if retrying cannot help, and undefined if it may. */
+export function classifyFailure(
+  error: unknown,
+): { readonly code: string; readonly message: string } | undefined {
+  if (error instanceof RestoreFailure) return { code: error.code, message: error.message };
+  if (error instanceof TargetProblem)
+    return {
+      code: error.reason === 'NotAllowed' ? 'restore-run.not-allowed' : 'restore-run.unsupported',
+      message: error.message,
+    };
+  if (isFinalApiError(error)) return { code: error.code, message: formatWithAdvice(error) };
+  if (error instanceof KubeApiError && error.status < 500 && !TEMPORARY_STATUSES.includes(error.status))
+    return { code: error.code, message: error.message };
+  return undefined;
+}

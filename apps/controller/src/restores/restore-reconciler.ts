@@ -1,0 +1,73 @@
+import { hostname } from 'node:os';
+import { type Background, keepRunning, type Logger } from '@etcd-kloset/platform';
+import { watchObjects } from '../kube/watch-objects.ts';
+import { resourcePath } from '../resources/api-group.ts';
+import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
+import { driveRestore, needsWork } from './drive-restore.ts';
+import { type RestoreEnvironment } from './plan/plan-restore.ts';
+import { type KubeClient } from '../kube/kube-client.ts';
+
+const ROUND_INTERVAL_MS = 1000;
+const POLL_MS = 500;
+/** The pause before a run that could not proceed is tried again, unless its approval or deletion changes. */
+const RETRY_MS = 5000;
+/** The API decrypts two restore points at a time. */
+const MAX_PLANNING = 2;
+
+/**
+ * Reconciles the RestoreRuns of one management cluster. Each active run has its own loop, so that nothing delays a cluster that is
+ * down. Namespaces take turns at planning.
+ */
+export function startRestoreReconciler(
+  environment: RestoreEnvironment & { readonly kube: KubeClient },
+  log: Logger,
+): Background {
+  let watchError: unknown;
+  const runs = watchObjects<RestoreRun>(environment.kube, resourcePath('restoreruns'), {
+    onChange: () => (watchError = undefined),
+    onError: (error) => (watchError = error),
+  });
+  const tasks = new Map<string, Promise<void>>();
+  const triedAt = new Map<string, number>();
+  const attemptKey = ({ metadata, status }: RestoreRun): string =>
+    JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
+
+  const loop = keepRunning({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
+    const open = (runs.all() ?? []).filter(needsWork);
+    const keys = new Set(open.flatMap((run) => [attemptKey(run), run.metadata.namespace]));
+    for (const key of triedAt.keys()) if (!keys.has(key)) triedAt.delete(key);
+    const lastTry = (key: string): number => triedAt.get(key) ?? -RETRY_MS;
+    const byTurn = (a: RestoreRun, b: RestoreRun): number =>
+      lastTry(a.metadata.namespace!) - lastTry(b.metadata.namespace!) ||
+      lastTry(attemptKey(a)) - lastTry(attemptKey(b));
+    for (const run of open.sort(byTurn)) {
+      const { uid = '', namespace = '', name } = run.metadata;
+      if (tasks.has(uid) || performance.now() - lastTry(attemptKey(run)) < RETRY_MS) continue;
+      const planning = open.filter((each) => tasks.has(each.metadata.uid!) && !isRestoreActive(each));
+      const mustWait =
+        planning.length >= MAX_PLANNING || planning.some(({ metadata }) => metadata.namespace === namespace);
+      if (!isRestoreActive(run) && mustWait) continue;
+      const ended = driveRestore({ ...environment, log, signal, identity: hostname(), pollMs: POLL_MS }, run)
+        .catch((error: unknown) =>
+          log.warn('A RestoreRun could not proceed and will be retried.', {
+            restoreRun: `${namespace}/${name}`,
+            error,
+          }),
+        )
+        .finally(() => {
+          tasks.delete(uid);
+          triedAt.set(attemptKey(run), performance.now()).set(namespace, performance.now());
+        });
+      tasks.set(uid, ended);
+    }
+    return runs.all() === undefined && watchError instanceof Error
+      ? Promise.reject(watchError)
+      : Promise.resolve();
+  });
+  return {
+    async stop() {
+      await loop.stop();
+      await Promise.all([runs.stop(), ...tasks.values()]);
+    },
+  };
+}

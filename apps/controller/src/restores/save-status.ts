@@ -1,0 +1,96 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { objectPath } from '../kube/workloads.ts';
+import { GROUP, resourcePath, VERSION } from '../resources/api-group.ts';
+import { type NewCondition, progressCondition, stampConditions } from '../resources/conditions.ts';
+import { type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
+
+interface RunEvent {
+  /** Unique within a run, so that a repeated attempt creates no second event. */
+  readonly key: string;
+  readonly type: 'Normal' | 'Warning';
+  readonly reason: string;
+  readonly message: string;
+}
+
+const MAX_EVENT_MESSAGE = 1000;
+
+/**
+ * Saves a status with its conditions. The events come first, so that none is lost if the controller is killed in between.
+ *
+ * @throws KubeApiError 409 if the run has changed since it was read
+ */
+export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: RestoreStatus): Promise<void> {
+  const { namespace, name, generation: observedGeneration } = run.metadata;
+  const conditions = stampConditions(run, run.status?.conditions, buildConditions(next));
+  const status = JSON.parse(JSON.stringify({ ...next, observedGeneration, conditions })) as RestoreStatus;
+  if (isDeepStrictEqual(status, run.status)) return;
+  const emitted = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
+  for (const event of listEvents(status).filter(({ key }) => !emitted.includes(key)))
+    await createEvent(kube, run, event);
+  await kube.replace(`${resourcePath('restoreruns', { namespace, name })}/status`, { ...run, status });
+}
+
+function buildConditions({ phase, message = '', plan }: RestoreStatus): NewCondition[] {
+  const state = (type: string, isTrue: boolean): NewCondition => ({
+    ...{ type, status: isTrue ? 'True' : 'False', reason: phase },
+    message: isTrue && type !== 'Planned' ? message : '',
+  });
+  return [
+    state('Planned', plan !== undefined),
+    state('Complete', phase === 'Complete'),
+    state('Failed', phase === 'Failed'),
+    ...(phase === 'Complete'
+      ? []
+      : [progressCondition(phase === 'Failed' ? 'Stalled' : 'Reconciling', { reason: phase, message })]),
+  ];
+}
+
+/** Lists every event that a run with this status has had. */
+function listEvents({ phase, plan, approval, steps = [], error, message = '' }: RestoreStatus): RunEvent[] {
+  const normal = (key: string, reason: string, text: string): RunEvent => ({
+    key,
+    type: 'Normal',
+    reason,
+    message: text,
+  });
+  const failedAt = steps.findIndex(({ name }) => name === 'CancelJobs') - 1;
+  return [
+    ...(plan === undefined
+      ? []
+      : [normal(`plan-${plan.id}`, 'Planned', `The plan ${plan.id} needs approval.`)]),
+    ...(approval === undefined
+      ? []
+      : [normal('approved', 'Approved', `${approval.by} approved the plan ${approval.plan}.`)]),
+    ...steps.flatMap(({ name, finishedAt, message: result = '' }, index): RunEvent[] =>
+      finishedAt === undefined
+        ? []
+        : [{ ...normal(`step-${index}`, name, result), ...(index === failedAt && { type: 'Warning' }) }],
+    ),
+    ...(phase === 'Complete' || phase === 'Failed'
+      ? [{ ...normal('end', phase, message), ...(error !== undefined && { type: 'Warning' as const }) }]
+      : []),
+  ];
+}
+
+async function createEvent(
+  kube: KubeRequests,
+  { metadata }: RestoreRun,
+  { key, message, ...event }: RunEvent,
+): Promise<void> {
+  const { namespace = '', name, uid } = metadata;
+  const time = new Date().toISOString();
+  await kube
+    .create(objectPath('Event', namespace), {
+      metadata: { name: `restore-${uid!}.${key}` },
+      involvedObject: { apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', namespace, name, uid },
+      ...{
+        ...event,
+        message: message.slice(0, MAX_EVENT_MESSAGE),
+        source: { component: 'etcd-kloset-controller' },
+      },
+      ...{ firstTimestamp: time, lastTimestamp: time, count: 1 },
+    })
+    // The status has the same facts, so an event that exists already or is over quota must not stop a restore.
+    .catch(() => undefined);
+}

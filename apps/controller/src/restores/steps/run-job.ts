@@ -1,0 +1,97 @@
+import { type KubeObject } from '../../kube/kube-object.ts';
+import { type Job, objectPath, type Pod } from '../../kube/workloads.ts';
+import { GROUP } from '../../resources/api-group.ts';
+import { buildJob, buildOwnedMetadata, type JobDescription, nameJob, RUN_LABEL } from '../job-manifest.ts';
+import { RestoreFailure } from '../restore-failure.ts';
+import { done, type StepContext, type StepResult, waiting } from './step.ts';
+
+const EXPIRES_AT = `${GROUP}/expires-at`;
+/** The kubelet takes a minute or two to update a mounted Secret. */
+const RENEW_BEFORE_MS = 5 * 60_000;
+
+/**
+ * Creates a Job unless it exists, and reports its state.
+ *
+ * @throws RestoreFailure with the Job's own error if it has failed
+ */
+export async function runJob(context: StepContext, description: JobDescription): Promise<StepResult> {
+  const { kube, namespace } = context;
+  const name = nameJob(context, description.suffix);
+  const job = await kube.find<Job>(objectPath('Job', namespace, name));
+  if (job?.metadata.deletionTimestamp !== undefined) return waiting(`The Job ${name} is being replaced.`);
+  const ended = job?.status?.conditions?.find(
+    ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
+  );
+  if (ended === undefined) await provideTicket(context, name, description.download);
+  if (job === undefined) {
+    await kube.create(objectPath('Job', namespace), buildJob(context, description));
+    return waiting(`The Job ${name} is starting.`);
+  }
+  const { items } = await kube.list<Pod>(
+    objectPath('Pod', namespace),
+    `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
+  );
+  const detail = describePod(
+    items
+      .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
+      .at(-1),
+  );
+  if (ended === undefined) return waiting(`The Job ${name} is running. ${detail}`.trim());
+  if (ended.type === 'Complete') return done(detail);
+  throw new RestoreFailure(
+    'restore-run.job-failed',
+    `The Job ${name} failed. ${detail || (ended.message ?? '')}`,
+  );
+}
+
+/** The ticket is in a Secret, because more users can read Jobs than may read etcd's data. */
+async function provideTicket(
+  { kube, api, namespace, run, status }: StepContext,
+  name: string,
+  download: JobDescription['download'],
+): Promise<void> {
+  if (download === undefined) return;
+  const path = objectPath('Secret', namespace, name);
+  const existing = await kube.find<KubeObject>(path);
+  if (Date.parse(existing?.metadata.annotations?.[EXPIRES_AT] ?? '') > Date.now() + RENEW_BEFORE_MS) return;
+  const { snapshot, ...request } = download;
+  const { ticket, expiresAt } = await api.issueTicket(snapshot, {
+    ...request,
+    purpose: `RestoreRun ${namespace}/${run.metadata.name}, plan ${status.approval!.plan}`,
+    approvedBy: status.approval!.by,
+  });
+  const secret = {
+    metadata: { ...buildOwnedMetadata(run, name), annotations: { [EXPIRES_AT]: expiresAt } },
+    stringData: { ticket },
+  };
+  await (existing === undefined
+    ? kube.create(objectPath('Secret', namespace), secret)
+    : kube.replace(path, secret));
+}
+
+/** Returns the pod's result or error, or why it does not run. */
+function describePod(pod: Pod | undefined): string {
+  const { waiting: pending, terminated } = pod?.status?.containerStatuses?.[0]?.state ?? {};
+  const unscheduled = pod?.status?.conditions?.find(
+    ({ type, status }) => type === 'PodScheduled' && status === 'False',
+  );
+  const ending = terminated?.message ?? (terminated?.exitCode === 0 ? undefined : terminated?.reason);
+  return (pod?.status?.message ?? ending ?? pending?.message ?? unscheduled?.message ?? '').trim();
+}
+
+/** Deletes the run's Jobs and their tickets. It is done when their pods are gone, so that they write and mount nothing any more. */
+export async function removeJobs({ kube, namespace, run }: StepContext): Promise<StepResult> {
+  const selector = `${RUN_LABEL}=${run.metadata.uid!}`;
+  const jobs = (await kube.list<Job>(objectPath('Job', namespace), selector)).items;
+  for (const { metadata } of jobs) {
+    await kube.removeIfPresent(objectPath('Secret', namespace, metadata.name));
+    if (metadata.deletionTimestamp === undefined)
+      await kube.removeIfPresent(objectPath('Job', namespace, metadata.name), {
+        propagationPolicy: 'Foreground',
+      });
+  }
+  const [remaining] = [...(await kube.list<Pod>(objectPath('Pod', namespace), selector)).items, ...jobs];
+  return remaining === undefined
+    ? done('The Jobs are deleted.')
+    : waiting(`Waiting until ${remaining.metadata.name} is deleted.`);
+}

@@ -1,0 +1,43 @@
+import { type RestoreStatus } from '../../resources/restore-run.ts';
+import { type PlanContext } from '../job-manifest.ts';
+import { type RestoreEnvironment } from '../plan/plan-restore.ts';
+
+export interface StepContext extends RestoreEnvironment, PlanContext {
+  readonly namespace: string;
+  readonly status: RestoreStatus;
+}
+
+export interface StepResult {
+  readonly isDone: boolean;
+  /** The step's result, or what it waits for. */
+  readonly message: string;
+  /** Facts that later steps need. They are saved before anything else happens. */
+  readonly record?: Pick<RestoreStatus, 'volumes' | 'safetyBackup'>;
+}
+
+/**
+ * A step compares the cluster with the state that it should reach, and makes the next change towards it. It is called until it is
+ * done, and may be interrupted and repeated anywhere.
+ *
+ * @throws RestoreFailure if it cannot succeed
+ */
+export type Step = (context: StepContext) => Promise<StepResult>;
+
+export function done(message: string, record?: StepResult['record']): StepResult {
+  return { isDone: true, message, record };
+}
+
+export function waiting(message: string, record?: StepResult['record']): StepResult {
+  return { isDone: false, message, record };
+}
+
+/** Done if all results are. Otherwise it waits for the first that is not. */
+export function combineResults(results: readonly StepResult[], message: string): StepResult {
+  return results.find(({ isDone }) => !isDone) ?? done(message);
+}
+
+/** Like `Promise.all`, but it waits for every task even if one fails, so that no request outlives its step. */
+export async function settleAll<Result>(tasks: readonly Promise<Result>[]): Promise<Result[]> {
+  await Promise.allSettled(tasks);
+  return Promise.all(tasks);
+}

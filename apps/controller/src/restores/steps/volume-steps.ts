@@ -1,0 +1,234 @@
+import { type Claim, objectPath, type Volume, volumePath } from '../../kube/workloads.ts';
+import { GROUP } from '../../resources/api-group.ts';
+import {
+  type MemberPlan,
+  type MemberVolumes,
+  type Plan,
+  type RecordedVolume,
+} from '../../resources/restore-run.ts';
+import {
+  describeEtcdAccess,
+  describeTicketSource,
+  type JobDescription,
+  type PlanContext,
+  VOLUME_MOUNT,
+} from '../job-manifest.ts';
+import { RestoreFailure } from '../restore-failure.ts';
+import { bindVolume, type ClaimManifest, releaseClaim, setReclaimPolicy } from './bind-volume.ts';
+import { removeJobs, runJob } from './run-job.ts';
+import {
+  combineResults,
+  done,
+  settleAll,
+  type Step,
+  type StepContext,
+  type StepResult,
+  waiting,
+} from './step.ts';
+import { stopClients, stopEtcd } from './workload-steps.ts';
+
+/** The annotation on a restored claim with the revision at which etcd started. A later restore must exceed it. */
+export const START_REVISION = `${GROUP}/start-revision`;
+
+/** Names the claim that holds a member's restored volume before the swap, or its old volume afterwards. */
+export function nameSpareClaim({ id }: Pick<Plan, 'id'>, claim: string, role: 'restore' | 'before'): string {
+  return `${claim}-${role}-${id.slice(0, 6)}`;
+}
+
+/** The claim has no owner and none of the member's labels, so that no controller or GitOps tool deletes it. */
+export function buildNewClaim(plan: Plan, { claim, claimAnnotations, claimSpec }: MemberPlan): ClaimManifest {
+  const annotations = Object.entries(claimAnnotations).filter(
+    ([key]) => !key.startsWith('argocd.argoproj.io/'),
+  );
+  return {
+    metadata: { name: nameSpareClaim(plan, claim, 'restore'), annotations: Object.fromEntries(annotations) },
+    spec: claimSpec,
+  };
+}
+
+function describeNewCluster({ id, destination }: Plan): {
+  readonly initialCluster: string;
+  readonly initialClusterToken: string;
+} {
+  const entries = destination.volumes!.members.flatMap(({ name, peerUrls }) =>
+    peerUrls.map((url) => `${name}=${url}`),
+  );
+  return { initialCluster: entries.join(','), initialClusterToken: `restore-${id}` };
+}
+
+export function describeFillJob(context: PlanContext, index: number): JobDescription {
+  const { plan } = context;
+  const { name, dataDir, claim, nodes } = plan.destination.volumes!.members[index]!;
+  const { cluster, store, snapshot, revision, bumpRevision } = plan.point;
+  return {
+    suffix: `fill-${index}`,
+    task: {
+      ...{ task: 'fill-volume', source: describeTicketSource(context), etcd: describeEtcdAccess(context) },
+      ...{ ...describeNewCluster(plan), name, bumpRevision, dataDir: `${VOLUME_MOUNT}/${dataDir}` },
+      shareFiles: plan.pod.securityContext?.runAsUser === undefined,
+    },
+    download: { cluster, store, snapshot, revision },
+    volume: { claim: nameSpareClaim(plan, claim, 'restore'), nodes },
+  };
+}
+
+/** Writes the restore point to a new volume for each member, while etcd still serves. */
+export const fillVolumes: Step = async (context) => {
+  const { kube, namespace, plan } = context;
+  const { members } = plan.destination.volumes!;
+  const results = await settleAll(
+    members.map(async (member, index) => {
+      const claim = buildNewClaim(plan, member);
+      if ((await readClaim(context, claim.metadata.name)) === undefined)
+        await kube.create(objectPath('PersistentVolumeClaim', namespace), claim);
+      return runJob(context, describeFillJob(context, index));
+    }),
+  );
+  const result = combineResults(results, `Filled ${members.length} new volumes.`);
+  return result.isDone
+    ? {
+        ...result,
+        record: { volumes: await settleAll(members.map((member) => recordVolumes(context, member))) },
+      }
+    : result;
+};
+
+async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan): Promise<MemberVolumes> {
+  const readVolume = (name: string): Promise<Volume> => context.kube.get(volumePath(name));
+  const record = ({ metadata, spec }: Volume): RecordedVolume => ({
+    name: metadata.name,
+    reclaimPolicy: spec.persistentVolumeReclaimPolicy,
+  });
+  const name = nameSpareClaim(context.plan, claim, 'restore');
+  const filled = await readClaim(context, name);
+  const restored =
+    filled?.spec.volumeName === undefined ? undefined : await readVolume(filled.spec.volumeName);
+  if (restored === undefined || restored.spec.claimRef?.uid !== filled?.metadata.uid)
+    throw new RestoreFailure('restore-run.changed', `The claim ${name} has lost its volume.`);
+  return {
+    claim,
+    restored: record(restored),
+    old: volume === undefined ? undefined : record(await readVolume(volume)),
+  };
+}
+
+/** Protects all volumes from deletion, and removes the pods that still mount the new ones. */
+export const retainVolumes: Step = async (context) => {
+  for (const { old, restored } of context.status.volumes!) {
+    for (const { name } of old === undefined ? [restored] : [old, restored])
+      await setReclaimPolicy(context.kube, name, 'Retain');
+  }
+  const removed = await removeJobs(context);
+  return removed.isDone ? done('The old and the new volumes have the reclaim policy Retain.') : removed;
+};
+
+export const swapVolumes: Step = (context) =>
+  moveWhileStopped(context, 'The members have the new volumes.', (member, { restored }) => {
+    const { revision, bumpRevision } = context.plan.point;
+    const claim = buildMemberClaim(member, { [START_REVISION]: String(revision + bumpRevision) });
+    return bindVolume(context.kube, context.namespace, restored.name, claim);
+  });
+
+export const putBackVolumes: Step = (context) =>
+  moveWhileStopped(context, 'The members have their old volumes.', async (member, { old, restored }) => {
+    if (old !== undefined)
+      return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
+    const claim = await readClaim(context, member.claim);
+    if (claim?.spec.volumeName !== restored.name) return done('');
+    await releaseClaim(context.kube, claim);
+    return waiting(`Waiting until the claim ${member.claim} is deleted.`);
+  });
+
+/** Something else may have scaled etcd or a client up again, so both are stopped before every change. */
+async function moveWhileStopped(
+  context: StepContext,
+  message: string,
+  move: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
+): Promise<StepResult> {
+  const stopped = combineResults([await stopClients(context), await stopEtcd(context)], '');
+  return stopped.isDone ? combineResults(await forEachMember(context, move), message) : stopped;
+}
+
+/** The Job ends before the step times out, so that the status has the Job's diagnosis. */
+export const verifyCluster: Step = (context) =>
+  runJob(context, {
+    suffix: 'verify',
+    task: {
+      ...{ task: 'verify-cluster', etcd: describeEtcdAccess(context), ...describeNewCluster(context.plan) },
+      timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
+    },
+  });
+
+/** Binds the volumes that etcd no longer uses to spare claims, and gives all volumes their reclaim policies back. */
+export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
+  return async (context) => {
+    const { kube, namespace, plan } = context;
+    const kept: string[] = [];
+    const results = await forEachMember(context, async ({ claim, claimSpec }, volumes) => {
+      const volume = volumes[unused];
+      if (volume === undefined) return done('');
+      const name = nameSpareClaim(plan, claim, unused === 'old' ? 'before' : 'restore');
+      kept.push(name);
+      return bindVolume(kube, namespace, volume.name, { metadata: { name }, spec: claimSpec });
+    });
+    const result = combineResults(
+      results,
+      kept.length === 0
+        ? 'There were no old volumes.'
+        : `The ${unused} data is kept in the claims ${kept.join(', ')}.`,
+    );
+    if (result.isDone) await resetReclaimPolicies(context);
+    return result;
+  };
+}
+
+/** For a restore that ends before the swap: deletes the new claims, which etcd has never used. */
+export const discardNewVolumes: Step = async (context) => {
+  const { kube, namespace, plan } = context;
+  await resetReclaimPolicies(context);
+  for (const { claim } of plan.destination.volumes!.members) {
+    const filled = await readClaim(context, nameSpareClaim(plan, claim, 'restore'));
+    if (filled !== undefined && filled.metadata.deletionTimestamp === undefined)
+      await kube.removeIfPresent(objectPath('PersistentVolumeClaim', namespace, filled.metadata.name));
+  }
+  return done('Deleted the new claims.');
+};
+
+/** A volume that has lost its claim stays on Retain, because the policy Delete would destroy it at once. */
+async function resetReclaimPolicies(context: StepContext): Promise<void> {
+  for (const recorded of (context.status.volumes ?? []).flatMap(({ old, restored }) =>
+    [old ?? [], restored].flat(),
+  )) {
+    const claimRef = (await context.kube.find<Volume>(volumePath(recorded.name)))?.spec.claimRef;
+    const claim = claimRef && (await readClaim(context, claimRef.name));
+    if (
+      claim !== undefined &&
+      claim.metadata.uid === claimRef?.uid &&
+      claim.metadata.deletionTimestamp === undefined
+    )
+      await setReclaimPolicy(context.kube, recorded.name, recorded.reclaimPolicy);
+  }
+}
+
+function forEachMember(
+  { plan, status }: StepContext,
+  act: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
+): Promise<StepResult[]> {
+  return settleAll(
+    plan.destination.volumes!.members.map((member, index) => act(member, status.volumes![index]!)),
+  );
+}
+
+function buildMemberClaim(
+  { claim, claimLabels, claimAnnotations, claimSpec }: MemberPlan,
+  annotations = {},
+): ClaimManifest {
+  return {
+    metadata: { name: claim, labels: claimLabels, annotations: { ...claimAnnotations, ...annotations } },
+    spec: claimSpec,
+  };
+}
+
+function readClaim({ kube, namespace }: StepContext, name: string): Promise<Claim | undefined> {
+  return kube.find(objectPath('PersistentVolumeClaim', namespace, name));
+}
