@@ -37,7 +37,8 @@ export function buildProductImage(hosts: Hosts, name = PRODUCT_IMAGE): Promise<s
   return packImage(hosts, name, async (root, work) => {
     await addProgram(root, process.execPath, 'node');
     const builder = new StageBuilder(work, { build: linkRepository(work), modules: await installModules() });
-    const etcd = path.dirname((await requireEtcd()).etcd);
+    // The same minor version as the Dockerfile's ETCD_IMAGE.
+    const etcd = path.dirname((await requireEtcd('3.6')).etcd);
     const steps = lineage('all').flatMap((stage) => stage.steps);
     for (const step of steps) {
       if (step.instruction === 'RUN')

@@ -1,4 +1,4 @@
-// Runs on the workstation. It stands in for the cluster's DNS (A records of Services) and for a Slack webhook.
+// Runs on the workstation. It stands in for the cluster's DNS (A records of Services and their pods) and for a Slack webhook.
 import { execFile } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { appendFileSync } from 'node:fs';
@@ -23,7 +23,8 @@ async function listServices() {
 let cached = { until: 0 };
 
 async function resolve(host) {
-  const [, name, namespace] = /^([\w-]+)\.([\w-]+)\.svc\.cluster\.local$/.exec(host) ?? [];
+  const [, pod, name, namespace] =
+    /^(?:([\w-]+)\.)?([\w-]+)\.([\w-]+)\.svc\.cluster\.local$/.exec(host) ?? [];
   if (name === undefined) return [];
   if (Date.now() > cached.until)
     cached = { until: Date.now() + CACHE_MS, objects: listServices().catch(() => []) };
@@ -33,7 +34,9 @@ async function resolve(host) {
   return objects
     .filter(({ metadata }) => metadata.labels?.['kubernetes.io/service-name'] === name)
     .flatMap(({ endpoints }) => endpoints ?? [])
-    .flatMap(({ conditions, addresses }) => (conditions.ready ? addresses : []));
+    .flatMap(({ conditions, addresses, hostname }) =>
+      conditions.ready && (pod ?? hostname) === hostname ? addresses : [],
+    );
 }
 
 const dns = createSocket('udp4', async (query, peer) => {

@@ -1,0 +1,157 @@
+import { parse } from 'yaml';
+import { text } from '../../shipping/support/repository.ts';
+import { type HostedEtcd, NAMESPACE } from './hosted-etcd.ts';
+import { type TestCluster } from './test-cluster.ts';
+import { waitFor } from './wait.ts';
+import { prepareForChart, readCommands, runInRepository } from './workstation.ts';
+
+export const RESTORE_PAGE = 'docs/services/restore-run.md';
+
+export interface RunStatus {
+  readonly phase: string;
+  readonly message: string;
+  readonly outcome?: string;
+  readonly finishedAt?: string;
+  readonly downtimeSeconds?: number;
+  readonly plan?: { readonly id: string; readonly summary: string };
+  readonly approval?: { readonly by: string };
+  readonly steps?: readonly {
+    readonly name: string;
+    readonly startedAt: string;
+    readonly message?: string;
+  }[];
+  readonly error?: { readonly code: string; readonly message: string };
+}
+
+/**
+ * Makes the controller kill itself as soon as Kubernetes has accepted any write of a restore, before it can read the response. The
+ * loop restarts it without the kubelet's back-off.
+ */
+const KILL_AFTER_EACH_WRITE = `import { subscribe } from 'node:diagnostics_channel';
+subscribe('undici:request:headers', ({ request: { method, path }, response }) => {
+  if (method === 'GET' || response.statusCode >= 300 || !path.startsWith('/api') || /dryRun|backuptargets|leases/.test(path)) return;
+  console.log('killed after', method, path);
+  process.kill(process.pid, 'SIGKILL');
+});`;
+
+/** Installs the chart as the manual says, with the controller and restores. */
+export async function installWithRestores(cluster: TestCluster): Promise<void> {
+  const sh = (script: string): Promise<string> => runInRepository(cluster.desk, script);
+  const [generateKey, writeValues, install] = readCommands(
+    'docs/services/kubernetes.md',
+    'Install with Helm',
+  );
+  await prepareForChart(cluster);
+  await sh(
+    `${generateKey!}${writeValues!}kubectl create namespace etcd-kloset\n${readCommands(RESTORE_PAGE, 'Enable restores')[0]!}`,
+  );
+  const created = await sh('etcd-kloset services api-key --name controller --role admin');
+  const [key, hash] = [/ek_controller_\S+/, /sha256:\w+/].map((pattern) => pattern.exec(created)![0]);
+  await sh(
+    `kubectl --namespace etcd-kloset create secret generic etcd-kloset-controller-key --from-literal=api-key=${key!}`,
+  );
+  const keys = [
+    { name: 'admin', role: 'admin', hash: '${ADMIN_KEY_HASH}' },
+    {
+      name: 'controller',
+      role: 'admin',
+      hash,
+      clusters: { 'etcd-kloset.io/declared-by': 'controller' },
+      secretsFolder: 'declared',
+    },
+  ];
+  const controller = {
+    kubeadm: { enabled: false },
+    controller: { enabled: true },
+    config: { api: { keys } },
+  };
+  await cluster.desk.writeFile('controller.json', JSON.stringify(controller));
+  await cluster.desk.writeFile(
+    'restores.json',
+    JSON.stringify(parse(/```yaml\n([\s\S]*?)```/.exec(text(RESTORE_PAGE))![1]!)),
+  );
+  await sh(`${install!.trim()} --timeout 10m --values ~/controller.json --values ~/restores.json`);
+}
+
+/** Replaces the controller's pod with one that is killed after each write, or with a normal one. */
+export async function setControllerKilling(cluster: TestCluster, isKilling: boolean): Promise<void> {
+  const preload = `data:text/javascript,${encodeURIComponent(KILL_AFTER_EACH_WRITE)}`;
+  const loop = [
+    'sh',
+    '-c',
+    'trap exit TERM; while :; do node --import "$0" apps/controller/dist/main.js & wait; done',
+    preload,
+  ];
+  const container = {
+    name: 'controller',
+    command: loop,
+    livenessProbe: null,
+    readinessProbe: null,
+    startupProbe: null,
+  };
+  const patch = JSON.stringify({ spec: { template: { spec: { containers: [container] } } } });
+  const kubectl = (words: string, input?: string): Promise<string> =>
+    cluster.kubectl(`--namespace etcd-kloset ${words}`, input);
+  await (isKilling
+    ? kubectl('patch deployment etcd-kloset-controller --patch-file /dev/stdin', patch)
+    : kubectl('rollout undo deployment etcd-kloset-controller'));
+  await waitFor('one controller', async () => {
+    await kubectl('rollout status deployment etcd-kloset-controller --timeout=20s');
+    return !(await kubectl('get pods -l app.kubernetes.io/component=controller -o name')).includes('\n');
+  });
+}
+
+/** Creates and watches the RestoreRuns of the hosted control plane's namespace. */
+export class RestoreRuns {
+  readonly #cluster: TestCluster;
+  readonly #hosted: HostedEtcd;
+
+  constructor(cluster: TestCluster, hosted: HostedEtcd) {
+    this.#cluster = cluster;
+    this.#hosted = hosted;
+  }
+
+  /** Creates a run, and waits for its plan or its refusal. */
+  async plan(name: string, from: object, into: object): Promise<RunStatus> {
+    const spec = { from: { cluster: `${NAMESPACE}.etcd`, ...from }, into };
+    await this.#hosted.apply({
+      apiVersion: 'etcd-kloset.io/v1alpha1',
+      kind: 'RestoreRun',
+      metadata: { name },
+      spec,
+    });
+    return this.waitUntil(name, ({ phase }) => phase !== 'Pending');
+  }
+
+  /** Runs the command that the plan ends with. */
+  async approve({ plan, message }: RunStatus): Promise<void> {
+    if (plan === undefined) throw new Error(`There is no plan: ${message}`);
+    await this.#cluster.desk.sh(plan.summary.split('To approve it:\n')[1]!);
+  }
+
+  finish(name: string): Promise<RunStatus> {
+    return this.waitUntil(name, ({ finishedAt }) => finishedAt !== undefined);
+  }
+
+  /** Waits for as long as the run keeps reaching new steps. */
+  async waitUntil(name: string, isReached: (status: RunStatus) => boolean): Promise<RunStatus> {
+    for (let steps = 0; ;) {
+      const status = await waitFor(
+        `the RestoreRun ${name}`,
+        async () => {
+          const current = JSON.parse(
+            await this.#hosted.kubectl(`get restorerun ${name} -o 'jsonpath={.status}'`),
+          ) as RunStatus;
+          if (isReached(current) || current.finishedAt !== undefined || (current.steps?.length ?? 0) > steps)
+            return current;
+          throw new Error(current.message);
+        },
+        2000,
+      );
+      if (isReached(status)) return status;
+      if (status.finishedAt !== undefined)
+        throw new Error(`The RestoreRun ${name} ended early: ${status.message}`);
+      steps = status.steps!.length;
+    }
+  }
+}
