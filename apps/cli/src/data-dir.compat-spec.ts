@@ -74,7 +74,7 @@ await describeWith(
       const refused = await program.run(restore('refused', etcd34.etcdctl));
       expect(refused).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining('give --bump-revision 0') as string,
+        stderr: expect.stringContaining('pass --bump-revision 0') as string,
       });
       expect(readdirSync(folder)).not.toContain('refused');
       await expect(
