@@ -19,8 +19,8 @@ import { ChaosService } from './support/chaos-service.ts';
 import { eventually } from '../e2e/support/eventually.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 
-const ROUNDS = Number(process.env['CHAOS_ROUNDS'] ?? 30);
-const SEED = Number(process.env['CHAOS_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
+const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 30);
+const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
 /** Generous, because a required snapshot may be retried several times. */
 const CATCHES_UP_WITHIN_MS = 300_000;
 

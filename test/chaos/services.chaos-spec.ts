@@ -15,9 +15,9 @@ import { createSeededRandom } from '../e2e/support/random.ts';
 import { Traffic } from './support/traffic.ts';
 import { startFault } from './support/victims.ts';
 
-const ROUNDS = Number(process.env['CHAOS_ROUNDS'] ?? 100);
-/** `CHAOS_SEED=… npm run test:chaos` repeats the same faults. Their exact timing depends on the machine. */
-const SEED = Number(process.env['CHAOS_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
+const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 100);
+/** `ETCD_KLOSET_SEED=… npm run test:chaos` repeats the same faults. Their exact timing depends on the machine. */
+const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? Math.floor(Math.random() * 2 ** 32));
 const LOOK_EACH_ROUNDS = 25;
 const RESTORED = 6;
 const SCHEDULED_WITHIN_MS = 300_000;

@@ -8,11 +8,11 @@ import { fuzz } from '../e2e/support/fuzz/schemathesis.ts';
 /**
  * Other requests each time. What was found once is found again with
  *
- *   ETCD_KLOSET_FUZZ_SEED=<seed> npm run test:fuzz
+ *   ETCD_KLOSET_SEED=<seed> npm run test:fuzz
  *
  * ETCD_KLOSET_FUZZ_EXAMPLES says how many requests of each operation are made up in each of its ten runs.
  */
-const seed = Number(process.env['ETCD_KLOSET_FUZZ_SEED'] ?? randomInt(2 ** 31));
+const seed = Number(process.env['ETCD_KLOSET_SEED'] ?? randomInt(2 ** 31));
 const examples = Number(process.env['ETCD_KLOSET_FUZZ_EXAMPLES'] ?? 50);
 
 const HOUR_MS = 3_600_000;

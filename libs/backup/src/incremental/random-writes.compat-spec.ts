@@ -16,7 +16,7 @@ import { makeTestStore, RandomWrites, seeded, type TestStore } from '@etcd-klose
 import { backupCluster } from '../backup.ts';
 
 const ROUNDS = 12;
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
+const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? Date.now() % 1_000_000);
 
 for (const version of ETCD_VERSIONS) {
   await describeWith(requireEtcd(version), `incremental snapshots of etcd ${version}`, (tools) => {
@@ -50,7 +50,7 @@ for (const version of ETCD_VERSIONS) {
       { transactions: 0, light: ROUNDS - 1 },
       { transactions: 0.3, light: 2 },
     ])(
-      `can each be restored, with a share of $transactions multi-key transactions (SEED=${SEED})`,
+      `can each be restored, with a share of $transactions multi-key transactions (ETCD_KLOSET_SEED=${SEED})`,
       async ({ transactions, light }) => {
         const chance = seeded(SEED);
         const below = (most: number): number => Math.floor(chance() * most);
