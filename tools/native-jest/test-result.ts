@@ -1,6 +1,9 @@
 import { createEmptyTestResult, type AssertionResult, type TestResult } from '@jest/test-result';
 import type { Circus } from '@jest/types';
 
+/** Jest's reporter prints the duration of each file that takes longer than this. */
+const SLOW_FILE_MS = 5000;
+
 /** Converts the results of jest-circus for one file to the format that Jest's reporters expect. */
 export function toTestResult(
   file: string,
@@ -25,7 +28,7 @@ export function toTestResult(
     numFailingTests: count('failed'),
     numPendingTests: count('pending'),
     numTodoTests: count('todo'),
-    perfStats: { ...empty.perfStats, start, end, runtime: end - start, slow: false },
+    perfStats: { ...empty.perfStats, start, end, runtime: end - start, slow: end - start > SLOW_FILE_MS },
     ...(strayErrors.length > 0 && { testExecError: { message: '', stack: unhandled.join('\n') } }),
     failureMessage:
       failures.length + strayErrors.length === 0 ? null : [...failures, ...strayErrors].join('\n\n'),

@@ -7,8 +7,9 @@ const { default: TestSequencer } = createRequire(createRequire(import.meta.url).
 
 /** Test files that take 30 s or more. They start first, so that no CPU is idle at the end of the run. */
 const LONGEST = [
-  // This file spends more than 30 s waiting.
+  // These two files spend more than 30 s waiting for the product's timers.
   'e2e/services/workers.e2e-spec.ts',
+  'e2e/point-in-time.e2e-spec.ts',
   's3/s3.int-spec.ts',
   'e2e/recover-one-host.e2e-spec.ts',
   'sftp/sftp.int-spec.ts',
