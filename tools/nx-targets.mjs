@@ -16,19 +16,44 @@ export const createNodes = [
     }),
 ];
 
+/** What the tests of a project read outside its dependencies. nx-targets.spec.ts checks the `documents` entries. */
+const EXTRA_TEST_INPUTS = {
+  'apps/api': ['documents', '{workspaceRoot}/libs/client/src/api-types.ts'],
+  'apps/cli': ['documents'],
+  'apps/controller': ['documents'],
+  'libs/jobs': ['documents'],
+  'libs/platform': ['documents'],
+};
+
 function defineTargets(root, workspaceRoot) {
-  // The end-to-end tests cover the whole repository, including the chart and the manual.
-  const test =
-    root === 'test'
-      ? cached('node tools/test.ts --e2e', ['{workspaceRoot}/**/*', 'testSetup'])
-      : cached(`node tools/jest.ts ${root}/ --selectProjects unit int --passWithNoTests`, ['testSetup']);
+  if (root === 'test') return defineWorkspaceTargets();
   return {
     build: defineBuild(root, workspaceRoot),
     lint: cached(`eslint --max-warnings 0 ${root}`, ['lintSetup']),
-    test,
+    test: cached(`node tools/jest.ts ${root}/ --selectProjects unit int --passWithNoTests`, [
+      'testSetup',
+      ...(EXTRA_TEST_INPUTS[root] ?? []),
+    ]),
     typecheck: cached(`node tools/typecheck-project.ts ${root}`, [
       '{workspaceRoot}/tools/typecheck-project.ts',
     ]),
+  };
+}
+
+/**
+ * The project `test` also checks `tools`, which is not a package. Both folders import files of other projects by path,
+ * and the end-to-end tests cover the chart and the manual, so every file is an input.
+ */
+function defineWorkspaceTargets() {
+  const everything = ['{workspaceRoot}/**/*'];
+  return {
+    build: { executor: 'nx:noop' },
+    lint: cached('eslint --max-warnings 0 test tools', everything),
+    test: cached('node tools/jest.ts tools/ --selectProjects unit && node tools/test.ts --e2e', [
+      ...everything,
+      'testSetup',
+    ]),
+    typecheck: cached('node tools/typecheck-project.ts test tools', everything),
   };
 }
 
@@ -43,7 +68,7 @@ function defineBuild(root, workspaceRoot) {
   return { executor: 'nx:noop' };
 }
 
-/** Every target depends on the files of its project, on those of the project's dependencies, and on `inputs`. */
+/** Every target depends on the files of its project, on the sources of the project's dependencies, and on `inputs`. */
 function cached(command, inputs, outputs = []) {
-  return { command, cache: true, inputs: ['default', '^default', ...inputs], outputs };
+  return { command, cache: true, inputs: ['default', '^production', ...inputs], outputs };
 }

@@ -1,0 +1,81 @@
+import { execFileSync } from 'node:child_process';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+
+const ROOT = path.resolve(import.meta.dirname, '..');
+
+interface Project {
+  readonly name: string;
+  readonly data: {
+    readonly root: string;
+    readonly targets: Readonly<Record<string, { readonly inputs?: readonly unknown[] } | undefined>>;
+  };
+}
+
+interface ProjectGraph {
+  readonly nodes: Readonly<Record<string, Project>>;
+  readonly dependencies: Readonly<Record<string, readonly { readonly target: string }[]>>;
+}
+
+/** A missing dependency or input would let Nx report a cached success for code that has changed. */
+describe('the Nx project graph', () => {
+  let graph: ProjectGraph;
+  let projects: { readonly project: Project; readonly source: string }[];
+
+  beforeAll(() => {
+    const folder = mkdtempSync(path.join(tmpdir(), 'nx-graph-'));
+    const file = path.join(folder, 'graph.json');
+    try {
+      execFileSync(path.join(ROOT, 'node_modules/.bin/nx'), ['graph', `--file=${file}`], {
+        cwd: ROOT,
+        env: { ...process.env, NX_DAEMON: 'false', NX_ISOLATE_PLUGINS: 'false' },
+      });
+      ({ graph } = JSON.parse(readFileSync(file, 'utf8')) as { graph: ProjectGraph });
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+    projects = Object.values(graph.nodes).map((project) => ({
+      project,
+      source: globSync(`${project.data.root}/**/*.{ts,tsx}`, {
+        cwd: ROOT,
+        exclude: ['**/node_modules', '**/dist'],
+      })
+        .map((name) => readFileSync(path.join(ROOT, name), 'utf8'))
+        .join('\n'),
+    }));
+  });
+
+  it('gives every workspace package the four targets', () => {
+    const roots = globSync('{apps/*,libs/*,test}/package.json', { cwd: ROOT }).map((file) =>
+      path.dirname(file),
+    );
+    expect(projects.map(({ project }) => project.data.root).sort()).toEqual(roots.sort());
+    for (const { project } of projects)
+      for (const target of ['build', 'lint', 'test', 'typecheck'])
+        expect(project.data.targets).toHaveProperty(target);
+  });
+
+  it('has a dependency for every import of another workspace package', () => {
+    const missing = projects.flatMap(({ project: { name }, source }) => {
+      const known = [name, ...graph.dependencies[name]!.map(({ target }) => target)];
+      const imported = new Set(source.match(/(?<=from ')@etcd-kloset\/[a-z-]+/g));
+      return [...imported].filter((each) => !known.includes(each)).map((each) => `${name} imports ${each}`);
+    });
+    expect(missing).toEqual([]);
+  });
+
+  it('repeats the tests of exactly those apps and libraries that read the manual or the chart', () => {
+    const select = (predicate: (each: (typeof projects)[number]) => boolean): string[] =>
+      projects
+        .filter((each) => each.project.data.root !== 'test' && predicate(each))
+        .map(({ project }) => project.name);
+    // The testing library names the chart's folder for other projects, and its own tests do not read it.
+    const readers = select(({ source }) => /['`](\.\.\/)*(docs|charts)[/']/.test(source)).filter(
+      (name) => name !== '@etcd-kloset/testing',
+    );
+    expect(select(({ project }) => project.data.targets['test']!.inputs!.includes('documents'))).toEqual(
+      readers,
+    );
+  });
+});
