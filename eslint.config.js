@@ -69,7 +69,7 @@ const layers = [
   })),
   { sourceTag: 'layer:jobs', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:client', onlyDependOnLibsWithTags: [] },
-  { sourceTag: 'layer:console', onlyDependOnLibsWithTags: ['layer:client'] },
+  { sourceTag: 'layer:console', onlyDependOnLibsWithTags: ['layer:base', 'layer:client'] },
   {
     sourceTag: 'layer:platform',
     onlyDependOnLibsWithTags: [

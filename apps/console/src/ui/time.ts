@@ -1,4 +1,5 @@
 /* Every absolute time in the console names its zone. The default is UTC, which the CLI prints too. */
+import { parseDuration as parseMilliseconds } from '@etcd-kloset/timing';
 
 const ZONE_SETTING = 'time-zone';
 
@@ -48,12 +49,26 @@ export function formatTimeList(times: readonly string[]): string {
     .join(', ');
 }
 
-const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, min: 60, h: 3600, d: 86_400 };
+const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
 
-/** Parses `90s`, `10 min`, `4h` or `2d`. Returns seconds, or undefined for any other text. */
+/**
+ * Parses a duration as the command line accepts it (`90s`, `1h30m`) or as the console prints it (`10 min`).
+ *
+ * @returns whole seconds, or undefined for any other text
+ */
 export function parseDuration(text: string): number | undefined {
-  const [, count, unit] = /^(\d{1,9}) ?(s|min|m|h|d)$/.exec(text.trim()) ?? [];
-  return unit === undefined ? undefined : Number(count) * UNIT_SECONDS[unit]!;
+  try {
+    const seconds =
+      parseMilliseconds(
+        text
+          .trim()
+          .replace(/ (?=[a-z])|(?<=[a-z]) /g, '')
+          .replace('min', 'm'),
+      ) / 1000;
+    return Number.isInteger(seconds) ? seconds : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** The inverse of {@link parseDuration}, in the largest unit that loses nothing. */
