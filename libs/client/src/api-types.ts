@@ -940,7 +940,7 @@ export interface paths {
     };
     /**
      * Get the commands that restore a whole cluster from a snapshot
-     * @description The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. The API itself restores nothing.
+     * @description The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.
      *
      *     Any API key is sufficient.
      */
@@ -5184,7 +5184,7 @@ export interface components {
     };
     RecoveryWay: {
       /** @enum {string} */
-      name: 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
+      name: 'restore-run' | 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
       steps: components['schemas']['RecoveryStep'][];
       title: string;
       /** @description When this procedure applies. */

@@ -59,6 +59,7 @@ export { chownContents, withOpenFolder, removeTree, syncFolder } from './folders
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { type Handover, buildHandover } from './instructions/handover.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
+export { buildRestoreRunManifest } from './instructions/restore-run.ts';
 export {
   type RestorePointChoice,
   restorePointArguments,

@@ -51,7 +51,7 @@ export class RecoveryService {
     const seen = detectDistribution(summary);
     const { distribution = seen.distribution, host } = query;
     const reference = time === undefined ? id : snapshot;
-    const choices = { distribution, host, reference, revision, time };
+    const choices = { distribution, host, reference, revision, time, storeName: view.name };
     const { hosts, ways } = await listRecoveryProcedures(summary, told, choices);
     const recovery = {
       snapshot: id,

@@ -23,7 +23,7 @@ export interface TestStore {
   readonly identityFile: string;
   readonly writerKeyFile: string;
   /** Backs up a cluster directly, as the CLI does. @returns the snapshot's id */
-  backUp(cluster: string, endpoints: readonly string[]): Promise<string>;
+  backUp(cluster: string, endpoints: readonly string[], labels?: Record<string, string>): Promise<string>;
   /** Stores the changes since the last backup in the change log, as `follow` does. */
   follow(cluster: string, endpoints: readonly string[]): Promise<void>;
   remove(): void;
@@ -68,14 +68,14 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
     url,
     identityFile: at('identity'),
     writerKeyFile: at('writer'),
-    async backUp(cluster, endpoints) {
+    async backUp(cluster, endpoints, labels = { by: 'test' }) {
       const opened = await openStorage(url);
       const { id } = await backupCluster({
         store: await openStore(opened),
         ring,
         cluster,
         connection: { endpoints },
-        labels: { by: 'test' },
+        labels,
       });
       await opened.close();
       return id;

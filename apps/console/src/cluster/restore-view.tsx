@@ -80,8 +80,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           Restore <ClusterLink name={cluster} />
         </Title>
         <Text c="dimmed" size="sm">
-          These commands replace all data in the cluster. Run them on its hosts, with the store’s owner key.
-          To restore single objects, use{' '}
+          These commands replace all data in the cluster. To restore single objects, use{' '}
           <Anchor component={Link} href={clusterPath(cluster, 'deleted')} inherit underline="always">
             Recently deleted
           </Anchor>{' '}
@@ -144,16 +143,18 @@ function Procedures({ recovery, point }: { readonly recovery: Recovery; readonly
   const isNarrow = useMediaQuery('(max-width: 48em)');
   const { get, set } = useFilters();
   const way = ways.find(({ name }) => name === get('procedure')) ?? ways[0]!;
+  // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
+  const usesCli = way.name !== 'restore-run';
   return (
     <>
-      {!certain && (
+      {usesCli && !certain && (
         <Finding
           tone="warning"
           title="Check the distribution"
           message="The snapshot does not show which distribution runs this etcd, so the selection above is a guess."
         />
       )}
-      {store.address === undefined && (
+      {usesCli && store.address === undefined && (
         <Finding
           tone="none"
           title="Store URL hidden"
@@ -176,7 +177,10 @@ function Procedures({ recovery, point }: { readonly recovery: Recovery; readonly
       <Group justify="space-between" gap="sm" wrap="nowrap" align="start">
         <Text size="sm">
           <InlineCode text={way.when} />{' '}
-          {store.keys !== undefined && store.keys.length > 0 && `You need ${formatOwnerKeys(store.keys)}.`}
+          {usesCli &&
+            store.keys !== undefined &&
+            store.keys.length > 0 &&
+            `You need ${formatOwnerKeys(store.keys)}.`}
         </Text>
         <Copy text={toScript(point, way.steps)} label="Copy all" />
       </Group>

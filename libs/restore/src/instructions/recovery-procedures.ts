@@ -9,6 +9,7 @@ import {
   storeDescriptionArguments,
   type StoreDescription,
 } from './command-arguments.ts';
+import { listRestoreRunProcedures } from './restore-run.ts';
 
 interface RecoveryHost {
   readonly name: string;
@@ -30,7 +31,7 @@ export interface RecoveryStep {
 }
 
 export interface RecoveryProcedure {
-  readonly name: 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
+  readonly name: 'restore-run' | 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
   readonly title: string;
   readonly when: string;
   readonly steps: readonly RecoveryStep[];
@@ -38,6 +39,8 @@ export interface RecoveryProcedure {
 
 interface RecoveryChoices extends RestorePointChoice {
   readonly distribution: RecoveredDistribution;
+  /** The name of the store in the services' configuration. A RestoreRun is offered only if it is given. */
+  readonly storeName?: string | undefined;
   /** The name or address of the host to restore first. Default: the host that the snapshot was read from. */
   readonly host?: string | undefined;
 }
@@ -63,9 +66,11 @@ export async function listRecoveryProcedures(
   const ways = isInPlace
     ? inPlaceProcedures(distribution, commands, ready, hosts)
     : await distributionProcedures(summary, distribution, commands, ready, hosts);
+  const { storeName } = choices;
+  const declarative = storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
     hosts,
-    ways: ways.map(({ steps, ...way }) => ({
+    ways: [...declarative, ...ways].map(({ steps, ...way }) => ({
       ...way,
       steps: steps
         .filter(({ on }) => on !== 'others' || hosts.length !== 1)

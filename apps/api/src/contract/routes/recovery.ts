@@ -86,7 +86,7 @@ export const recoverySchema = z
       .array(
         z
           .object({
-            name: z.enum(['snapshot', 'ssh', 'alone', 'member', 'folder']),
+            name: z.enum(['restore-run', 'snapshot', 'ssh', 'alone', 'member', 'folder']),
             title: z.string(),
             when: z.string().meta({ description: 'When this procedure applies.' }),
             steps: z.array(stepSchema),
@@ -109,7 +109,7 @@ export const readRecovery = defineRoute({
   tag,
   summary: 'Get the commands that restore a whole cluster from a snapshot',
   description:
-    'The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. The API itself restores nothing.',
+    'The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.',
   role: 'viewer',
   params: snapshotParams,
   query: z.strictObject({

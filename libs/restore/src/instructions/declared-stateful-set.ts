@@ -1,0 +1,45 @@
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+
+/** The StatefulSet of a cluster that the controller declared. All names are safe to use in a shell command. */
+export interface DeclaredStatefulSet {
+  /** Undefined if the controller serves only one management cluster. */
+  readonly management: string | undefined;
+  readonly namespace: string;
+  readonly statefulSet: string;
+}
+
+const KUBERNETES_NAME = /^[a-z0-9][a-z0-9-]*(\.[a-z0-9][a-z0-9-]*)*$/;
+/** Matches the URL of a StatefulSet's pod: `SET-ORDINAL.SERVICE[.NAMESPACE[.svc[.DOMAIN]]]`. */
+const POD_URL =
+  /^(?:https?:\/\/)?(?<set>[a-z0-9][a-z0-9-]*)-(?:0|[1-9]\d{0,2})\.[a-z0-9-]+(?:\.(?<namespace>[a-z0-9-]+)(?:\.svc(?:\.[a-z0-9.-]+)?)?)?:\d+$/;
+
+/**
+ * Finds the StatefulSet of a snapshot from its members' peer URLs. Returns undefined unless the controller
+ * declared the cluster, and all members are pods of one StatefulSet in the namespace that declared it.
+ */
+export function findDeclaredStatefulSet({
+  cluster,
+  labels,
+  etcd,
+}: Pick<SnapshotSummary, 'cluster' | 'labels' | 'etcd'>): DeclaredStatefulSet | undefined {
+  if (labels['etcd-kloset.io/declared-by'] !== 'controller' || !KUBERNETES_NAME.test(cluster))
+    return undefined;
+  const pods = etcd.members.map(({ peerUrls }) => peerUrls.map(parsePodUrl).find(Boolean));
+  const [first] = pods;
+  if (first === undefined) return undefined;
+  if (pods.some((pod) => pod?.set !== first.set || pod.namespace !== first.namespace)) return undefined;
+  // k0smotron's peer URLs omit the namespace, but the endpoint that the backup read has it.
+  const namespace = first.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
+  // The cluster's name is `[MANAGEMENT.]NAMESPACE.NAME`, and NAME can contain dots.
+  const prefixes = cluster.split('.').slice(0, -1);
+  if (namespace === undefined || !prefixes.slice(0, 2).includes(namespace)) return undefined;
+  return {
+    management: prefixes[0] === namespace ? undefined : prefixes[0],
+    namespace,
+    statefulSet: first.set,
+  };
+}
+
+function parsePodUrl(url: string) {
+  return POD_URL.exec(url)?.groups as { readonly set: string; readonly namespace?: string } | undefined;
+}
