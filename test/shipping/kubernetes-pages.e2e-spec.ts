@@ -66,6 +66,17 @@ describe('the page of a distribution', () => {
   });
 });
 
+describe('the page on hosted control planes', () => {
+  it('has one restore script, and gives each product the variables that it needs', () => {
+    const blocks = text('docs/services/hosted-control-planes.md').split('```sh\n').slice(1);
+    expect(blocks.filter((block) => block.startsWith('( set -eu'))).toHaveLength(1);
+    const settings = blocks.flatMap((block) => block.match(/^NAMESPACE=.*/gm) ?? []);
+    expect(settings.length).toBeGreaterThan(3);
+    for (const line of settings)
+      expect(line).toMatch(/^NAMESPACE=\S+ SET=\S+ COUNT=\d (SCHEME=http )?FOLDER=\S+$/);
+  });
+});
+
 describe('the units in the archive', () => {
   it('are valid, and set only variables that `backup` accepts', () => {
     const timer = parseUnit(text(units, 'etcd-backup.timer'));
