@@ -63,11 +63,14 @@ await describeWith(
         ETCD_KLOSET_KEY_FILE: at('identity'),
         ETCD_KLOSET_CLUSTER: 'prod',
       };
-      const { id } = await runJson<{ id: string }>(['backup', '--endpoints', etcd.endpoints[0]!], owner);
+      const { snapshot } = await runJson<{ snapshot: string }>(
+        ['backup', '--endpoints', etcd.endpoints[0]!],
+        owner,
+      );
       env = {
         ...{ ...owner, HOME: etcd.folder, KUBECONFIG: kube.kubeconfig, KUBECTL: programs['kubectl'] },
         PATH: [at('bin'), path.dirname(tools.etcd), process.env['PATH']].join(':'),
-        ...{ SET: 'etcd', COUNT: '2', FOLDER: 'data', SNAPSHOT: id },
+        ...{ SET: 'etcd', COUNT: '2', FOLDER: 'data', SNAPSHOT: snapshot },
       };
     });
     afterAll(async () => {
