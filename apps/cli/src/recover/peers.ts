@@ -3,10 +3,12 @@ import http from 'node:http';
 import https from 'node:https';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { type HostFiles, resolveHostPath, type HostTls } from '@etcd-kloset/hosts';
 
 const ANSWER_MS = 3000;
+const POLL_MS = 100;
 /** The size limit for a member list. */
 const MAX_BYTES = 1024 * 1024;
 
@@ -30,6 +32,20 @@ export async function fetchPeerCluster(
     if (answer !== undefined) return answer;
   }
   return undefined;
+}
+
+/** @returns whether the member answered on its peer port in time */
+export async function waitForPeerPort(
+  peerUrls: readonly string[],
+  tls: EtcdTls | undefined,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const until = Date.now() + timeoutMs; (await fetchPeerCluster(peerUrls, tls)) === undefined;) {
+    if (Date.now() > until) return false;
+    await sleep(POLL_MS, undefined, { signal });
+  }
+  return true;
 }
 
 async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<PeerAnswer | undefined> {

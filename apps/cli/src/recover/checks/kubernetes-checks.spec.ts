@@ -8,6 +8,7 @@ function createChecks({
   stale = [] as string[],
   down = [] as string[],
   leftBehind = [] as string[],
+  isLoading = false,
 } = {}): KubernetesChecks {
   let time = 0;
   const leases = (...names: string[]) => ({
@@ -18,6 +19,7 @@ function createChecks({
   });
   const getFromApiServer = ({ server, path }: { server: string; path: string }): Promise<ApiAnswer> => {
     if (down.includes(server)) return Promise.resolve({ ok: false, text: 'connection refused' });
+    if (isLoading && path.includes('/configmaps?')) return Promise.resolve({ ok: false, text: 'HTTP 429' });
     const bodies: Record<string, unknown> = {
       [`${LEASES}/kube-system/leases`]: leases('kube-controller-manager', 'kube-scheduler'),
       [`${LEASES}/kube-node-lease/leases`]: leases('cp1', 'cp2'),
@@ -58,6 +60,7 @@ describe('the Kubernetes checks', () => {
     [{ stale: ['cp2'], leftBehind: ['cp2'] }, /^nodes warning: .*cp2 did not take part/],
     [{ down: ['https://10.0.0.2:6443'] }, /^service failed: .* lists 10.0.0.2, where no API server answers/],
     [{ down: ['balancer'] }, /^api-server failed: the control-plane endpoint balancer is not ready/],
+    [{ isLoading: true }, /^api-server failed: .* cp1 does not serve ConfigMaps yet/],
   ])('report exactly one problem for %j', async (fault, problem) => {
     const checks = createChecks(fault);
     await checks.run();

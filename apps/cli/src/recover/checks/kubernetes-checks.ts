@@ -20,6 +20,12 @@ interface EndpointSlice {
 }
 
 const LEADERS = ['kube-controller-manager', 'kube-scheduler'];
+/**
+ * A kubelet sends this request before it starts a pod. An API server reports that it is ready before its watch cache
+ * has loaded the ConfigMaps, and rejects the request until then.
+ */
+const ROOT_CA_FROM_CACHE =
+  '/api/v1/namespaces/default/configmaps?resourceVersion=0&fieldSelector=metadata.name%3Dkube-root-ca.crt';
 const leasesPath = (namespace: string): string =>
   `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
 
@@ -65,6 +71,13 @@ export class KubernetesChecks {
         return fail(
           `the API server on ${name} is not ready: ${text}`,
           `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
+        );
+      }
+      const cached = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
+      if (!cached.ok) {
+        return fail(
+          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cached.text}`,
+          `A large database takes minutes to load. If this lasts, read the API server's log on ${name} (\`crictl logs\`).`,
         );
       }
     }

@@ -4,7 +4,7 @@
  */
 
 /** Raise this when a message changes. The agent may come from another build: see `--ssh-program`. */
-export const PROTOCOL = 1;
+export const PROTOCOL = 2;
 
 /** The agent writes this line before its first frame. */
 export const AGENT_GREETING = 'agent';

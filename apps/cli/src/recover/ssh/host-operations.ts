@@ -34,6 +34,7 @@ import {
   type RecoverableMember,
 } from '../member-folders.ts';
 import { requireStopped } from '../members.ts';
+import { resolveTlsPaths, waitForPeerPort } from '../peers.ts';
 import { lockHost, requireNoNestedMounts, requireSpace } from '../preconditions.ts';
 import { restoreAttachedFiles } from '../restore-attachments.ts';
 import { copyMember, removeMemberCopy } from '../save-member.ts';
@@ -173,6 +174,8 @@ function createRecoveryOperations(context: RecoveryContext) {
         list,
       );
     },
+    waitForPeerPort: ({ host, timeoutMs }: { host: RecoverableMember; timeoutMs: number }) =>
+      waitForPeerPort(host.peerUrls, resolveTlsPaths(files, host.tls), timeoutMs, context.signal),
     async checkRestored(journal: Journal): Promise<Journal> {
       if (journal.done.includes('check')) return journal;
       return writeJournal(files, {

@@ -85,7 +85,7 @@ export function listRecoveryPhases(context: RecoveryContext, recovery: Recovery)
     {
       what: 'start etcd on all hosts, and compare its hash with the snapshot',
       act: async () => {
-        await runSteps('start');
+        await startEtcdInTurn(context, participants, 'done');
         await runOnAll(
           participants,
           report,
@@ -121,6 +121,28 @@ export function runStepsOnAll(
   return runOnAll(participants, report, async (each) => {
     for (const name of names) each.journal = await each.run.runStep({ journal: each.journal, name, list });
   });
+}
+
+/** The time after which a member with etcd's default settings gives up on a peer that does not answer. */
+const PEER_TIMEOUT_MS = 7000;
+
+/**
+ * Starts each member when the previous one answers its peers. With kubeadm's initial corruption check, a member asks
+ * its peers for their hashes before it answers them, so members that start together wait out one timeout for each
+ * peer. If a member takes longer than that timeout to start, the remaining ones start together.
+ */
+export async function startEtcdInTurn(
+  context: Pick<RecoveryContext, 'report'>,
+  participants: readonly Participant[],
+  list: 'done' | 'undone',
+): Promise<void> {
+  const waiting = [...participants];
+  for (let isAnswering = true; isAnswering && waiting.length > 1;) {
+    const next = waiting.shift()!;
+    await runStepsOnAll(context, [next], list, ['start']);
+    isAnswering = await next.run.waitForPeerPort({ host: next.journal.host, timeoutMs: PEER_TIMEOUT_MS });
+  }
+  await runStepsOnAll(context, waiting, list, ['start']);
 }
 
 /** Applies a change to every host's journal and writes it. */

@@ -9,7 +9,9 @@ const BLOCK_BYTES = 4 * 1024 * 1024;
 const BLOCKS_IN_FLIGHT = 3;
 
 function compress(bytes: Uint8Array): Promise<Buffer> {
-  return promisify(zstdCompress)(bytes, { params: { [constants.ZSTD_c_compressionLevel]: 1 } });
+  // The default chunk size of 16 kB doubles the processor time.
+  const options = { chunkSize: BLOCK_BYTES, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+  return promisify(zstdCompress)(bytes, options);
 }
 
 function decompress(bytes: Uint8Array): Promise<Buffer> {

@@ -20,7 +20,7 @@ import {
   requireConsentToExclude,
   runPhases,
 } from './remote-hosts.ts';
-import { type Participant, runStepsOnAll, updateJournals } from './run-recovery.ts';
+import { type Participant, runStepsOnAll, startEtcdInTurn, updateJournals } from './run-recovery.ts';
 import { receiveFile, sendFile } from './transfer.ts';
 
 interface Undo {
@@ -89,7 +89,7 @@ export async function undoHosts(
     {
       what: 'start etcd and the control plane on all hosts',
       act: async () => {
-        await runSteps('start');
+        await startEtcdInTurn(invocation, participants, 'undone');
         const [{ run, journal }] = participants as [Participant];
         if (undo.undoPlan !== undefined)
           await run.deleteStaleLeases({ host: journal.host, revision: startRevision(undo) });
