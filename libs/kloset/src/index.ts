@@ -282,7 +282,7 @@ export {
   verifyLock,
 } from './locks/locks.ts';
 export { KEEP_FOLLOWED_MS } from './prune/prune-change-log.ts';
-export { type PrunedCluster } from './prune/prune-cluster.ts';
+export { type PrunedCluster } from './prune/prune-run.ts';
 export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/removals.ts';
 export { planRepair } from './repair/plan-repair.ts';

@@ -13,7 +13,7 @@ import { pinSnapshot, unforget } from '../retention/forget.ts';
 import { clockedStorage, type TestClock } from '../testing/index.ts';
 import { listReusableObjects, protectFromPrune } from '../pending-deletion/concurrent-prune.ts';
 import { prune } from './prune.ts';
-import { type PrunedCluster } from './prune-cluster.ts';
+import { type PrunedCluster } from './prune-run.ts';
 
 const HOUR = 3_600_000;
 const PACE: DeletionTimings = { graceMs: 48 * HOUR, backupMs: 24 * HOUR, freshMs: 10_000, settledMs: 30_000 };

@@ -16,7 +16,7 @@ import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { clockedStorage, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
-import { type PrunedCluster } from './prune-cluster.ts';
+import { type PrunedCluster } from './prune-run.ts';
 
 const MINUTE = 60_000;
 const BEGIN = new Date('2026-06-01T00:00:00Z');

@@ -15,7 +15,7 @@ import { listSnapshots } from '../snapshots/snapshots.ts';
 import { unforget } from '../retention/forget.ts';
 import { clockedStorage, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
-import { type PrunedCluster } from './prune-cluster.ts';
+import { type PrunedCluster } from './prune-run.ts';
 
 const HOUR = 3_600_000;
 let test: TestStore;

@@ -2,7 +2,8 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
-import { pruneCluster, type PrunedCluster } from './prune-cluster.ts';
+import { pruneCluster } from './prune-cluster.ts';
+import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 

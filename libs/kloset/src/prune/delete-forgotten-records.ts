@@ -1,0 +1,87 @@
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import { markerName, snapshotName } from '../format/names.ts';
+import { isPinned, readMarkers } from '../markers/markers.ts';
+import { type History, findAlwaysKept } from '../retention/forget.ts';
+import { findAnomaly } from '../retention/anomalies.ts';
+import { recordDeletionEntry } from '../pending-deletion/deletion-lists.ts';
+import { type Folder } from './list-for-prune.ts';
+import { tooSlowError } from './prune-errors.ts';
+import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+
+export async function deleteForgottenRecords(run: PruneRun, folder: Folder, history: History): Promise<void> {
+  const { forgotten, forgottenIds, present, pinned } = history;
+  // A forgotten record is deleted even if it cannot be decrypted.
+  const candidates = folder.snapshots.filter((id) => forgottenIds.has(id));
+  if (candidates.length === 0) return;
+  const anomaly = findAnomaly(present, { accepted: history.last?.arrived, every: history.last?.every });
+  if (anomaly !== undefined) {
+    run.warnings.add(`no forgotten snapshot was deleted: ${anomaly.message}`);
+    return;
+  }
+  const all = [...present, ...forgotten].sort((a, b) => +a.time - +b.time);
+  const always = await findAlwaysKept(run.cluster, all, folder.snapshots);
+  const isProven = present.some(({ worth }) => worth === 2);
+  const removable = candidates.filter((id) => {
+    const reasons = [
+      ...(always.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !isProven),
+      ...(pinned.has(id) ? (['pinned'] as const) : []),
+    ];
+    if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
+    return reasons.length === 0;
+  });
+  let left = removable;
+  while (left.length > 0) {
+    const rest = new Set(left);
+    const isNeeded = run.needs.usedBy([...run.records].filter((id) => !rest.has(id)));
+    const isNeededByDeleted = run.needs.usedBy(left);
+    await run.announceDeletions([
+      ...left.map(recordDeletionEntry),
+      ...run.needs.all.filter(
+        ({ kind, digest }) =>
+          folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
+      ),
+    ]);
+    left = await filterStillForgotten(run, left);
+    const before = left.length;
+    while (left.length > 0 && (await run.isAnnouncementFresh())) {
+      await forEachConcurrently(left.slice(0, DELETE_CONCURRENCY), { atOnce: DELETE_CONCURRENCY }, (id) =>
+        deleteRecord(run, id, folder),
+      );
+      left = left.slice(DELETE_CONCURRENCY);
+    }
+    if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
+  }
+  run.removed.sort();
+}
+
+async function deleteRecord(run: PruneRun, id: string, folder: Folder): Promise<void> {
+  const info = folder.record.get(id)!;
+  if (!(await run.removals.delete(snapshotName(run.cluster.id, id), info))) return;
+  run.removals.free(info.size);
+  run.removed.push(id);
+  run.records.delete(id);
+  // Delete the marker right away. If the snapshot is copied back later, it must not still be forgotten.
+  await run.removals.delete(markerName(run.cluster.id, 'forgotten', id), undefined);
+}
+
+/**
+ * Reads the markers again, because a snapshot may have been pinned or its `forget` undone in the meantime.
+ */
+async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Promise<string[]> {
+  if (run.options.dryRun) return [...ids];
+  const { signal } = run.options;
+  const names = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
+    const existing = new Set<string>();
+    const prefix = markerName(run.cluster.id, kind, '');
+    for await (const { name } of run.cluster.store.storage.list(prefix, { signal })) existing.add(name);
+    return new Set(ids.filter((id) => existing.has(markerName(run.cluster.id, kind, id))));
+  };
+  const forgotten = await names('forgotten');
+  const pins = await readMarkers(run.cluster, 'pinned', [...(await names('pinned'))]);
+  return ids.filter((id) => {
+    const pin = pins.get(id);
+    const isKept = pin !== undefined && isPinned(pin);
+    if (isKept) run.kept.push({ snapshot: id, reasons: ['pinned'] });
+    return forgotten.has(id) && !isKept;
+  });
+}

@@ -1,0 +1,59 @@
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import { deletionListName, markerName } from '../format/names.ts';
+import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
+import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
+import { deletionTimings } from '../store/store.ts';
+import { findRestoredOriginals } from '../damage/replacements.ts';
+import { type Folder } from './list-for-prune.ts';
+import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+
+/**
+ * Deletes the markers and notes of objects that are gone, old root file copies, and obsolete deletion
+ * lists.
+ */
+export async function deleteObsoleteMetadata(run: PruneRun, folder: Folder, began: Date): Promise<void> {
+  const existing = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
+  const { marks } = folder;
+  const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
+    marks[kind].filter((id) => !existing.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
+  );
+  const restored = await findRestoredOriginals(
+    run.cluster,
+    marks.replaced.filter((digest) => !run.replacements.has(digest)),
+  );
+  const replaced = marks.replaced
+    .filter(
+      (digest) => restored.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
+    )
+    .map((digest) => markerName(run.cluster.id, 'replaced', digest));
+  const copies = await findObsoleteRootCopies(run.cluster, folder.roots, run.options.signal);
+  const obsoleteLists = findObsoleteLists(run, folder, began);
+  const isRecent =
+    obsoleteLists.length > 0 && (await run.isYoungerThan(began, deletionTimings(run.cluster.store).backupMs));
+  const lists = isRecent ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id)) : [];
+  await forEachConcurrently(
+    [...orphanedMarkers, ...replaced, ...copies, ...lists],
+    { atOnce: DELETE_CONCURRENCY },
+    async (name) => {
+      await run.removals.delete(name, undefined);
+    },
+  );
+  if (run.options.dryRun) return;
+  const isPresentOrNeeded = (digest: string): boolean =>
+    (['chunk', 'table'] as const).some((kind) => folder[kind].has(digest) || run.isNeeded(kind, digest));
+  await removeRepairedFromDamageNotes(run.cluster, folder.notes, isPresentOrNeeded, run.options.now());
+}
+
+/**
+ * Finds deletion lists whose objects are all gone or needed again. None is returned while another prune may
+ * be running, because a copy must be able to see what that prune deletes.
+ */
+function findObsoleteLists(run: PruneRun, folder: Folder, began: Date): string[] {
+  const { graceMs, settledMs } = deletionTimings(run.cluster.store);
+  const isPruneRunning = [...folder.doomed.values()].some(({ modified }) => +began - +modified < settledMs);
+  if (isPruneRunning) return [];
+  return run.lists.findObsolete(new Date(+began - graceMs), ({ kind, digest }, written) => {
+    const info = folder[kind].get(digest);
+    return info !== undefined && info.modified < written && !run.isNeeded(kind, digest);
+  });
+}

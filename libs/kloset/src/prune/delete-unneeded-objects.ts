@@ -1,0 +1,77 @@
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import { minimumStorageDays } from '@etcd-kloset/storage';
+import { chunkName, tableName } from '../format/names.ts';
+import { type NeededObject } from '../format/snapshot-map.ts';
+import { deletionTimings } from '../store/store.ts';
+import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
+import { type Folder } from './list-for-prune.ts';
+import { tooSlowError } from './prune-errors.ts';
+import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+import { refreshRecordsAndLists } from './read-records.ts';
+
+const DAY_MS = 86_400_000;
+
+/** Deletes the objects whose grace period has ended and that no record needs. */
+export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date): Promise<void> {
+  const { graceMs, freshMs } = deletionTimings(run.cluster.store);
+  const isDue = ({ kind, digest }: NeededObject): boolean => {
+    const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
+    return since !== undefined && +now - +since >= graceMs && !run.isNeeded(kind, digest);
+  };
+  let left: NeededObject[] = [];
+  for (const object of listUnneededObjects(run, folder)) {
+    const { modified, storageClass } = folder[object.kind].get(object.digest)!;
+    const since = run.lists.pendingSince(object.digest, modified);
+    if (since === undefined || run.announcedDigests.has(object.digest)) continue;
+    const from = new Date(+since + graceMs);
+    const paidUntil = new Date(+modified + minimumStorageDays(storageClass) * DAY_MS);
+    if (now < from) run.removals.wait('grace', [object], from);
+    else if (paidUntil > now) run.removals.wait('minimum-storage', [object], paidUntil);
+    else left.push(object);
+  }
+  while (left.length > 0) {
+    if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
+    const refreshedAt = await refreshRecordsAndLists(run);
+    left = left.filter(isDue);
+    const before = left.length;
+    while (left.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
+      await forEachConcurrently(
+        left.slice(0, DELETE_CONCURRENCY),
+        { atOnce: DELETE_CONCURRENCY },
+        async ({ kind, digest, size }) => {
+          const name = (kind === 'chunk' ? chunkName : tableName)(run.cluster.id, digest);
+          if (await run.removals.delete(name, folder[kind].get(digest))) run.removals.free(size);
+        },
+      );
+      left = left.slice(DELETE_CONCURRENCY);
+    }
+    if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
+  }
+}
+
+/**
+ * Puts unneeded objects on a deletion list. A recent object that no record has needed is skipped, because
+ * it may belong to a running backup.
+ */
+export async function scheduleDeletions(run: PruneRun, folder: Folder): Promise<void> {
+  const { backupMs, graceMs } = deletionTimings(run.cluster.store);
+  const now = await run.cluster.store.storage.now();
+  const scheduled = listUnneededObjects(run, folder).filter(({ kind, digest }) => {
+    const { modified } = folder[kind].get(digest)!;
+    if (run.lists.pendingSince(digest, modified) !== undefined && !run.announcedDigests.has(digest))
+      return false;
+    return run.needs.get(kind, digest) !== undefined || +now - +modified >= backupMs;
+  });
+  const unwritten = scheduled.filter(({ digest }) => !run.announcedDigests.has(digest));
+  if (!run.options.dryRun && unwritten.length > 0)
+    await putDeletionList(run.cluster, unwritten, run.options.now());
+  run.removals.wait('grace', scheduled, new Date(+now + graceMs));
+}
+
+function listUnneededObjects(run: PruneRun, folder: Folder): NeededObject[] {
+  return (['chunk', 'table'] as const).flatMap((kind) =>
+    [...folder[kind]]
+      .filter(([digest]) => !run.isNeeded(kind, digest))
+      .map(([digest, { size }]) => ({ kind, digest, size })),
+  );
+}

@@ -1,0 +1,113 @@
+import { createNeededObjectIndex, type NeededObjectIndex } from '../check/needed-objects.ts';
+import { KlosetStoreError } from '../errors.ts';
+import { type NeededObject } from '../format/snapshot-map.ts';
+import { type Cluster } from '../cluster/cluster.ts';
+import { deletionTimings, readStoreClock } from '../store/store.ts';
+import { applyReplacementsToNeeds, type Replacements } from '../damage/replacements.ts';
+import { type KeepReason } from '../retention/choose-kept.ts';
+import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
+import { type Amount, Removals, type DeferredDeletions } from './removals.ts';
+import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
+
+export interface PrunedCluster {
+  /** The cluster's folder id. */
+  readonly cluster: string;
+  /** Ids of forgotten snapshots whose records were removed. */
+  readonly removed: readonly string[];
+  /** Forgotten snapshots that were not deleted, with the reasons. */
+  readonly kept: readonly { readonly snapshot: string; readonly reasons: readonly KeepReason[] }[];
+  /** The number of expired change-log objects that were deleted. */
+  readonly followed: number;
+  readonly freed: Amount;
+  readonly waiting: readonly DeferredDeletions[];
+  /** The error that stopped the prune of this cluster, if any. */
+  readonly stopped: KlosetStoreError | undefined;
+  readonly warnings: readonly string[];
+}
+
+export interface PruneClusterOptions {
+  readonly dryRun: boolean;
+  /** Whether the cluster may have a change log. */
+  readonly isFollowed: boolean;
+  readonly keepFollowedMs: number | undefined;
+  readonly massDeletion?: MassDeletionPolicy | undefined;
+  readonly signal: AbortSignal | undefined;
+  readonly now: () => Date;
+}
+
+/** The number of deletions between two checks of the store's clock. */
+export const DELETE_CONCURRENCY = 16;
+
+/** The state that the steps of one cluster's prune share, and the announcement of their deletions. */
+export class PruneRun {
+  readonly cluster: Cluster;
+  readonly options: PruneClusterOptions;
+  readonly removed: string[] = [];
+  readonly kept: PrunedCluster['kept'][number][] = [];
+  followed = 0;
+  readonly removals: Removals;
+  readonly warnings = new Set<string>();
+  readonly needs: NeededObjectIndex = createNeededObjectIndex();
+  /** The snapshots whose needed objects are in `needs` and that this run has not deleted. */
+  readonly records = new Set<string>();
+  readonly lists: DeletionLists;
+  /** The digests that this run has put on a deletion list. */
+  readonly announcedDigests = new Set<string>();
+  /** When this run last wrote an announcement, by the store's clock. */
+  #announcedAt = new Date(0);
+  isNeeded: (kind: NeededObject['kind'], digest: string) => boolean = () => true;
+  replacements: Replacements = new Map();
+  /** Snapshots whose `forgotten` marker was signed with a retired maintenance key. */
+  readonly forgottenWithRetiredKey = new Set<string>();
+  stopped: KlosetStoreError | undefined;
+
+  constructor(cluster: Cluster, options: PruneClusterOptions) {
+    this.cluster = cluster;
+    this.options = options;
+    const warn = (warning: string): void => void this.warnings.add(warning);
+    this.removals = new Removals(cluster.store, options, warn);
+    this.lists = new DeletionLists(cluster, warn);
+  }
+
+  result(): PrunedCluster {
+    return {
+      cluster: this.cluster.id,
+      removed: this.removed,
+      kept: this.kept,
+      followed: this.followed,
+      freed: this.removals.freed,
+      waiting: this.removals.waiting,
+      stopped: this.stopped,
+      warnings: [...this.warnings],
+    };
+  }
+
+  addRecordNeeds(snapshot: string, needs: readonly NeededObject[]): void {
+    if (this.records.has(snapshot)) return;
+    this.records.add(snapshot);
+    // Keep a damaged original as long as its replacement, because older versions do not know about
+    // replacements.
+    const { needs: existing, replaced } = applyReplacementsToNeeds(needs, this.replacements);
+    this.needs.add(snapshot, [...existing, ...replaced]);
+  }
+
+  /**
+   * Writes a deletion list, which signals that deletions are starting. They must finish within `settledMs`,
+   * because other operations wait only that long.
+   */
+  async announceDeletions(objects: readonly NeededObject[]): Promise<void> {
+    if (this.options.dryRun) return;
+    this.#announcedAt = await readStoreClock(this.cluster.store);
+    await putDeletionList(this.cluster, objects, this.options.now());
+    for (const { digest } of objects) this.announcedDigests.add(digest);
+  }
+
+  async isAnnouncementFresh(): Promise<boolean> {
+    const { settledMs, freshMs } = deletionTimings(this.cluster.store);
+    return this.isYoungerThan(this.#announcedAt, settledMs - 2 * freshMs);
+  }
+
+  async isYoungerThan(since: Date, maxAgeMs: number): Promise<boolean> {
+    return this.options.dryRun || +(await readStoreClock(this.cluster.store)) - +since <= maxAgeMs;
+  }
+}

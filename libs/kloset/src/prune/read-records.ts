@@ -1,0 +1,122 @@
+import { isObjectError, KlosetStoreError } from '../errors.ts';
+import { clusterPrefix, parseName, snapshotName } from '../format/names.ts';
+import { readRecord } from '../objects/snapshot-record.ts';
+import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster.ts';
+import { readStoreClock } from '../store/store.ts';
+import { readObject } from '../store/read-object.ts';
+import { readReplacements } from '../damage/replacements.ts';
+import { type ReadSummary } from '../snapshots/summary-cache.ts';
+import { readNeedsOfAllVersions } from '../locks/needed-names.ts';
+import { type History, readHistory } from '../retention/forget.ts';
+import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import { type Folder, listForPrune } from './list-for-prune.ts';
+import { unreadableRecordError } from './prune-errors.ts';
+import { type PruneRun } from './prune-run.ts';
+
+/** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
+export async function readRecords(run: PruneRun, folder: Folder): Promise<History> {
+  const { signal } = run.options;
+  const { store, id: cluster } = run.cluster;
+  run.replacements = await readReplacements(run.cluster, folder.marks.replaced, { orFrozen: true });
+  const refused = (name: string, error: Error): void => {
+    if (error instanceof KlosetStoreError && error.code === 'key.ended') {
+      const { id } = parseName(name);
+      if (folder.record.has(id)) run.forgottenWithRetiredKey.add(id);
+      return;
+    }
+    run.warnings.add(`${name} is ignored: ${error.message}`);
+  };
+  const read: ReadSummary = async (id) => {
+    signal?.throwIfAborted();
+    const name = snapshotName(cluster, id);
+    return readObject(store, name, RECORD_BYTES, (bytes) => {
+      const record = readRecord(bytes, name);
+      run.addRecordNeeds(id, record.needs);
+      return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
+    });
+  };
+  const history = await readHistory(run.cluster, folder, read, refused);
+  // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
+  // kept.
+  const removed = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
+  for (const { name } of removed) {
+    const { kind, id } = parseName(name);
+    if (kind !== 'snapshot') continue;
+    const needs = await readNeedsOfAllVersions(store.storage, name, signal);
+    if (needs === undefined) throw unreadableRecordError([id]);
+    run.addRecordNeeds(id, needs);
+    run.warnings.add(
+      `${name} was deleted outside of prune. Its objects are kept, and \`check --undelete\` restores it`,
+    );
+  }
+  return history;
+}
+
+/**
+ * Stops the prune if a record is unreadable or a needed object is missing, because deleting could then make
+ * the damage worse.
+ */
+export async function requireNothingMissing(
+  run: PruneRun,
+  folder: Folder,
+  { incomplete }: History,
+): Promise<void> {
+  const unknown = folder.snapshots.filter((id) => !run.records.has(id) && !run.removed.includes(id));
+  await requireRecordsGone(run, unknown);
+  run.isNeeded = run.needs.usedBy(run.records);
+  const isWanted = run.needs.usedBy(
+    [...run.records].filter((id) => !incomplete.has(id) && folder.record.has(id)),
+  );
+  const hasMissingObjects = (existing: Folder): boolean =>
+    run.needs.all.some(
+      ({ kind, digest, size }) =>
+        existing[kind].get(digest)?.size !== size && !run.replacements.has(digest) && isWanted(kind, digest),
+    );
+  // List twice. If a backup commits during a listing, it may show the record but not all of its objects.
+  if (!hasMissingObjects(folder) || !hasMissingObjects(await listForPrune(run.cluster, run.options.signal)))
+    return;
+  throw new KlosetStoreError('prune.incomplete', 'objects that snapshots need are missing from the store', {
+    advice:
+      'Run `etcd-kloset check` to see which, and then `etcd-kloset repair`. Prune deletes no data until then.',
+    context: { cluster: run.cluster.id },
+  });
+}
+
+/** Throws if any of these unreadable records still exists. A concurrent prune may have deleted them. */
+async function requireRecordsGone(run: PruneRun, snapshots: readonly string[]): Promise<void> {
+  if (snapshots.length === 0) return;
+  const { store, id } = run.cluster;
+  const existing = new Set<string>();
+  const prefix = `${clusterPrefix(id)}snapshots/`;
+  for await (const { name } of store.storage.list(prefix, { signal: run.options.signal })) existing.add(name);
+  const left = snapshots.filter((each) => existing.has(snapshotName(id, each)));
+  if (left.length > 0) throw unreadableRecordError(left);
+}
+
+/**
+ * Reads new records and deletion lists. A new record may need an object that is pending deletion, even a
+ * record that this run deleted and a copy wrote again. The lists are read after the records, because a
+ * prune lists a record's objects before it deletes the record.
+ *
+ * @returns when the refresh began, by the store's clock
+ */
+export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
+  const { store, id: cluster } = run.cluster;
+  const { signal, dryRun } = run.options;
+  if (dryRun) return new Date();
+  const began = await readStoreClock(store);
+  for await (const { name } of store.storage.list(`${clusterPrefix(cluster)}snapshots/`, { signal })) {
+    const { kind, id } = parseName(name);
+    if (kind !== 'snapshot' || run.records.has(id)) continue;
+    try {
+      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) => readRecord(bytes, name));
+      run.addRecordNeeds(id, needs);
+    } catch (error) {
+      if (!isObjectError(error)) throw error;
+      await requireRecordsGone(run, [id]);
+    }
+  }
+  run.isNeeded = run.needs.usedBy(run.records);
+  await run.lists.read(await listDeletionLists(run.cluster, signal));
+  return began;
+}
