@@ -4,7 +4,8 @@
  */
 
 export { chooseMembers } from './client/choose-members.ts';
-export { connectEtcd, type EtcdClient } from './client/client.ts';
+export { type EtcdClient } from './client/client.ts';
+export { connectEtcd } from './client/connect-etcd.ts';
 export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/cluster.ts';
 export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection.ts';
 export { parseEndpoint } from './client/endpoint-address.ts';

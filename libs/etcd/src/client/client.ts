@@ -1,11 +1,8 @@
-import { mapInOrder } from '@etcd-kloset/timing';
-import { type EndpointSettings, type EtcdConnection, unlessCancelled } from './connection.ts';
+import { unlessCancelled } from './connection.ts';
 import { chooseMembers } from './choose-members.ts';
 import { type Alarm, GRPC_PROXY, type Member, type MemberHash, type MemberStatus } from './cluster.ts';
-import { Endpoint } from './endpoint.ts';
-import { addressKey, parseEndpoint } from './endpoint-address.ts';
-import { EndpointFilter } from './endpoint-filter.ts';
-import { EtcdError, type EtcdErrorCode } from './etcd-error.ts';
+import { type Endpoint } from './endpoint.ts';
+import { EtcdError } from './etcd-error.ts';
 import { type GrpcStatus } from './grpc/call.ts';
 import {
   type FoundKeys,
@@ -16,8 +13,8 @@ import {
   type StoredKey,
   type ConditionalWriteResult,
 } from './keys.ts';
-import { formatId, MemberDirectory } from './member-directory.ts';
-import { type CallSettings, Session } from './session.ts';
+import { formatId, type MemberDirectory } from './member-directory.ts';
+import { type CallSettings, type Session } from './session.ts';
 import {
   type BlobSink,
   readSnapshot,
@@ -25,7 +22,6 @@ import {
   type SnapshotOptions,
   type SnapshotResult,
 } from './snapshot-stream.ts';
-import { loadSecureContext } from './tls-files.ts';
 import { watchCluster } from './watch-cluster.ts';
 import {
   type MemberWatchOptions,
@@ -53,87 +49,17 @@ import {
   USER_LIST,
   type WithHeader,
 } from './wire/messages.ts';
-import { ReceivedBytes } from './received-bytes-counter.ts';
+import { type ReceivedBytes } from './received-bytes-counter.ts';
 import { KEY_PAGE } from './wire/key-page.ts';
 import { encodeWatch, WATCH_PATH } from './wire/watch-messages.ts';
 import { V2_KEYS_PATH, type V2Data, classifyV2Response } from './http-get.ts';
+import { type PageQuery, readKeysInBatches, readLargestPage } from './size-limited-reads.ts';
 
-const DIAL_TIMEOUT_MS = 5_000;
-const COMMAND_TIMEOUT_MS = 10_000;
-const HASH_TIMEOUT_MS = 120_000;
 /** The check for v2 data can delay a backup, so its timeout is short. */
 const V2_TIMEOUT_MS = 2_000;
 
-/** etcd's default limit on the operations in one transaction (--max-txn-ops). */
-const MAX_TXN_OPS = 128;
-/** The number of concurrent read transactions. Each response is limited to 16 MiB. */
-const READS_AT_ONCE = 3;
-const SIZE_LIMIT_CODES: readonly EtcdErrorCode[] = ['etcd.too-much', 'etcd.request-too-large'];
-
 /** A placeholder key for reads whose only purpose is the revision in the response header. */
 const ANY_KEY = Buffer.from([0]);
-
-/**
- * Connects to the cluster through any endpoint that answers, and authenticates if a user is given.
- *
- * @throws EtcdError that names each endpoint and why it failed
- */
-export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClient> {
-  const closing = new AbortController();
-  const received = new ReceivedBytes();
-  const settings: EndpointSettings = {
-    received,
-    tls: connection.tls,
-    filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
-    dialTimeoutMs: connection.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
-    commandTimeoutMs: connection.commandTimeoutMs ?? COMMAND_TIMEOUT_MS,
-    windowBytes: connection.windowBytes,
-    signal:
-      connection.signal === undefined ? closing.signal : AbortSignal.any([closing.signal, connection.signal]),
-  };
-  const endpoints = createEndpoints(connection, settings);
-  // Load the TLS files early, so that a bad file is reported even if no endpoint is reachable.
-  if (endpoints.some(({ secure }) => secure)) await loadSecureContext(connection.tls ?? {});
-
-  const session = new Session(connection.auth, endpoints, settings.signal);
-  const directory = new MemberDirectory(endpoints, settings, session, {
-    onlyGiven: connection.onlyEndpoints ?? false,
-  });
-  const close = () => {
-    closing.abort();
-    directory.close();
-  };
-  try {
-    const clusterId = await directory.identifyCluster(connection.onUnreachable);
-    await session.authenticate();
-    return new EtcdClient(clusterId, session, directory, {
-      hashTimeoutMs: connection.hashTimeoutMs ?? HASH_TIMEOUT_MS,
-      received,
-      close,
-    });
-  } catch (error) {
-    close();
-    throw error;
-  }
-}
-
-function createEndpoints({ endpoints }: EtcdConnection, settings: EndpointSettings): Endpoint[] {
-  const addresses = endpoints.map(parseEndpoint);
-  const someSecure = addresses.some(({ secure }) => secure === true);
-  const byAddress = new Map(
-    addresses.map((address) => [
-      addressKey(address),
-      // If any endpoint uses https://, endpoints without a scheme use TLS too.
-      new Endpoint({ ...address, secure: address.secure ?? (someSecure || undefined) }, settings),
-    ]),
-  );
-  if (byAddress.size === 0) {
-    throw new EtcdError('etcd.bad-endpoint', 'No endpoint is given.', {
-      advice: 'Give at least one, such as 127.0.0.1:2379 (--endpoints).',
-    });
-  }
-  return [...byAddress.values()];
-}
 
 /** A connection to one cluster. Every method rejects with an EtcdError. */
 export class EtcdClient {
@@ -146,7 +72,7 @@ export class EtcdClient {
   /** The endpoint of the running watch. Related reads use it too, so that only one connection stays open. */
   #watched: Endpoint | undefined;
 
-  /** Use {@link connectEtcd} to create a client. */
+  /** Use `connectEtcd` to create a client. */
   constructor(
     clusterId: bigint,
     session: Session,
@@ -304,35 +230,11 @@ export class EtcdClient {
    * The keys are yielded in the given order and in small batches, because the values may be large. Missing
    * keys are skipped.
    */
-  async *readEach(
+  readEach(
     keys: readonly Uint8Array[],
     revision: bigint,
   ): AsyncGenerator<readonly StoredKey[], void, undefined> {
-    const parts = Array.from({ length: Math.ceil(keys.length / MAX_TXN_OPS) }, (_, part) =>
-      keys.slice(part * MAX_TXN_OPS, (part + 1) * MAX_TXN_OPS),
-    );
-    const read = (part: readonly Uint8Array[]) => this.#readBatch(part, revision);
-    for await (const { item, result } of mapInOrder(parts, READS_AT_ONCE, read)) {
-      if (result !== undefined) yield result;
-      else {
-        const half = item.length >> 1;
-        yield* this.readEach(item.slice(0, half), revision);
-        yield* this.readEach(item.slice(half), revision);
-      }
-    }
-  }
-
-  /** @returns undefined if the keys do not fit into one request or response */
-  async #readBatch(keys: readonly Uint8Array[], revision: bigint): Promise<readonly StoredKey[] | undefined> {
-    const request = { conditions: [], writes: [], reads: keys.map((key) => ({ key, revision })) };
-    try {
-      const { found } = await this.#session.callAny('read keys', TXN, request, { requireLeader: true });
-      return found.filter((key) => key !== undefined);
-    } catch (error) {
-      if (!(error instanceof EtcdError) || !SIZE_LIMIT_CODES.includes(error.code) || keys.length === 1)
-        throw error;
-      return undefined;
-    }
+    return readKeysInBatches(this.#session, keys, revision);
   }
 
   /**
@@ -516,21 +418,6 @@ export class EtcdClient {
     const response = await this.#session.call(endpoint, method, request, settings);
     this.#directory.confirm(endpoint, member, response.header);
     return { endpoint, response };
-  }
-}
-
-type PageQuery = KeyQuery & { readonly limit: number };
-
-async function readLargestPage<Page>(
-  query: PageQuery,
-  read: (query: PageQuery) => Promise<Page>,
-): Promise<Page> {
-  for (let { limit } = query; ; limit = limit >> 2 || 1) {
-    try {
-      return await read({ ...query, limit });
-    } catch (error) {
-      if (!(error instanceof EtcdError) || error.code !== 'etcd.too-much' || limit === 1) throw error;
-    }
   }
 }
 

@@ -11,7 +11,8 @@ import { copyFile, writeFile } from 'node:fs/promises';
 import net, { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectEtcd, type EtcdClient } from './client.ts';
+import { type EtcdClient } from './client.ts';
+import { connectEtcd } from './connect-etcd.ts';
 import { type EtcdAuth, type EtcdTls } from './connection.ts';
 
 const LIMIT_MS = 300_000;

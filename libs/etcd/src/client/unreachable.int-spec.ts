@@ -7,7 +7,7 @@ import net, { type AddressInfo, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fastForward, freezeTimers } from '../spec-support/fake-timers.ts';
-import { connectEtcd } from './client.ts';
+import { connectEtcd } from './connect-etcd.ts';
 
 const LIMIT_MS = 300_000;
 

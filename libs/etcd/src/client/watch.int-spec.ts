@@ -9,7 +9,8 @@ import {
 } from '@etcd-kloset/testing';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chooseMembers } from './choose-members.ts';
-import { connectEtcd, type EtcdClient } from './client.ts';
+import { type EtcdClient } from './client.ts';
+import { connectEtcd } from './connect-etcd.ts';
 import { type EtcdConnection } from './connection.ts';
 import { type WatchedRevision, type WatchOptions } from './watch-member.ts';
 

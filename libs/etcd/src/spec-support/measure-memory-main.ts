@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { type EtcdConnection } from '../client/connection.ts';
-import { connectEtcd } from '../client/client.ts';
+import { connectEtcd } from '../client/connect-etcd.ts';
 
 /**
  * Makes a backup's calls to the endpoint in its first argument, and prints the error codes and its peak

@@ -1,0 +1,76 @@
+import { EtcdClient } from './client.ts';
+import { type EndpointSettings, type EtcdConnection } from './connection.ts';
+import { Endpoint } from './endpoint.ts';
+import { addressKey, parseEndpoint } from './endpoint-address.ts';
+import { EndpointFilter } from './endpoint-filter.ts';
+import { EtcdError } from './etcd-error.ts';
+import { MemberDirectory } from './member-directory.ts';
+import { Session } from './session.ts';
+import { loadSecureContext } from './tls-files.ts';
+import { ReceivedBytes } from './received-bytes-counter.ts';
+
+const DIAL_TIMEOUT_MS = 5_000;
+const COMMAND_TIMEOUT_MS = 10_000;
+const HASH_TIMEOUT_MS = 120_000;
+
+/**
+ * Connects to the cluster through any endpoint that answers, and authenticates if a user is given.
+ *
+ * @throws EtcdError that names each endpoint and why it failed
+ */
+export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClient> {
+  const closing = new AbortController();
+  const received = new ReceivedBytes();
+  const settings: EndpointSettings = {
+    received,
+    tls: connection.tls,
+    filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
+    dialTimeoutMs: connection.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
+    commandTimeoutMs: connection.commandTimeoutMs ?? COMMAND_TIMEOUT_MS,
+    windowBytes: connection.windowBytes,
+    signal:
+      connection.signal === undefined ? closing.signal : AbortSignal.any([closing.signal, connection.signal]),
+  };
+  const endpoints = createEndpoints(connection, settings);
+  // Load the TLS files early, so that a bad file is reported even if no endpoint is reachable.
+  if (endpoints.some(({ secure }) => secure)) await loadSecureContext(connection.tls ?? {});
+
+  const session = new Session(connection.auth, endpoints, settings.signal);
+  const directory = new MemberDirectory(endpoints, settings, session, {
+    onlyGiven: connection.onlyEndpoints ?? false,
+  });
+  const close = () => {
+    closing.abort();
+    directory.close();
+  };
+  try {
+    const clusterId = await directory.identifyCluster(connection.onUnreachable);
+    await session.authenticate();
+    return new EtcdClient(clusterId, session, directory, {
+      hashTimeoutMs: connection.hashTimeoutMs ?? HASH_TIMEOUT_MS,
+      received,
+      close,
+    });
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+function createEndpoints({ endpoints }: EtcdConnection, settings: EndpointSettings): Endpoint[] {
+  const addresses = endpoints.map(parseEndpoint);
+  const someSecure = addresses.some(({ secure }) => secure === true);
+  const byAddress = new Map(
+    addresses.map((address) => [
+      addressKey(address),
+      // If any endpoint uses https://, endpoints without a scheme use TLS too.
+      new Endpoint({ ...address, secure: address.secure ?? (someSecure || undefined) }, settings),
+    ]),
+  );
+  if (byAddress.size === 0) {
+    throw new EtcdError('etcd.bad-endpoint', 'No endpoint is given.', {
+      advice: 'Give at least one, such as 127.0.0.1:2379 (--endpoints).',
+    });
+  }
+  return [...byAddress.values()];
+}
