@@ -71,6 +71,8 @@ export {
 export {
   /** @deprecated Only the services need this. They call it `NumberedChunk`. */
   type NumberedChunk as StoredChunkOf,
+} from './staging/watch-stored-chunks.ts';
+export {
   /** @deprecated Only the services need this. They call it `countStoredChunks`. */
   countStoredChunks as storedSoFar,
 } from './staging/staging.ts';

@@ -16,7 +16,8 @@ export { failureToError, readJobFailure, readChildFailure, deleteChildResults } 
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
 export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
 export { toRedisError } from './redis/redis-errors.ts';
-export { type NumberedChunk, countStoredChunks } from './staging/staging.ts';
+export { countStoredChunks } from './staging/staging.ts';
+export { type NumberedChunk } from './staging/watch-stored-chunks.ts';
 export { recordDailySizes } from './stores/daily-sizes.ts';
 export {
   findForgottenSnapshots,

@@ -5,7 +5,8 @@ import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { runScript } from '../redis/run-script.ts';
 import { until } from '../spec-support/until.ts';
-import { MAX_DRAFT_BYTES, Staging, type StagingLimits, type NumberedChunk } from './staging.ts';
+import { MAX_DRAFT_BYTES, Staging, type StagingLimits } from './staging.ts';
+import { type NumberedChunk } from './watch-stored-chunks.ts';
 import { ARRIVED, RESERVE, SEALED } from './staging-scripts.ts';
 
 const KIB = 1024;

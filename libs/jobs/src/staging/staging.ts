@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Redis } from 'ioredis';
 import { type ChunkRef, type StoredChunk, type ReportedChunk } from '../backup/chunk-job.ts';
-import { isJobsError, JobsError } from '../errors.ts';
+import { JobsError } from '../errors.ts';
 import { disconnect, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
@@ -19,6 +18,8 @@ import {
   SWEEP,
   USAGE,
 } from './staging-scripts.ts';
+import { waitForSpace } from './wait-for-space.ts';
+import { type NumberedChunk, watchStoredChunks } from './watch-stored-chunks.ts';
 
 /** The state of a chunk on its way through the staging area. */
 export type ChunkState =
@@ -31,10 +32,6 @@ export type ChunkState =
   | { readonly form: 'lost' }
   /** A newer attempt has replaced the chunk's attempt, so the chunk can be ignored. */
   | { readonly form: 'superseded' };
-
-export interface NumberedChunk extends ReportedChunk {
-  readonly sequence: number;
-}
 
 /** The name that a draft has in its lease, where chunks have their sequence number. */
 const DRAFT = 'draft';
@@ -193,7 +190,7 @@ export class Staging {
     signal: AbortSignal,
   ): AsyncGenerator<NumberedChunk, void, undefined> {
     const [stream, macs] = ['stored', 'macs'].map((what) => this.#key(what, backup, attempt));
-    return storedChunks(this.#redis, { stream: stream!, macs: macs! }, signal);
+    return watchStoredChunks(this.#redis, { stream: stream!, macs: macs! }, signal);
   }
 
   /**
@@ -327,113 +324,6 @@ function chunkLostError(ref: ChunkRef): JobsError {
       retryable: true,
     },
   );
-}
-
-/** The Redis keys of an attempt's stream of stored chunks and of its hash of MACs. */
-interface StoredKeys {
-  readonly stream: string;
-  readonly macs: string;
-}
-
-/** This must be shorter than the socket timeout in connect-redis.ts. */
-const BLOCK_MS = 5000;
-const AFTER_ERROR_MS = 200;
-
-/**
- * Yields each stored chunk of an attempt once, until `signal` is aborted. It blocks on its own connection.
- * After a reconnection it reads the stream from the start, so that no entry is missed if Redis restarted.
- */
-async function* storedChunks(
-  redis: RedisHandle,
-  keys: StoredKeys,
-  signal: AbortSignal,
-): AsyncGenerator<NumberedChunk, void, undefined> {
-  const client = redis.duplicateForBlocking();
-  const stop = (): void => disconnect(client);
-  signal.addEventListener('abort', stop);
-  const yielded = new Set<number>();
-  let since = '0';
-  client.on('close', () => (since = '0'));
-  try {
-    while (!signal.aborted) {
-      for (const [id, chunk] of await readNext(client, keys, since, signal)) {
-        since = id;
-        if (yielded.has(chunk.sequence)) continue;
-        yielded.add(chunk.sequence);
-        yield chunk;
-      }
-    }
-  } finally {
-    signal.removeEventListener('abort', stop);
-    disconnect(client);
-  }
-}
-
-async function readNext(
-  client: Redis,
-  { stream, macs }: StoredKeys,
-  since: string,
-  signal: AbortSignal,
-): Promise<[string, NumberedChunk][]> {
-  try {
-    const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', stream, since);
-    const stored = (answer?.[0]?.[1] ?? []).map(([id, fields]) => [id, parseStoredEntry(fields)] as const);
-    if (stored.length === 0) return [];
-    const said = await client.hmget(macs, ...stored.map(([, { sequence }]) => String(sequence)));
-    return stored.map(([id, chunk], at) => [id, { ...chunk, mac: said[at] ?? undefined }]);
-  } catch {
-    // The connection reports errors to its own listener. Here a failure only means that nothing was read.
-    if (!signal.aborted) await sleep(AFTER_ERROR_MS, undefined, { signal }).catch(() => undefined);
-    return [];
-  }
-}
-
-function parseStoredEntry(fields: readonly string[]): Omit<NumberedChunk, 'mac'> {
-  const field = (name: string): string => fields[fields.indexOf(name) + 1]!;
-  return { sequence: Number(field('sequence')), digest: field('digest'), size: Number(field('size')) };
-}
-
-const SHORTEST_MS = 5;
-const LONGEST_MS = 100;
-
-/**
- * Calls `reserve` until it returns true, at growing intervals of up to 100 ms. On abort, even while Redis is
- * unresponsive, it calls `leave` and throws the signal's reason.
- *
- * @param fullRedisMs how long to wait for a full Redis; giving up means that etcd is read again
- */
-async function waitForSpace(
-  reserve: () => Promise<boolean>,
-  leave: () => Promise<unknown>,
-  signal: AbortSignal,
-  fullRedisMs: number,
-): Promise<void> {
-  signal.throwIfAborted();
-  const { promise: aborted, reject } = Promise.withResolvers<never>();
-  const abort = (): void => reject(signal.reason as Error);
-  signal.addEventListener('abort', abort, { once: true });
-  // Prevent an unhandled rejection if the abort comes while nothing awaits this promise.
-  aborted.catch(() => undefined);
-  let fullSince: number | undefined;
-  try {
-    for (let wait = SHORTEST_MS; ; wait = Math.min(LONGEST_MS, wait * 1.5)) {
-      try {
-        if (await Promise.race([reserve(), aborted])) return;
-        fullSince = undefined;
-      } catch (error) {
-        if (signal.aborted || !isJobsError(error) || error.code !== 'redis.full') throw error;
-        fullSince ??= Date.now();
-        if (Date.now() - fullSince > fullRedisMs) throw error;
-      }
-      await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), aborted]);
-    }
-  } catch (error) {
-    // A failure is harmless, because the position expires after a few seconds anyway.
-    if (signal.aborted) leave().catch(() => undefined);
-    throw error;
-  } finally {
-    signal.removeEventListener('abort', abort);
-  }
 }
 
 /** Parses a script reply of the form [form, digest, size]. */

@@ -1,0 +1,45 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isJobsError } from '../errors.ts';
+
+const SHORTEST_MS = 5;
+const LONGEST_MS = 100;
+
+/**
+ * Calls `reserve` until it returns true, at growing intervals of up to 100 ms. On abort, even while Redis is
+ * unresponsive, it calls `leave` and throws the signal's reason.
+ *
+ * @param fullRedisMs how long to wait for a full Redis; giving up means that etcd is read again
+ */
+export async function waitForSpace(
+  reserve: () => Promise<boolean>,
+  leave: () => Promise<unknown>,
+  signal: AbortSignal,
+  fullRedisMs: number,
+): Promise<void> {
+  signal.throwIfAborted();
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  const abort = (): void => reject(signal.reason as Error);
+  signal.addEventListener('abort', abort, { once: true });
+  // Prevent an unhandled rejection if the abort comes while nothing awaits this promise.
+  aborted.catch(() => undefined);
+  let fullSince: number | undefined;
+  try {
+    for (let wait = SHORTEST_MS; ; wait = Math.min(LONGEST_MS, wait * 1.5)) {
+      try {
+        if (await Promise.race([reserve(), aborted])) return;
+        fullSince = undefined;
+      } catch (error) {
+        if (signal.aborted || !isJobsError(error) || error.code !== 'redis.full') throw error;
+        fullSince ??= Date.now();
+        if (Date.now() - fullSince > fullRedisMs) throw error;
+      }
+      await Promise.race([sleep(wait * (0.5 + Math.random() / 2)), aborted]);
+    }
+  } catch (error) {
+    // A failure is harmless, because the position expires after a few seconds anyway.
+    if (signal.aborted) leave().catch(() => undefined);
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', abort);
+  }
+}

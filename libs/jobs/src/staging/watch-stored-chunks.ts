@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Redis } from 'ioredis';
+import { type ReportedChunk } from '../backup/chunk-job.ts';
+import { disconnect, type RedisHandle } from '../redis/connect-redis.ts';
+import { keys } from '../redis/key-names.ts';
+
+export interface NumberedChunk extends ReportedChunk {
+  readonly sequence: number;
+}
+
+/** The Redis keys of an attempt's stream of stored chunks and of its hash of MACs. */
+interface StoredKeys {
+  readonly stream: string;
+  readonly macs: string;
+}
+
+/** This must be shorter than the socket timeout in connect-redis.ts. */
+const BLOCK_MS = 5000;
+const AFTER_ERROR_MS = 200;
+
+/**
+ * Yields each stored chunk of an attempt once, until `signal` is aborted. It blocks on its own connection.
+ * After a reconnection it reads the stream from the start, so that no entry is missed if Redis restarted.
+ */
+export async function* watchStoredChunks(
+  redis: RedisHandle,
+  keys: StoredKeys,
+  signal: AbortSignal,
+): AsyncGenerator<NumberedChunk, void, undefined> {
+  const client = redis.duplicateForBlocking();
+  const stop = (): void => disconnect(client);
+  signal.addEventListener('abort', stop);
+  const yielded = new Set<number>();
+  let since = '0';
+  client.on('close', () => (since = '0'));
+  try {
+    while (!signal.aborted) {
+      for (const [id, chunk] of await readNextStoredChunks(client, keys, since, signal)) {
+        since = id;
+        if (yielded.has(chunk.sequence)) continue;
+        yielded.add(chunk.sequence);
+        yield chunk;
+      }
+    }
+  } finally {
+    signal.removeEventListener('abort', stop);
+    disconnect(client);
+  }
+}
+
+async function readNextStoredChunks(
+  client: Redis,
+  { stream, macs }: StoredKeys,
+  since: string,
+  signal: AbortSignal,
+): Promise<[string, NumberedChunk][]> {
+  try {
+    const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', stream, since);
+    const stored = (answer?.[0]?.[1] ?? []).map(([id, fields]) => [id, parseStoredEntry(fields)] as const);
+    if (stored.length === 0) return [];
+    const said = await client.hmget(macs, ...stored.map(([, { sequence }]) => String(sequence)));
+    return stored.map(([id, chunk], at) => [id, { ...chunk, mac: said[at] ?? undefined }]);
+  } catch {
+    // The connection reports errors to its own listener. Here a failure only means that nothing was read.
+    if (!signal.aborted) await sleep(AFTER_ERROR_MS, undefined, { signal }).catch(() => undefined);
+    return [];
+  }
+}
+
+function parseStoredEntry(fields: readonly string[]): Omit<NumberedChunk, 'mac'> {
+  const field = (name: string): string => fields[fields.indexOf(name) + 1]!;
+  return { sequence: Number(field('sequence')), digest: field('digest'), size: Number(field('size')) };
+}
