@@ -23,19 +23,19 @@ if (script !== undefined) runWithPinnedNode(script, args);
 function installWhenNeeded() {
   const installed = readJson(path.join(root, 'node_modules', '.package-lock.json'));
   if (installed === undefined) {
-    npm('ci', 'none are installed yet');
+    runNpm('ci', 'none are installed yet');
     return;
   }
   const missing = missingPackages(readJson(path.join(root, 'package-lock.json')), installed);
   if (missing.length === 0) return;
   const some = missing.slice(0, 3).join(', ') + (missing.length > 3 ? ', …' : '');
-  npm(
+  runNpm(
     process.env.CI === 'true' ? 'ci' : 'install',
     `${missing.length} packages differ from package-lock.json: ${some}`,
   );
 }
 
-function npm(command, reason) {
+function runNpm(command, reason) {
   console.log(`Installing packages with \`npm ${command}\`, because ${reason}. This can take a few minutes.`);
   // Under an older Node, npm warns (EBADENGINE) about every package that needs Node 24. Those warnings are wrong here,
   // because the packages run under the pinned Node. Errors are still printed.

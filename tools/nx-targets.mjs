@@ -29,12 +29,12 @@ function defineTargets(root, workspaceRoot) {
   if (root === 'test') return defineWorkspaceTargets();
   return {
     build: defineBuild(root, workspaceRoot),
-    lint: cached(`eslint --max-warnings 0 ${root}`, ['lintSetup']),
-    test: cached(`node tools/jest.ts ${root}/ --selectProjects unit int --passWithNoTests`, [
+    lint: cachedTarget(`eslint --max-warnings 0 ${root}`, ['lintSetup']),
+    test: cachedTarget(`node tools/jest.ts ${root}/ --selectProjects unit int --passWithNoTests`, [
       'testSetup',
       ...(EXTRA_TEST_INPUTS[root] ?? []),
     ]),
-    typecheck: cached(`node tools/typecheck-project.ts ${root}`, [
+    typecheck: cachedTarget(`node tools/typecheck-project.ts ${root}`, [
       '{workspaceRoot}/tools/typecheck-project.ts',
     ]),
   };
@@ -48,27 +48,27 @@ function defineWorkspaceTargets() {
   const everything = ['{workspaceRoot}/**/*'];
   return {
     build: { executor: 'nx:noop' },
-    lint: cached('eslint --max-warnings 0 test tools', everything),
-    test: cached('node tools/jest.ts tools/ --selectProjects unit && node tools/test.ts --e2e', [
+    lint: cachedTarget('eslint --max-warnings 0 test tools', everything),
+    test: cachedTarget('node tools/jest.ts tools/ --selectProjects unit && node tools/test.ts --e2e', [
       ...everything,
       'testSetup',
     ]),
-    typecheck: cached('node tools/typecheck-project.ts test tools', everything),
+    typecheck: cachedTarget('node tools/typecheck-project.ts test tools', everything),
   };
 }
 
 function defineBuild(root, workspaceRoot) {
   const app = path.posix.basename(root);
-  if (root === 'apps/cli') return cached('node apps/cli/build.ts', [], ['{projectRoot}/dist/*.{js,map,txt}']);
+  if (root === 'apps/cli') return cachedTarget('node apps/cli/build.ts', [], ['{projectRoot}/dist/*.{js,map,txt}']);
   if (root.startsWith('apps/') && existsSync(path.join(workspaceRoot, root, 'src/main.ts'))) {
     const inputs = ['api', 'embedded'].includes(app) ? ['serviceBundler', 'console'] : ['serviceBundler'];
-    return cached(`node tools/build-services.ts ${app}`, inputs, ['{projectRoot}/dist']);
+    return cachedTarget(`node tools/build-services.ts ${app}`, inputs, ['{projectRoot}/dist']);
   }
   // The other projects have no output of their own. The apps bundle them from source.
   return { executor: 'nx:noop' };
 }
 
 /** Every target depends on the files of its project, on the sources of the project's dependencies, and on `inputs`. */
-function cached(command, inputs, outputs = []) {
+function cachedTarget(command, inputs, outputs = []) {
   return { command, cache: true, inputs: ['default', '^production', ...inputs], outputs };
 }

@@ -72,13 +72,13 @@ const host: ts.FormatDiagnosticsHost = {
 };
 
 /** Creates the package folder, with its workspace dependencies in `node_modules`. */
-function assemble(lib: string, compiled: string, folder: string): void {
+function assemblePackage(lib: string, compiled: string, folder: string): void {
   const { name, version, description, license, dependencies = {} } = readManifest(lib);
   cpSync(path.join(compiled, lib, 'src'), path.join(folder, 'dist'), { recursive: true });
   cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
   const bundled = listWorkspaceDependencies(lib);
   for (const each of bundled)
-    assemble(each, compiled, path.join(folder, 'node_modules', WORKSPACE_SCOPE + each));
+    assemblePackage(each, compiled, path.join(folder, 'node_modules', WORKSPACE_SCOPE + each));
   const versions = Object.entries(dependencies).map(([dependency, range]) => [
     dependency,
     dependency.startsWith(WORKSPACE_SCOPE)
@@ -108,7 +108,7 @@ try {
   mkdirSync(into, { recursive: true });
   for (const lib of PACKED) {
     const folder = path.join(work, lib);
-    assemble(lib, compiled, folder);
+    assemblePackage(lib, compiled, folder);
     const readme = path.join(root, 'libs', lib, 'README.md');
     cpSync(readme, path.join(folder, 'README.md'));
     const args = ['pack', '--ignore-scripts', '--silent', '--pack-destination', into];

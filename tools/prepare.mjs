@@ -10,7 +10,7 @@ const { npm_package_resolved: packed, npm_config_global: isGlobal, ...environmen
 
 // npm sets `npm_package_resolved` to a real location only while it packs.
 if (packed !== undefined && packed !== 'null') {
-  if (isGlobal === 'true') removeOwnLink();
+  if (isGlobal === 'true') removeSelfLink();
   const { status } = spawnSync(process.execPath, ['tools/bootstrap.mjs', 'apps/cli/build.ts'], {
     env: { ...environment, npm_config_include: 'dev' },
     // npm prints the tarball's name on standard output, so the build writes to standard error.
@@ -24,7 +24,7 @@ if (packed !== undefined && packed !== 'null') {
  * clone into the global folder instead of installing the clone's dependencies. It would then unpack the
  * package into the clone, and delete both.
  */
-function removeOwnLink() {
+function removeSelfLink() {
   const { npm_config_global_prefix: prefix = '' } = environment;
   const modules = process.platform === 'win32' ? 'node_modules' : 'lib/node_modules';
   const link = path.join(prefix, modules, 'etcd-kloset');

@@ -42,23 +42,23 @@ const env: NodeJS.ProcessEnv = {
 let cluster: EtcdCluster | undefined;
 let follower: ChildProcess | undefined;
 try {
-  heading(`1. Start etcd ${tools.version} with the data of a small Kubernetes cluster`);
+  printHeading(`1. Start etcd ${tools.version} with the data of a small Kubernetes cluster`);
   cluster = await EtcdCluster.start();
   const client = await cluster.client();
   await fillKube(client, { targetBytes: 8_000_000 });
   console.log(`etcd has ${await countKeys(client)} keys.`);
 
-  heading('2. Create an encrypted store, and take a snapshot');
-  kloset('init backups --generate-identity owner.key --quiet');
+  printHeading('2. Create an encrypted store, and take a snapshot');
+  runKloset('init backups --generate-identity owner.key --quiet');
   setVariables({
     ETCD_KLOSET_STORE: 'backups',
     ETCD_KLOSET_CLUSTER: 'demo',
     ETCD_KLOSET_KEY_FILE: 'owner.key',
   });
   setVariables({ ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') });
-  console.log(kloset('backup --require-proof'));
+  console.log(runKloset('backup --require-proof'));
 
-  heading('3. Start continuous backup');
+  printHeading('3. Start continuous backup');
   follower = startInBackground('follow --interval 10s --quiet');
   let revision = 0n;
   for (let i = 0; i < NEW_KEYS; i++) revision = await client.put(`/shop/orders/${i}`, `order ${i}`);
@@ -67,18 +67,18 @@ try {
     `An application writes ${NEW_KEYS} keys that are not in the snapshot. etcd is now at revision ${revision}.`,
   );
 
-  heading('4. Make a destructive mistake');
+  printHeading('4. Make a destructive mistake');
   const mistake = await client.delete('/', '0');
   console.log(`A client deletes all ${mistake.deleted} keys at revision ${mistake.revision}.`);
   console.log('Waiting for the next upload of the change log…');
   await waitForChangeLog(follower, Number(mistake.revision));
   await stopProcess(follower);
 
-  heading('5. Restore to the revision just before the mistake');
+  printHeading('5. Restore to the revision just before the mistake');
   // The advice after the first paragraph is about the members of a real cluster.
-  console.log(kloset(`restore latest --revision ${revision} --output snapshot.db --quiet`).split('\n\n')[0]);
+  console.log(runKloset(`restore latest --revision ${revision} --output snapshot.db --quiet`).split('\n\n')[0]);
 
-  heading('6. Start a new etcd from the restored file, and compare');
+  printHeading('6. Start a new etcd from the restored file, and compare');
   console.log(
     'The demo is shorter than the interval at which the change log is verified, so it compares directly.',
   );
@@ -97,7 +97,7 @@ try {
   reaper.dismiss();
 }
 
-function heading(title: string): void {
+function printHeading(title: string): void {
   console.log(`\n── ${title}`);
 }
 
@@ -111,7 +111,7 @@ function setVariables(variables: Readonly<Record<string, string>>): void {
 }
 
 /** Shows a command line, runs it, and returns its standard output. */
-function kloset(line: string): string {
+function runKloset(line: string): string {
   console.log(`$ etcd-kloset ${line}`);
   return runNode([PROGRAM, ...line.split(' ')], { cwd: folder, env });
 }

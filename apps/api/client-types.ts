@@ -12,7 +12,7 @@ import { openApiDocument } from './src/contract/openapi.ts';
 /** Committed: whoever builds the client needs no service for it. */
 export const CLIENT_TYPES = path.resolve(import.meta.dirname, '../../libs/client/src/api-types.ts');
 
-export async function clientTypes(): Promise<string> {
+export async function generateClientTypes(): Promise<string> {
   // Through JSON, as it travels: `undefined` is no part of a document.
   const document = JSON.parse(JSON.stringify(openApiDocument('0'))) as Parameters<typeof openapiTS>[0];
   const types = astToString(await openapiTS(document, { alphabetize: true, defaultNonNullable: false }));
@@ -20,4 +20,4 @@ export async function clientTypes(): Promise<string> {
   return prettier.format(text, { ...(await prettier.resolveConfig(CLIENT_TYPES)), filepath: CLIENT_TYPES });
 }
 
-if (import.meta.main) await writeFile(CLIENT_TYPES, await clientTypes());
+if (import.meta.main) await writeFile(CLIENT_TYPES, await generateClientTypes());

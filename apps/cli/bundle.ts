@@ -88,7 +88,7 @@ function makeArchive(architecture: Architecture, program: string): string {
     [native, NATIVE_PACKAGE],
     [binary, `${NATIVE_PACKAGE}-linux-${architecture}-gnu`],
   ] as const) {
-    cpSync(from, path.join(lib, 'node_modules', to), { recursive: true, filter: isNeeded });
+    cpSync(from, path.join(lib, 'node_modules', to), { recursive: true, filter: isRuntimeFile });
   }
 
   for (const each of ['etcd-kloset', 'README.md', 'systemd'])
@@ -109,7 +109,7 @@ function makeArchive(architecture: Architecture, program: string): string {
   if (values.unpacked) return folder;
   const archive = path.join(output, `${name}.tar.gz`);
   rmSync(archive, { force: true });
-  run('tar', [
+  runCommand('tar', [
     '-C',
     staging,
     '--owner=0',
@@ -163,14 +163,14 @@ function fetchPackage(name: string, version: string): string {
   mkdirSync(cache, { recursive: true });
   const fetching = mkdtempSync(path.join(cache, 'fetching-'));
   try {
-    const file = run('npm', [
+    const file = runCommand('npm', [
       'pack',
       `${name}@${version}`,
       '--silent',
       '--pack-destination',
       fetching,
     ]).trim();
-    run('tar', ['-C', fetching, '-xzf', path.join(fetching, file)]);
+    runCommand('tar', ['-C', fetching, '-xzf', path.join(fetching, file)]);
     // The rename is atomic, so the cache never has a partial package.
     renameSync(path.join(fetching, 'package'), folder);
     return folder;
@@ -184,11 +184,11 @@ function readPackageVersion(folder: string): string {
 }
 
 /** Leaves out the type declarations, docs, source maps and WebAssembly fallback of a native package. */
-function isNeeded(file: string): boolean {
+function isRuntimeFile(file: string): boolean {
   return !/\.(d\.ts|md|wasm|map)$/.test(file) && !file.includes('wasm');
 }
 
-function run(command: string, args: readonly string[]): string {
+function runCommand(command: string, args: readonly string[]): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, { encoding: 'utf8' });
   if (status === 0) return stdout;
   throw new Error(`${command} ${args.join(' ')} failed: ${error?.message ?? stderr}`);

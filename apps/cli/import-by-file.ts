@@ -22,9 +22,9 @@ export const importByFile: Plugin = {
       async ({ path: file }) => {
         let text = await readFile(file, 'utf8');
         for (const [statement, verb, names, library] of text.matchAll(LIBRARY_IMPORT)) {
-          if (!indexes.has(library!)) indexes.set(library!, readIndex(library!));
+          if (!indexes.has(library!)) indexes.set(library!, readLibraryExports(library!));
           const index = await indexes.get(library!)!;
-          const direct = parseValueNames(names!).map(({ name, as }) => {
+          const direct = parseNonTypeNames(names!).map(({ name, as }) => {
             const place = index.get(name);
             return place === undefined
               ? `${verb!} { ${name} as ${as} } from '@etcd-kloset/${library!}';`
@@ -45,12 +45,12 @@ interface Declaration {
   readonly name: string;
 }
 
-async function readIndex(library: string): Promise<ReadonlyMap<string, Declaration>> {
+async function readLibraryExports(library: string): Promise<ReadonlyMap<string, Declaration>> {
   const folder = path.join(libraries, library, 'src');
   const text = await readFile(path.join(folder, 'index.ts'), 'utf8');
   return new Map(
     [...text.matchAll(INDEX_EXPORT)].flatMap(([, names, file]) =>
-      parseValueNames(names!).map(({ name, as }): [string, Declaration] => [
+      parseNonTypeNames(names!).map(({ name, as }): [string, Declaration] => [
         as,
         { name, file: path.join(folder, file!) },
       ]),
@@ -59,7 +59,7 @@ async function readIndex(library: string): Promise<ReadonlyMap<string, Declarati
 }
 
 /** Parses an import or export list, without its types. */
-function parseValueNames(names: string): { readonly name: string; readonly as: string }[] {
+function parseNonTypeNames(names: string): { readonly name: string; readonly as: string }[] {
   return names
     .split(',')
     .map((each) => each.trim())

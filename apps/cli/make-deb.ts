@@ -49,7 +49,7 @@ export function makeDeb(
   file: string,
 ): void {
   const [root, control] = [path.join(work, 'root'), path.join(work, 'control')];
-  const put = (name: string, content: string | Buffer): void => {
+  const writePackageFile = (name: string, content: string | Buffer): void => {
     mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
     writeFileSync(path.join(root, name), content);
   };
@@ -60,14 +60,14 @@ export function makeDeb(
   symlinkSync('../lib/etcd-kloset/etcd-kloset', path.join(root, 'usr/bin/etcd-kloset'));
   for (const unit of readdirSync(path.join(archive, 'systemd'))) {
     const text = readFileSync(path.join(archive, 'systemd', unit), 'utf8');
-    put(`usr/lib/systemd/system/${unit}`, text.replace('/opt/etcd-kloset/', '/usr/bin/'));
+    writePackageFile(`usr/lib/systemd/system/${unit}`, text.replace('/opt/etcd-kloset/', '/usr/bin/'));
   }
   const runProgram = (...words: string[]): string =>
     execFileSync(process.execPath, [path.join(program, 'etcd-kloset.js'), ...words], { encoding: 'utf8' });
-  for (const [shell, name] of Object.entries(COMPLETIONS)) put(name, runProgram('completion', shell));
-  put('usr/share/man/man1/etcd-kloset.1.gz', gzipSync(manualPage(runProgram('--help')), { level: 9 }));
-  put('usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
-  put('usr/share/doc/etcd-kloset/changelog.gz', gzipSync(changelog(version), { level: 9 }));
+  for (const [shell, name] of Object.entries(COMPLETIONS)) writePackageFile(name, runProgram('completion', shell));
+  writePackageFile('usr/share/man/man1/etcd-kloset.1.gz', gzipSync(formatManualPage(runProgram('--help')), { level: 9 }));
+  writePackageFile('usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
+  writePackageFile('usr/share/doc/etcd-kloset/changelog.gz', gzipSync(formatChangelog(version), { level: 9 }));
 
   cpSync(path.join(import.meta.dirname, 'debian'), control, { recursive: true });
   for (const script of readdirSync(control)) chmodSync(path.join(control, script), 0o755);
@@ -91,7 +91,7 @@ function formatControlFile(version: string, architecture: string, kilobytes: num
   return `Package: etcd-kloset
 Version: ${version}
 Architecture: ${architecture}
-Maintainer: ${maintainer()}
+Maintainer: ${readMaintainer()}
 Installed-Size: ${kilobytes}
 Depends: libc6 (>= 2.28), libstdc++6 (>= 5.2)
 Section: admin
@@ -107,13 +107,13 @@ Description: backup and disaster recovery for etcd
 }
 
 /** Reads the maintainer from the variables that Debian's own tools use. */
-function maintainer(): string {
+function readMaintainer(): string {
   const { DEBFULLNAME = 'etcd-kloset', DEBEMAIL = 'etcd-kloset@localhost' } = process.env;
   return `${DEBFULLNAME} <${DEBEMAIL}>`;
 }
 
 /** Wraps the help text as a manual page, escaping what roff would interpret. */
-function manualPage(help: string): string {
+function formatManualPage(help: string): string {
   const lines = help
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')
@@ -127,13 +127,13 @@ ${lines}.fi
 `;
 }
 
-function changelog(version: string): string {
+function formatChangelog(version: string): string {
   const date = new Date().toUTCString().replace('GMT', '+0000');
   return `etcd-kloset (${version}) stable; urgency=medium
 
   * See CHANGELOG.md in the repository.
 
- -- ${maintainer()}  ${date}
+ -- ${readMaintainer()}  ${date}
 `;
 }
 

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   clusterByName,
   generateIdentity,
-  newId,
+  newTimestampedId,
   encryptRecord,
   snapshotName,
   writeIdentityFile,
@@ -58,7 +58,7 @@ async function fill(): Promise<void> {
     mkdirSync(path.dirname(path.join(place, snapshotName(cluster, 'x'))), { recursive: true });
     for (let hours = Math.floor(SNAPSHOTS / CLUSTERS); hours > 0; hours--) {
       const time = new Date(now - hours * HOUR);
-      const id = newId(time);
+      const id = newTimestampedId(time);
       const summary = sampleSummary({ id, cluster: name, time: time.toISOString(), proof: 'proven' });
       const map = { tables: [], rowChunks: [], bucketChunks: [] };
       writeFileSync(

@@ -11,10 +11,10 @@ import {
   checkStore,
   chunkName,
   clusterByName,
-  diskCache,
+  createDiskCache,
   listSnapshots,
   type NeededObject,
-  newId,
+  newTimestampedId,
   planForget,
   prune,
   encryptRecord,
@@ -67,7 +67,7 @@ async function bench(): Promise<void> {
   }
 
   // Use a disk cache, as the CLI does for remote stores.
-  const cache = diskCache(store.id, { folder: path.join(folder, 'cache'), warn: console.warn });
+  const cache = createDiskCache(store.id, { folder: path.join(folder, 'cache'), warn: console.warn });
   const far: Store = { ...store, cache };
   const clusters = await selectClusters(far, ring);
   const works: readonly (readonly [string, () => Promise<unknown>])[] = [
@@ -111,7 +111,7 @@ function fill(store: Store, ring: Parameters<typeof clusterByName>[1], place: st
   }
   for (let at = 0; at < count; at++) {
     const time = new Date(Date.now() - (count - at) * HOUR);
-    const id = newId(time);
+    const id = newTimestampedId(time);
     const summary = summaryOf(name, id, time);
     put(
       snapshotName(cluster, id),

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { diskCache, openOwnerKeys, openStore, ownerRing, readOwnerSecrets } from '@etcd-kloset/kloset';
+import { createDiskCache, openOwnerKeys, openStore, ownerRing, readOwnerSecrets } from '@etcd-kloset/kloset';
 import { type KeyEntry, viewSnapshot } from '@etcd-kloset/inspect';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { countingStorage, openStorage } from '@etcd-kloset/storage';
@@ -65,7 +65,7 @@ async function measureRemoteRequests(): Promise<void> {
   }
   const storage = countingStorage(await openStorage(store));
   const opened = await openStore(storage);
-  const cache = diskCache(opened.id, { folder: path.join(folder, 'cache'), warn: console.warn });
+  const cache = createDiskCache(opened.id, { folder: path.join(folder, 'cache'), warn: console.warn });
   const far = { ...opened, cache };
   const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
   const ring = ownerRing(await openOwnerKeys(far, secrets));

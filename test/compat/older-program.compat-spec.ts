@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { clusterByName, listSegmentObjects, putSegment } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
 import { EtcdCluster, requireEtcd, RestoredEtcd, run } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
@@ -47,7 +47,7 @@ for (const release of BEFORE) {
       const time = new Date();
       const follow = (): Promise<string> => putSegment(cluster, stretch, noRows, time);
       await Promise.all([follow(), follow()]);
-      await joinNow(cluster);
+      await joinSegmentsNow(cluster);
       await follow();
       const there = await listSegmentObjects(cluster);
       expect(there).toHaveLength(2);

@@ -4,11 +4,11 @@ import {
   checkStore,
   chunkName,
   configName,
-  credentialRing,
+  createCredentialRing,
   issueWriterCredential,
   listCluster,
   noteName,
-  parseName,
+  parseObjectName,
   putDamageNote,
   readPlainRecord,
   snapshotName,
@@ -162,7 +162,7 @@ describe('a damaged store', () => {
   }
 
   /** Whether each cluster's folder has a copy of this object, which readers fall back on. */
-  const isCopied = (name: string): boolean => ['store', 'key'].includes(parseName(name).kind);
+  const isCopied = (name: string): boolean => ['store', 'key'].includes(parseObjectName(name).kind);
 
   it('passes a full check and restores every snapshot before it is damaged', async () => {
     expect(await checkStore(at.store)).toMatchObject({ sound: true, objects: objects.size, snapshots: 3 });
@@ -189,7 +189,7 @@ describe('a damaged store', () => {
 
   it('fails the check for an empty, truncated, extended or missing object', async () => {
     for (const [object, name] of [...objects.keys()].entries()) {
-      const { kind } = parseName(name);
+      const { kind } = parseObjectName(name);
       const sound = await hand.read(name);
       const sized = kind === 'chunk' || kind === 'table';
       const lengths = [0, 1, 8, 40, sound.length >> 1, sound.length - 1, sound.length + 1];
@@ -240,7 +240,7 @@ describe('a damaged store', () => {
   });
 
   it('gets an intact snapshot from the first backup after a check, whichever object was damaged', async () => {
-    const writer = credentialRing(issueWriterCredential(at.bundle));
+    const writer = createCredentialRing(issueWriterCredential(at.bundle));
     for (const uses of [
       ['shared rows', 'attachment', 'config'],
       ['table', 'record'],
@@ -248,7 +248,7 @@ describe('a damaged store', () => {
       const digests: string[] = [];
       for (const use of uses) {
         await hand.change(samples[use], use === 'record' ? () => Buffer.from('x') : flipInTheMiddle);
-        if (use !== 'record' && use !== 'config') digests.push(parseName(samples[use]).id);
+        if (use !== 'record' && use !== 'config') digests.push(parseObjectName(samples[use]).id);
       }
       const { noted } = await checkStore(at.store, { ring: writer });
       expect(noted.toSorted()).toEqual(digests.toSorted());

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
-import { credentialRing, issueWriterCredential, ownerRing, rotateKeys } from '@etcd-kloset/kloset';
+import { createCredentialRing, issueWriterCredential, ownerRing, rotateKeys } from '@etcd-kloset/kloset';
 import { backupCluster, importFile } from '@etcd-kloset/backup';
 import { writeEtcdFile } from './support/etcd-file.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
@@ -12,7 +12,7 @@ describe('a store whose keys were rotated', () => {
   afterEach(() => at.remove());
 
   it('rejects imports and backups that use a writer key from before the rotation', async () => {
-    const old = credentialRing(issueWriterCredential(at.bundle, 'prod'));
+    const old = createCredentialRing(issueWriterCredential(at.bundle, 'prod'));
     const file = path.join(at.folder, 'etcd.db');
     await writeEtcdFile(file, [{ revision: 2, key: 'a', value: Buffer.from('b') }]);
     const options = { store: at.store, cluster: 'prod', file };

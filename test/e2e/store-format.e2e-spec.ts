@@ -13,7 +13,7 @@ import {
   type RowChunk,
   tableName,
 } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { backupCluster, importFile } from '@etcd-kloset/backup';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
@@ -193,7 +193,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       const ids = [await follow()];
       expect(await told(...owner(), '--followed')).toEqual(expected(ids[0]!));
       ids.push(await follow());
-      await joinNow(cluster);
+      await joinSegmentsNow(cluster);
       expect(await told(...owner(), '--followed')).toEqual(ids.sort().flatMap(expected));
     });
 

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { apiKeys, definitionKeys } from '@etcd-kloset/platform';
+import { createApiKeyAuthenticator, parseDefinitionKeys } from '@etcd-kloset/platform';
 import { run, temporaryFolder } from '@etcd-kloset/testing';
 import { inRepository } from './support/repository.ts';
 
@@ -59,13 +59,13 @@ describe('make-store.sh', () => {
   it('creates an API key and gives the services only its hash', () => {
     const key = read('owner/api-key.txt').trim();
     const hash = read('access/api-key.hash').trim();
-    const known = apiKeys([{ name: 'admin', role: 'admin', hash, clusters: undefined }]);
+    const known = createApiKeyAuthenticator([{ name: 'admin', role: 'admin', hash, clusters: undefined }]);
     expect(known.authenticate(key)).toMatchObject({ name: 'admin', role: 'admin' });
     expect(readdirSync(at('access'))).toEqual(['api-key.hash']);
   });
 
   it('creates a signing key that only the API gets', () => {
-    const keys = definitionKeys(read('signing/signing.key'), read('keys/signing.key.pub'));
+    const keys = parseDefinitionKeys(read('signing/signing.key'), read('keys/signing.key.pub'));
     expect(keys.isRequired).toBe(true);
     expect(readdirSync(at('keys')).sort()).toEqual(['signing.key.pub', 'writer.key']);
   });

@@ -5,10 +5,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import path from 'node:path';
 import { transformSync } from '@swc/core';
 
-const here = (file: string): string => pathToFileURL(path.resolve(import.meta.dirname, file)).href;
-const THREADS = here('../spec-support/bundled-threads.ts');
-const GLOBALS = here('globals.ts');
-const FAST_CHECK = here('fast-check.ts');
+const siblingFileUrl = (file: string): string => pathToFileURL(path.resolve(import.meta.dirname, file)).href;
+const THREADS = siblingFileUrl('../spec-support/bundled-threads.ts');
+const GLOBALS = siblingFileUrl('globals.ts');
+const FAST_CHECK = siblingFileUrl('fast-check.ts');
 
 /** The output of swc by source file, with an inline source map. Coverage needs it to map offsets to lines. */
 export const compiledBySwc = new Map<string, string>();

@@ -76,7 +76,7 @@ export default class NativeRunner {
   ): Promise<void> {
     const queue = [...tests];
     const { maxWorkers, testTimeout, testNamePattern, collectCoverage } = this.#globalConfig;
-    const work = async (): Promise<void> => {
+    const runQueuedTests = async (): Promise<void> => {
       let worker: ChildProcess | undefined;
       for (let test = queue.shift(); test !== undefined && !watcher.isInterrupted(); test = queue.shift()) {
         await onStart(test);
@@ -100,7 +100,7 @@ export default class NativeRunner {
       }
       if (worker?.connected === true) await stopWorker(worker);
     };
-    await Promise.all(Array.from({ length: Math.min(maxWorkers, tests.length) }, work));
+    await Promise.all(Array.from({ length: Math.min(maxWorkers, tests.length) }, runQueuedTests));
   }
 }
 
@@ -123,17 +123,17 @@ function runInWorker(worker: ChildProcess, file: FileToRun): Promise<Answer> {
       () => worker.kill('SIGKILL'),
       Number(file.globals['mostMinutes'] ?? MAX_FILE_MINUTES) * 60_000,
     );
-    const settle = (): void => {
+    const removeListeners = (): void => {
       clearTimeout(guard);
       worker.off('message', onMessage);
       worker.off('exit', onExit);
     };
     const onMessage = (answer: unknown): void => {
-      settle();
+      removeListeners();
       resolve(answer as Answer);
     };
     const onExit = (code: number | null, signal: string | null): void => {
-      settle();
+      removeListeners();
       reject(new Error(`The test worker exited unexpectedly with ${signal ?? code ?? 'an unknown status'}.`));
     };
     worker.on('message', onMessage);

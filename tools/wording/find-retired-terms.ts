@@ -27,7 +27,7 @@ export function findRetiredTerms(file: string, source: string): Finding[] {
   const lines = source.split('\n');
   return extractPassages(file, source)
     .flatMap(({ start, text }) => {
-      const prose = blank(text, LITERAL);
+      const prose = blankOutMatches(text, LITERAL);
       return RETIRED_TERMS.flatMap(({ pattern, instead }) =>
         Array.from(prose.matchAll(pattern), (match) => ({
           line: source.slice(0, start + match.index).split('\n').length,
@@ -42,10 +42,10 @@ export function findRetiredTerms(file: string, source: string): Finding[] {
 
 function extractPassages(file: string, source: string): Passage[] {
   if (/\.tsx?$/.test(file)) return extractFromTypeScript(file, source);
-  if (file.endsWith('.md')) return [{ start: 0, text: blank(source, CODE_BLOCK) }];
+  if (file.endsWith('.md')) return [{ start: 0, text: blankOutMatches(source, CODE_BLOCK) }];
   // YAML, JSON and Helm templates: everything except template expressions, keys and one-word values.
   return [
-    { start: 0, text: blank(source, /\{\{[\s\S]*?\}\}|(?<=^[\s#-]*|[{,] )\w+:(?: \w+$)?|^\s*- \w+$/gm) },
+    { start: 0, text: blankOutMatches(source, /\{\{[\s\S]*?\}\}|(?<=^[\s#-]*|[{,] )\w+:(?: \w+$)?|^\s*- \w+$/gm) },
   ];
 }
 
@@ -68,6 +68,6 @@ function extractFromTypeScript(file: string, source: string): Passage[] {
 }
 
 /** Replaces the matches with a filler of the same length, so that offsets stay valid. */
-function blank(text: string, pattern: RegExp): string {
+function blankOutMatches(text: string, pattern: RegExp): string {
   return text.replaceAll(pattern, (match) => '·'.repeat(match.length));
 }

@@ -1,22 +1,22 @@
 import { type AddressInfo } from 'node:net';
-import { type Boot, nestLogger, PlatformError, tracedRequests, type FileNames } from '@etcd-kloset/platform';
+import { type Boot, createNestLogger, PlatformError, createTracingMiddleware, type FileNames } from '@etcd-kloset/platform';
 import { type DynamicModule, type INestApplicationContext } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ExpressAdapter, type NestExpressApplication } from '@nestjs/platform-express';
 import express, { type ErrorRequestHandler, type Express, type RequestHandler } from 'express';
 import { ApiError } from './api-error.ts';
 import { apiModule } from './api.module.ts';
-import { guardBrowser } from './auth/access.guard.ts';
+import { createAdminPageGuard } from './auth/access.guard.ts';
 import { AuthService } from './auth/auth.service.ts';
 import { RateLimitService } from './auth/rate-limit.service.ts';
-import { limitConnections } from './http/connection-limits.ts';
+import { applyConnectionLimits } from './http/connection-limits.ts';
 import { FILE_NAMES } from './http/file-names.ts';
 import { observeRequests, rejectMalformedRequest, securityHeaders } from './http/middleware.ts';
 import { getRequestContext } from './http/operation.ts';
 import { sendProblem } from './http/problem.filter.ts';
-import { consolePage } from './pages/console.ts';
-import { docsPage } from './pages/docs.ts';
-import { queuesPage } from './pages/queues.ts';
+import { createConsoleRouter } from './pages/console.ts';
+import { createSwaggerRouter } from './pages/docs.ts';
+import { createBullBoardRouter } from './pages/queues.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
 
@@ -75,12 +75,12 @@ function serverUrl(app: NestExpressApplication): string {
 
 /** Creates the HTTP application without listening. @param module must include `apiModule` */
 async function createApplication(module: DynamicModule, boot: Boot): Promise<NestExpressApplication> {
-  const express = new ExpressAdapter(newExpress(boot));
+  const express = new ExpressAdapter(createExpressApp(boot));
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
   const app = await NestFactory.create<NestExpressApplication>(module, express, {
     // Bodies are read only after authorization, see `read-body.ts`.
     bodyParser: false,
-    logger: nestLogger(boot.log),
+    logger: createNestLogger(boot.log),
     abortOnError: false,
   });
   const rateLimits = app.get(RateLimitService);
@@ -88,24 +88,24 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   const web = app.getHttpAdapter().getInstance();
   web.use(
     observeRequests(boot),
-    tracedRequests(boot.telemetry.tracer, (request) => getRequestContext(request).route?.path),
+    createTracingMiddleware(boot.telemetry.tracer, (request) => getRequestContext(request).route?.path),
     securityHeaders(),
     rejectMalformedRequest,
     refuseWhenStopping(boot),
   );
-  web.use(consolePage());
-  web.use(docsPage(rateLimits));
-  const guard = guardBrowser(boot, app.get(AuthService), rateLimits);
-  web.use(queuesPage(app.get(Queues), app.get(RedisMonitor), boot.log, guard));
+  web.use(createConsoleRouter());
+  web.use(createSwaggerRouter(rateLimits));
+  const guard = createAdminPageGuard(boot, app.get(AuthService), rateLimits);
+  web.use(createBullBoardRouter(app.get(Queues), app.get(RedisMonitor), boot.log, guard));
   web.use(((error: unknown, request, response, _next) => {
     sendProblem(error, request, response, boot.log, fileNames);
   }) satisfies ErrorRequestHandler);
-  limitConnections(app.getHttpServer(), boot.stop);
+  applyConnectionLimits(app.getHttpServer(), boot.stop);
   return app;
 }
 
 /** These settings must precede the first `use`, which creates the router. */
-function newExpress({ config }: Pick<Boot, 'config'>): Express {
+function createExpressApp({ config }: Pick<Boot, 'config'>): Express {
   const web = express();
   web.disable('x-powered-by');
   // Paths must match the OpenAPI document exactly.

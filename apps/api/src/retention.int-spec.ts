@@ -11,7 +11,7 @@ import {
   openWorker,
 } from '@etcd-kloset/jobs/internal';
 import { snapshotName } from '@etcd-kloset/kloset';
-import { definitionKeys, isOrderSigned } from '@etcd-kloset/platform';
+import { parseDefinitionKeys, isOrderSigned } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { makeDefinitionFiles, type DefinitionFiles } from './spec-support/definition-files.ts';
@@ -99,7 +99,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     expect(job).toMatchObject({ task: 'pin', requestedBy: 'operator', order: { snapshot: ids[0], until } });
     const { store: opened } = await api.boot.stores.open('main', 'read');
     const { signature, ...order } = job.order!;
-    const known = definitionKeys(undefined, signing.publicKey);
+    const known = parseDefinitionKeys(undefined, signing.publicKey);
     const about = { ...order, store: opened.id };
     expect(isOrderSigned(known, { ...about, task: 'pin' }, signature)).toBe(true);
     expect(isOrderSigned(known, { ...about, task: 'unpin' }, signature)).toBe(false);

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import express from 'express';
-import { consolePage } from './pages/console.ts';
+import { createConsoleRouter } from './pages/console.ts';
 import { call } from './spec-support/call.ts';
 import { type DefinitionFiles, makeDefinitionFiles } from './spec-support/definition-files.ts';
 import { type KeyName, startTestApi, type TestApi, type TestApiOptions } from './spec-support/test-api.ts';
@@ -185,7 +185,7 @@ describe('the console', () => {
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(folder, name), text);
   writeFileSync(path.join(folder, 'main-ABCD2345.js.gz'), gzipSync(files['main-ABCD2345.js']));
-  const server = express().use(consolePage(folder)).listen(0, '127.0.0.1');
+  const server = express().use(createConsoleRouter(folder)).listen(0, '127.0.0.1');
   afterAll(() => {
     server.close();
     rmSync(folder, { recursive: true });

@@ -6,7 +6,7 @@ import { openChunk, decodeBlocksPayload } from '@etcd-kloset/kloset';
 import { verifyChunkMac } from '@etcd-kloset/backup';
 import { StorageError } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
-import { sealChunk, type SealResult } from './seal-chunk.ts';
+import { encryptChunkAndQueuePut, type SealResult } from './seal-chunk.ts';
 import { SealBench } from './spec-support/seal-bench.ts';
 
 await describeWith(requireRedis(), 'a plain chunk', (program) => {
@@ -15,7 +15,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   afterAll(() => bench.stop());
 
   const seal = (data: SealJob): Promise<SealResult> =>
-    sealChunk(bench.context, { data }, new AbortController().signal);
+    encryptChunkAndQueuePut(bench.context, { data }, new AbortController().signal);
   const putJobOf = ({ chunk }: SealJob) => bench.puts.getJob(`${chunk.attempt}-${chunk.sequence}`);
   const dependenciesOf = async ({ chunk }: SealJob): Promise<number> => {
     const backup = await bench.backups.getJob(chunk.backup);
@@ -115,7 +115,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
     const stores = { ...bench.context.stores, keyOf: () => Promise.reject(missing) };
     const job = { data: await bench.plain(), timestamp: 0 };
     await expect(
-      sealChunk({ ...bench.context, stores }, job, new AbortController().signal),
+      encryptChunkAndQueuePut({ ...bench.context, stores }, job, new AbortController().signal),
     ).rejects.toMatchObject({ code: 'storage.missing', retryable: true });
   });
 

@@ -20,7 +20,7 @@ import {
   outageError,
   type StorePool,
   type StoreQueues,
-  whileAllowed,
+  runWithCancellationCheck,
 } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 
@@ -53,15 +53,15 @@ export interface SealResult {
  * Encrypts a staged chunk, replaces it in the staging area, and adds the put job as a further child of its
  * backup. It is idempotent: an encrypted chunk is not encrypted again.
  */
-export async function sealChunk(
+export async function encryptChunkAndQueuePut(
   context: SealContext,
   job: Pick<Job<SealJob>, 'data'>,
   signal: AbortSignal,
 ): Promise<SealResult> {
   const { redis, staging } = context;
   const { chunk } = job.data;
-  const requireWanted = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
-  return await whileAllowed(requireWanted, signal, async () => {
+  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
+  return await runWithCancellationCheck(requireNotCancelled, signal, async () => {
     const state = await staging.stateOf(chunk);
     switch (state.form) {
       case 'stored':
@@ -93,7 +93,7 @@ async function encryptStagedChunk(
   const ring = await openKeyRing(context, job.data);
   const plain = await staging.getPlain(chunk);
   if (plain === undefined) return 'lost';
-  const { digest, bytes } = await threads.get().sealPacked({
+  const { digest, bytes } = await threads.get().encryptPackedChunk({
     bytes: plain,
     key: stagingKey(ring, cluster, epoch),
     aad: stagingAad({ ...chunk, kind: 'chunk' }),
@@ -145,7 +145,7 @@ async function abandonAttempt({ staging }: SealContext, { chunk }: SealJob): Pro
 }
 
 /** @param most the number of threads; each job uses one */
-export function sharedThreads(most: number): SharedThreads {
+export function createSharedThreadPool(most: number): SharedThreads {
   let threads = new PipelineThreads(most, 1);
   return {
     get: () => {

@@ -4,12 +4,12 @@ import {
   type Boot,
   QueueProcessor,
   stagingLimits,
-  storeQueues,
+  openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
-import { type SealContext, type SealResult, sealChunk, sharedThreads } from './seal-chunk.ts';
+import { type SealContext, type SealResult, encryptChunkAndQueuePut, createSharedThreadPool } from './seal-chunk.ts';
 
 /** Processes the `chunks` queue. */
 @Injectable()
@@ -23,15 +23,15 @@ export class SealProcessor extends QueueProcessor {
       metrics,
       redis,
       stores,
-      queues: storeQueues(boot, putsQueue),
+      queues: openPerStoreQueues(boot, putsQueue),
       staging: new Staging(redis, stagingLimits(config)),
       storeOutageMs: config.limits.storeOutage,
-      threads: sharedThreads(config.workers.chunk.concurrency),
+      threads: createSharedThreadPool(config.workers.chunk.concurrency),
     };
   }
 
   process(job: Job<SealJob>, signal: AbortSignal): Promise<SealResult> {
-    return sealChunk(this.#context, job, signal);
+    return encryptChunkAndQueuePut(this.#context, job, signal);
   }
 
   protected start(): Worker[] {

@@ -11,7 +11,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { run } from './run.ts';
+import { runCommandLine } from './run.ts';
 
 describe('the change log', () => {
   let folder: string;
@@ -39,7 +39,7 @@ describe('the change log', () => {
       '--passphrase-file',
       path.join(folder, 'passphrase'),
     ];
-    await run([...words, ...where], { stdout, stderr, environment: {}, signal });
+    await runCommandLine([...words, ...where], { stdout, stderr, environment: {}, signal });
     return String(stdout.read() ?? '');
   }
   const follow = (after: number, to: number, time: Date): Promise<string> =>

@@ -15,7 +15,7 @@ import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Writable } from 'node:stream';
-import { run } from './run.ts';
+import { runCommandLine } from './run.ts';
 
 let folder: string;
 beforeAll(async () => {
@@ -41,7 +41,7 @@ async function runCli(words: readonly string[], environment: Record<string, stri
     });
   const { signal } = new AbortController();
   const host = { stdout: into('stdout'), stderr: into('stderr'), signal };
-  const code = await run(words, { ...host, environment: { XDG_STATE_HOME: at('state'), ...environment } });
+  const code = await runCommandLine(words, { ...host, environment: { XDG_STATE_HOME: at('state'), ...environment } });
   return { code, ...said };
 }
 

@@ -8,7 +8,7 @@ import {
   readDefinition,
   writeDefinition,
 } from '@etcd-kloset/kloset';
-import { sealDefinition, parseSigningKey, unsignedDefinitions } from '@etcd-kloset/platform/definitions';
+import { buildSignedEnvelope, parseSigningKey, listUnsignedDefinitions } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { createPublicKey } from 'node:crypto';
 import { buildProgram, type Program } from './testing/program.ts';
@@ -62,7 +62,7 @@ describe('definitions of clusters', () => {
       for (const name of ['a', 'b']) {
         const auth = { user: 'root', passwordFile: `${name}/password` };
         const definition = { name, store: 'main', endpoints: [`${name}.example.net:2379`], auth };
-        const sealed = sealDefinition(ring, name, definition);
+        const sealed = buildSignedEnvelope(ring, name, definition);
         await writeDefinition(clusterByName(store, ring, name), name, { definition: sealed }, new Date());
       }
     });
@@ -73,12 +73,12 @@ describe('definitions of clusters', () => {
       expect(asked.stderr).toContain(word);
     }
     await withStore(async (store, ring) => {
-      expect(await unsignedDefinitions(store, ring, known)).toHaveLength(2);
+      expect(await listUnsignedDefinitions(store, ring, known)).toHaveLength(2);
     });
 
     expect(await sign('--yes')).toMatchObject({ code: 0 });
     await withStore(async (store, ring) => {
-      expect(await unsignedDefinitions(store, ring, known)).toEqual([]);
+      expect(await listUnsignedDefinitions(store, ring, known)).toEqual([]);
       expect(await readDefinition(clusterByName(store, ring, 'a'))).toMatchObject({ number: 2 });
     });
     expect(await sign()).toMatchObject({ code: 0, stdout: 'Every definition is signed.\n' });

@@ -1,1 +1,1 @@
-export { run, type Host } from './run.ts';
+export { runCommandLine, type Host } from './run.ts';

@@ -2,11 +2,11 @@ import { enableCompileCache } from 'node:module';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { CliError } from './cli-error.ts';
-import { failureCode } from './commands/all.ts';
+import { failureExitCode } from './commands/all.ts';
 import { Interrupted } from './interrupted.ts';
 import { formatFailure } from './output/failure.ts';
 import { createSafeWriter } from './output/escaping-writer.ts';
-import { run, wantsJson } from './run.ts';
+import { runCommandLine, wantsJson } from './run.ts';
 
 /**
  * After a signal, the process exits at the latest after this time. Exiting early never corrupts data on disk.
@@ -44,7 +44,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 }
 
 const words = process.argv.slice(2);
-const failure = failureCode(words);
+const failure = failureExitCode(words);
 
 // If the reader closes the pipe, as `head` does, the command continues and keeps its exit code. Any other
 // error on standard output is a failure. Errors on standard error are ignored, because there is nowhere to
@@ -68,7 +68,7 @@ process.on('exit', (code) => {
   if (!hasAnswered && code === 1) process.exitCode = failure;
 });
 
-const exitCode = await run(words, {
+const exitCode = await runCommandLine(words, {
   stdin: process.stdin,
   stdout: process.stdout,
   stderr: process.stderr,

@@ -30,7 +30,7 @@ interface ProgramOutput {
  */
 export function buildProgram(invoke: Invoke, output: ProgramOutput, words: readonly string[] = []): Command {
   const selected = allCommands.find(({ name }) => name.split(' ').every((word, at) => word === words[at]));
-  const program = configure(new Command(PROGRAM), output)
+  const program = applyParserSettings(new Command(PROGRAM), output)
     .description(PROGRAM_SUMMARY)
     .version(`${PROGRAM} ${version}`, '-V, --version', 'print the version')
     .usage('COMMAND [options]')
@@ -64,7 +64,7 @@ function findOrBuildGroup(program: Command, name: string, output: ProgramOutput)
   const existing = program.commands.find((command) => command.name() === name);
   if (existing !== undefined) return existing;
   const about = commandGroups[name] ?? 'former names of commands that are now under `services`';
-  return configure(new Command(name), output)
+  return applyParserSettings(new Command(name), output)
     .summary(about)
     .description(describeCommand({ about }))
     .helpCommand(false);
@@ -76,7 +76,7 @@ function buildCommand(
   invoke: Invoke,
   output: ProgramOutput,
 ): Command {
-  const command = configure(new Command(name), output)
+  const command = applyParserSettings(new Command(name), output)
     .summary(definition.about)
     .description(describeCommand(definition))
     .addHelpOption(
@@ -126,7 +126,7 @@ function helpWidth({ columns }: ProgramOutput): number {
   return Math.min(columns ?? 110, 120);
 }
 
-function configure(command: Command, output: ProgramOutput): Command {
+function applyParserSettings(command: Command, output: ProgramOutput): Command {
   const width = helpWidth(output);
   return command
     .exitOverride()

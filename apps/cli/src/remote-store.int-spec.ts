@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
   clusterByName,
-  newId,
+  newTimestampedId,
   openOwnerKeys,
   openStore,
   ownerRing,
@@ -24,9 +24,9 @@ import {
   requireMoto,
 } from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/documents.ts';
-import { countingProxy } from './testing/counting-proxy.ts';
+import { startCountingProxy } from './testing/counting-proxy.ts';
 import { buildProgram, type Program } from './testing/program.ts';
-import { hide, overwrite } from './testing/tamper.ts';
+import { addDeleteMarker, overwriteS3Object } from './testing/tamper.ts';
 
 await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3', ([, moto]) => {
   let program: Program;
@@ -83,7 +83,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     await backup(url, ['--writer-key-file', writer]);
 
     await client.put('app/1', 'z');
-    const proxy = await countingProxy(server.endpoint, 'plain/quiet/');
+    const proxy = await startCountingProxy(server.endpoint, 'plain/quiet/');
     try {
       const behind = url.replace(encodeURIComponent(server.endpoint), encodeURIComponent(proxy.endpoint));
       const last = await backup(behind, ['--writer-key-file', writer]);
@@ -139,7 +139,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
   });
 
   it('is checked using the backup copy of an unreadable kloset.json', async () => {
-    await overwrite(server.endpoint, 'plain/quiet/kloset.json', 'not a store', 'GLACIER');
+    await overwriteS3Object(server.endpoint, 'plain/quiet/kloset.json', 'not a store', 'GLACIER');
     const url = server.url('plain', 'quiet');
     const { code, stdout, stderr } = await run(['check', '--store', url, ...ownKey(), '--json']);
     expect(code).toBe(1);
@@ -159,10 +159,10 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     const [chunk, table, record] = ['chunks', 'tables', 'snapshots'].map((kind) =>
       names.find((name) => name.includes(`/${kind}/`))!,
     ) as [string, string, string];
-    await overwrite(server.endpoint, `locked/tampered/${chunk}`, 'not a chunk');
-    await hide(server.endpoint, `locked/tampered/${table}`);
-    await overwrite(server.endpoint, `locked/tampered/${record}`, 'not a record', 'GLACIER');
-    await overwrite(server.endpoint, 'locked/tampered/kloset.json', 'not a store', 'GLACIER');
+    await overwriteS3Object(server.endpoint, `locked/tampered/${chunk}`, 'not a chunk');
+    await addDeleteMarker(server.endpoint, `locked/tampered/${table}`);
+    await overwriteS3Object(server.endpoint, `locked/tampered/${record}`, 'not a record', 'GLACIER');
+    await overwriteS3Object(server.endpoint, 'locked/tampered/kloset.json', 'not a store', 'GLACIER');
 
     const target = path.join(folder, 'restored.db');
     const restored = await run(['restore', id, '--store', url, ...key, '--output', target, '--no-cache']);
@@ -179,7 +179,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     expect(found.locks).toMatchObject({ asked: null, enabled: true, versioned: true, enforced: true });
 
     // A deleted record is not listed, but its full id still finds it.
-    await hide(server.endpoint, `locked/tampered/${record}`);
+    await addDeleteMarker(server.endpoint, `locked/tampered/${record}`);
     const again = await run(['restore', id, '--store', url, ...key, '--output', `${target}.2`, '--no-cache']);
     expect(again.code).toBe(0);
     const put = await run(['check', '--store', url, '--undelete', '--json']);
@@ -238,7 +238,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     const chunk = names.find((name) => name.includes('/chunks/'))!;
     // S3 times have one-second resolution, so the two versions must be a second apart.
     await setTimeout(1000);
-    await overwrite(server.endpoint, `locked/keeper/${chunk}`, 'not a chunk');
+    await overwriteS3Object(server.endpoint, `locked/keeper/${chunk}`, 'not a chunk');
     const ended = await run(['locks', 'list', '--store', url]);
     expect(ended.code).toBe(1);
     expect(ended.stdout).toMatch(/suspicious: deleted, overwritten or undeleted/);
@@ -266,7 +266,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     const { summary, map, record } = await readSnapshot(own, first);
     for (let i = count; i > 0; i--) {
       const time = new Date(Date.parse(summary.time) - i * 3_600_000);
-      const older = { ...summary, id: newId(time), time: time.toISOString() };
+      const older = { ...summary, id: newTimestampedId(time), time: time.toISOString() };
       await putObject(
         store,
         snapshotName(own.id, older.id),

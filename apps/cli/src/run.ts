@@ -2,7 +2,7 @@ import { type Readable } from 'node:stream';
 import { createInterface } from 'node:readline/promises';
 import { printable } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
-import { allCommands, failureCode } from './commands/all.ts';
+import { allCommands, failureExitCode } from './commands/all.ts';
 import { type CommandDefinition } from './commands/command.ts';
 import { Interrupted } from './interrupted.ts';
 import { variableName } from './options/option.ts';
@@ -14,7 +14,7 @@ import {
 } from './options/resolve-options.ts';
 import { exitCodeForError, formatFailure } from './output/failure.ts';
 import { createSafeWriter } from './output/escaping-writer.ts';
-import { newReport } from './output/report.ts';
+import { createReporter } from './output/report.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from './program.ts';
 import { UsageError } from './usage-error.ts';
 import { PROGRAM } from './version.ts';
@@ -34,12 +34,12 @@ export interface Host {
  * @param words the arguments after the program name
  * @returns the exit code
  */
-export async function run(words: readonly string[], host: Host): Promise<number> {
+export async function runCommandLine(words: readonly string[], host: Host): Promise<number> {
   const { stdout, stderr, environment, signal } = host;
   const [answers, errors] = [createSafeWriter(stdout), createSafeWriter(stderr)];
   let exitCode = 0;
   let json = wantsJson(words, environment);
-  const invoke = async (
+  const runAction = async (
     definition: CommandDefinition,
     given: Command,
     positional: readonly string[],
@@ -52,7 +52,7 @@ export async function run(words: readonly string[], host: Host): Promise<number>
       isGiven('keyFile') || isGiven('toKeyFile')
         ? await (await import('./store/key-roles.ts')).assignKeyRoles(settled)
         : settled;
-    const report = await newReport({ stdout, stderr, json, quiet: values['quiet'] === true });
+    const report = await createReporter({ stdout, stderr, json, quiet: values['quiet'] === true });
     try {
       const action = await definition.load();
       exitCode = await action({
@@ -71,7 +71,7 @@ export async function run(words: readonly string[], host: Host): Promise<number>
     }
   };
   const program = buildProgram(
-    invoke,
+    runAction,
     { writeOut: answers.write, writeErr: errors.write, columns: stderr.columns },
     words,
   );
@@ -83,22 +83,22 @@ export async function run(words: readonly string[], host: Host): Promise<number>
       if (isHelpOrVersion(error)) return 0;
       // No command was given. The help has been printed, so no error message is needed.
       if (error.code === 'commander.help') return 2;
-      return fail(
+      return reportFailure(
         new UsageError(
           formatParserError(error),
           `See \`${[PROGRAM, ...findCommandPath(words, program)].join(' ')} --help\`.`,
         ),
       );
     }
-    return fail(error);
+    return reportFailure(error);
   }
 
-  function fail(thrown: unknown): number {
+  function reportFailure(thrown: unknown): number {
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
     errors.write(formatFailure(error, json));
     const code = exitCodeForError(error);
-    return code === 1 ? failureCode(words) : code;
+    return code === 1 ? failureExitCode(words) : code;
   }
 }
 

@@ -13,7 +13,7 @@ import {
   requireEtcd,
   TcpProxy,
 } from '@etcd-kloset/testing';
-import { run } from './run.ts';
+import { runCommandLine } from './run.ts';
 import { buildProgram, type Program } from './testing/program.ts';
 
 interface Written {
@@ -156,7 +156,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const words = ['write-back', before, 'app', 'apple', '--quiet', ...to];
     const environment = { XDG_STATE_HOME: process.env['XDG_STATE_HOME'] };
     const { signal } = new AbortController();
-    expect(await run(words, { stdin, stdout, stderr, environment, signal })).toBe(5);
+    expect(await runCommandLine(words, { stdin, stdout, stderr, environment, signal })).toBe(5);
     expect(await text(stdout.end())).toMatch(
       /^1 key written into .*\n1 key skipped, changed by another client in the meantime:\n {2}app\/gone\n/,
     );

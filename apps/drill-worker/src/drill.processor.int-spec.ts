@@ -15,7 +15,7 @@ import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
   configurationFrom,
-  createBoot,
+  createServiceInfrastructure,
   createLogger,
   createHealthRegistry,
 } from '@etcd-kloset/platform';
@@ -62,7 +62,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       workers: { drill: { etcd, etcdutl } },
     });
     const log = createLogger({ service: 'drill-worker', level: 'error', destination: { write: () => true } });
-    boot = await createBoot({ service: 'drill-worker', config, log });
+    boot = await createServiceInfrastructure({ service: 'drill-worker', config, log });
     drilling = new DrillProcessor(boot);
     drilling.onApplicationBootstrap();
   });

@@ -10,7 +10,7 @@ import {
   keepRunning,
   outageDeadline,
   outageError,
-  storeQueues,
+  openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -21,7 +21,7 @@ import { SCHEDULE_INTERVAL_MS, queueNextDrill } from './schedule-drills.ts';
 /** Processes the `drills.<store>` queue of each store whose owner key is configured, and queues the most overdue cluster whenever a queue is idle. */
 @Injectable()
 export class DrillProcessor extends QueueProcessor {
-  readonly #queues = storeQueues(this.boot, ({ store }) => drillsQueue(store));
+  readonly #queues = openPerStoreQueues(this.boot, ({ store }) => drillsQueue(store));
   #scheduler: Rounds | undefined;
   #lastToolsError: string | undefined;
 

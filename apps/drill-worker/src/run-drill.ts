@@ -1,4 +1,4 @@
-import { drill, type DrillTools } from '@etcd-kloset/drill';
+import { drillSnapshot, type DrillTools } from '@etcd-kloset/drill';
 import {
   type DrillJob,
   type DrillRun,
@@ -41,7 +41,7 @@ export async function drillCluster(
     ...moment,
   };
   const { probe } = config.workers.drill;
-  const result = await drill(cluster, id, {
+  const result = await drillSnapshot(cluster, id, {
     tools,
     revision: moment?.revision,
     record: moment === undefined,

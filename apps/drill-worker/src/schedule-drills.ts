@@ -1,4 +1,4 @@
-import { isDrillReport, newestReports } from '@etcd-kloset/drill';
+import { isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
   type DrillJob,
   type DrillRun,
@@ -10,7 +10,7 @@ import {
   lastRuns,
   recordDrill,
 } from '@etcd-kloset/jobs/internal';
-import { clusterById, clusterPrefix, listClusterIds, parseName } from '@etcd-kloset/kloset';
+import { clusterById, clusterPrefix, listClusterIds, parseObjectName } from '@etcd-kloset/kloset';
 import { type Boot, type OpenedStore } from '@etcd-kloset/platform';
 
 export const SCHEDULE_INTERVAL_MS = 10 * 60_000;
@@ -40,7 +40,7 @@ export async function queueNextDrill(
     const every = opened.config.maintenance.drillEvery;
     const pause = last?.passed === false ? Math.min(every, RETRY_FAILED_AFTER_MS) : every;
     const at = last === undefined ? 0 : Date.parse(last.at) + pause;
-    if (at <= now && !(await isSettled(queue, folder, now))) due.push({ folder, at });
+    if (at <= now && !(await isRunningOrRecentlyTried(queue, folder, now))) due.push({ folder, at });
   }
   const [next] = due.sort((a, b) => a.at - b.at);
   if (next === undefined) return;
@@ -50,7 +50,7 @@ export async function queueNextDrill(
 }
 
 /** Whether a drill is running, or recently ended without a report: it could not be done, or the cluster had no snapshot. */
-async function isSettled(queue: JobQueue<DrillsQueue>, folder: string, now: number): Promise<boolean> {
+async function isRunningOrRecentlyTried(queue: JobQueue<DrillsQueue>, folder: string, now: number): Promise<boolean> {
   const found = await jobWithState(queue, folder);
   if (found === undefined) return false;
   const { job, state } = found;
@@ -66,8 +66,8 @@ async function readLastDrillReport(
 ): Promise<DrillRun | undefined> {
   const reports: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
-    reports.push(parseName(name).id);
-  const { drill } = await newestReports(clusterById(store, ring, folder), reports, ['drill'], isDrillReport);
+    reports.push(parseObjectName(name).id);
+  const { drill } = await readNewestReports(clusterById(store, ring, folder), reports, ['drill'], isDrillReport);
   if (drill === undefined || !isDrillReport(drill)) return undefined;
   const { snapshot, passed, time: at, recoveryMs, code, message } = drill;
   const error = code === undefined || message === undefined ? {} : { error: { code, message } };

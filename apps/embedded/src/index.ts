@@ -1,1 +1,1 @@
-export { run } from './run.ts';
+export { runAllServices } from './run.ts';

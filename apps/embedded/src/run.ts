@@ -7,7 +7,7 @@ import { followerModule } from '@etcd-kloset/follower';
 import {
   type Configuration,
   countBuffersAsHeap,
-  createBoot,
+  createServiceInfrastructure,
   guardProcess,
   reloadOnChange,
   serveUntilStopped,
@@ -19,17 +19,17 @@ import { snapshotWorkerModule } from '@etcd-kloset/snapshot-worker';
 import { storageWriterModule } from '@etcd-kloset/storage-writer';
 import { storeKeeperModule } from '@etcd-kloset/store-keeper';
 import { type INestApplication } from '@nestjs/common';
-import { configure, type Configured } from './configure/configure.ts';
+import { buildConfiguration, type Configured } from './configure/configure.ts';
 import { type Demo } from './demo/demo.ts';
 import { parseOptions, USAGE } from './options.ts';
-import { findRedisServer, startOwnRedis } from './redis/own-redis.ts';
+import { findRedisServer, startEmbeddedRedis } from './redis/own-redis.ts';
 import { openStateFolder, type StateFolder } from './state/state-folder.ts';
 
 const STATE_FOLDER = 'etcd-kloset-data';
 const DEMO_FOLDER = 'etcd-kloset-demo';
 
 /** Runs all services in this process until shutdown. @returns the exit code */
-export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+export async function runAllServices(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const options = parseOptions(argv);
   if (options.help === true) {
     process.stdout.write(USAGE);
@@ -40,12 +40,12 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   const state = await openStateFolder(path.resolve(options.state ?? usual));
   let demo: Demo | undefined;
   try {
-    if (isDemo) demo = await (await import('./demo/demo.ts')).openDemo(state, printToStderr);
-    const load = (): Promise<Configured> => configure({ config: demo?.config, ...options }, state, env);
-    const configured = await load();
+    if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(state, printToStderr);
+    const loadConfiguration = (): Promise<Configured> => buildConfiguration({ config: demo?.config, ...options }, state, env);
+    const configured = await loadConfiguration();
     await withRedis(configured, state, env, (redis) => {
       const reload = async (): Promise<Configuration> => {
-        const { config } = await load();
+        const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
       };
       return serve({ ...configured, config: { ...configured.config, redis } }, reload, env, demo);
@@ -69,7 +69,7 @@ async function withRedis(
     return;
   }
   const program = await findRedisServer(env);
-  const own = await startOwnRedis(state, program, printToStderr);
+  const own = await startEmbeddedRedis(state, program, printToStderr);
   try {
     await work({ ...config.redis, url: own.url });
   } finally {
@@ -88,7 +88,7 @@ async function serve(
   demo: Demo | undefined,
 ): Promise<void> {
   countBuffersAsHeap();
-  const boot = await createBoot({ service: 'embedded', config: configured.config, env });
+  const boot = await createServiceInfrastructure({ service: 'embedded', config: configured.config, env });
   guardProcess(boot, { reload: reloadOnChange(boot, reload) });
   const all = combineModules(
     apiModule,

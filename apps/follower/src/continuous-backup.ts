@@ -55,14 +55,14 @@ export function startContinuousBackup(
   const { name, store } = cluster;
   const of = { cluster: name, store };
 
-  const inStore = async <T>(work: (opened: Cluster) => Promise<T>): Promise<T> => {
+  const withClusterInStore = async <T>(work: (opened: Cluster) => Promise<T>): Promise<T> => {
     const opened = await stores.open(store, 'backup');
     return work(clusterByName(opened.store, opened.ring, name));
   };
 
-  const connection = async () => {
+  const loadEtcdConnection = async () => {
     // Read the definition from the store, because a tampered Redis cache could redirect the password.
-    const definition = await registry.confirm(name);
+    const definition = await registry.getFromStore(name);
     if (definition?.store !== store)
       throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)} any more.`);
     return resolveConnection(definition, config.secrets.folder, {
@@ -80,7 +80,7 @@ export function startContinuousBackup(
     reported.catch(() => undefined);
   };
 
-  const note = ({ time, revision }: StoredUntil): void => {
+  const recordPosition = ({ time, revision }: StoredUntil): void => {
     // A failure is harmless, because the next position follows soon.
     recordFollowerPosition(fastRedis, store, { cluster: name, revision, until: time.toISOString() }).catch(
       () => undefined,
@@ -88,16 +88,16 @@ export function startContinuousBackup(
   };
 
   let failed: { readonly at: number; readonly error: unknown } | undefined;
-  const backUp = async (revision: number, signal: AbortSignal): Promise<SnapshotSummary> => {
+  const takeBaseSnapshot = async (revision: number, signal: AbortSignal): Promise<SnapshotSummary> => {
     signal.throwIfAborted();
     if (failed !== undefined && Date.now() - failed.at < BACKUP_PAUSE_MS) throw failed.error;
     failed = undefined;
     try {
       // Emit the gap first, because it can no longer be detected once the backup exists.
       await unlessAborted(reported, signal);
-      const summary = await backUpOnce(boot, name, inStore, signal);
+      const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
       // The request may have joined a backup that had already read the cluster.
-      return summary.revision >= revision ? summary : await backUpOnce(boot, name, inStore, signal);
+      return summary.revision >= revision ? summary : await requestBackupAndWait(boot, name, withClusterInStore, signal);
     } catch (error) {
       if (!signal.aborted) failed = { at: Date.now(), error };
       throw error;
@@ -105,19 +105,19 @@ export function startContinuousBackup(
   };
 
   const replicate = createSegmentReplicator(boot, cluster);
-  const alerts = new MassDeletionAlerts(boot, cluster, inStore);
+  const alerts = new MassDeletionAlerts(boot, cluster, withClusterInStore);
   void resumeLimiters[store]!(() => alerts.check());
 
   return keepRunning({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
-      ...{ connection, inStore, memoryBudget: room, signal },
-      backUp: (revision) => backupLimiter(() => backUp(revision, signal)),
+      ...{ connection: loadEtcdConnection, inStore: withClusterInStore, memoryBudget: room, signal },
+      backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],
       note: (sentence) => log.debug(sentence, of),
       warn: (sentence) => log.warn(sentence, of),
       onGap: reportGap,
-      onStored: note,
+      onStored: recordPosition,
       onPut: (opened, id, activity) => {
         replicate(opened, id);
         alerts.onSegment(activity);
@@ -127,7 +127,7 @@ export function startContinuousBackup(
 }
 
 /** Requests a backup and waits for its result, through any Redis outage. */
-async function backUpOnce(
+async function requestBackupAndWait(
   { redis }: Pick<Boot, 'redis'>,
   cluster: string,
   inStore: <T>(work: (opened: Cluster) => Promise<T>) => Promise<T>,

@@ -28,7 +28,7 @@ import {
   type Boot,
   type Configuration,
   configurationFrom,
-  createBoot,
+  createServiceInfrastructure,
   createLogger,
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
@@ -80,7 +80,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
       clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } },
     });
     const log = createLogger({ service: 'follower', level: 'error', destination: { write: () => true } });
-    boot = await createBoot({ service: 'follower', config, log });
+    boot = await createServiceInfrastructure({ service: 'follower', config, log });
     requests = takeRequests();
   });
   afterEach(async () => {

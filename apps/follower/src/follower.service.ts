@@ -95,10 +95,10 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
       ({ store, followSeconds }) => followSeconds !== undefined && stores.can(store, 'backup'),
     );
     const wanted = new Map(enabled.map((cluster) => [cluster.name, cluster]));
-    const assigned = await this.#claimShare([...wanted.keys()]);
+    const assigned = await this.#claimClusterShare([...wanted.keys()]);
     for (const [name, { cluster }] of this.#running) {
       if (!assigned.includes(name) || !isDeepStrictEqual(cluster, wanted.get(name)))
-        this.#stop(name, wanted.get(name)?.store);
+        this.#stopCluster(name, wanted.get(name)?.store);
     }
     for (const name of assigned) {
       if (this.#running.has(name) || this.#stopping.has(name)) continue;
@@ -111,7 +111,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   }
 
   /** Stops a cluster in the background, because storing its buffered changes can take long. */
-  #stop(name: string, currentStore: string | undefined): void {
+  #stopCluster(name: string, currentStore: string | undefined): void {
     const { fastRedis, log } = this.#boot;
     const { cluster, following } = this.#running.get(name)!;
     this.#running.delete(name);
@@ -130,7 +130,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     this.#stopping.set(name, stopping);
   }
 
-  async #claimShare(clusters: readonly string[]): Promise<readonly string[]> {
+  async #claimClusterShare(clusters: readonly string[]): Promise<readonly string[]> {
     const held = [...this.#running.keys()];
     try {
       const assigned = await shareClusters(this.#boot.fastRedis, {
@@ -153,7 +153,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   async #close(): Promise<void> {
     if (this.#rounds === undefined) return;
     await this.#rounds.stop();
-    for (const [name, { cluster }] of this.#running) this.#stop(name, cluster.store);
+    for (const [name, { cluster }] of this.#running) this.#stopCluster(name, cluster.store);
     await Promise.all(this.#stopping.values());
     await leaveFollowers(this.#boot.fastRedis, this.#id).catch((error: unknown) => {
       this.#boot.log.debug(

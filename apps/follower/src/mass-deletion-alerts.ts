@@ -47,7 +47,7 @@ export class MassDeletionAlerts {
     this.#running = this.#running.then(async () => {
       this.#isQueued = false;
       try {
-        await this.#report();
+        await this.#emitNewMassDeletions();
         this.#hasFailed = false;
       } catch (error) {
         this.#hasFailed = true;
@@ -64,7 +64,7 @@ export class MassDeletionAlerts {
     return this.#boot.stores.config(this.#cluster.store).massDeletion;
   }
 
-  async #report(): Promise<void> {
+  async #emitNewMassDeletions(): Promise<void> {
     const { redis, log } = this.#boot;
     const { name: cluster, store } = this.#cluster;
     // After an outage of the store, the follower stores deletions that are older than the usual period.

@@ -11,7 +11,7 @@ export function createSegmentReplicator(
 ): (cluster: Cluster, id: string) => void {
   const busy = new Set<string>();
   const away = new Set<string>();
-  const put = async (to: string, cluster: Cluster, id: string): Promise<void> => {
+  const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
     busy.add(to);
     try {
       const target = await stores.openWithoutKey(to);
@@ -29,6 +29,6 @@ export function createSegmentReplicator(
     }
   };
   return (cluster, id) => {
-    for (const to of config.stores[store]?.replicateTo ?? []) if (!busy.has(to)) void put(to, cluster, id);
+    for (const to of config.stores[store]?.replicateTo ?? []) if (!busy.has(to)) void copySegmentToTarget(to, cluster, id);
   };
 }

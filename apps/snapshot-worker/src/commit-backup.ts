@@ -37,15 +37,15 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     const reported = await staging.results(backup, attempt!);
     await reportCommit(run, reported);
     const owner = { ring, id: cluster.id, epoch: draft.epoch };
-    const storedOf = (sequence: number): StoredChunk | undefined => {
+    const findVerifiedChunk = (sequence: number): StoredChunk | undefined => {
       const chunk = reported.get(sequence);
       return chunk && verifyChunkMac(owner, { backup, attempt: attempt!, sequence }, chunk);
     };
-    const summary = await commitDraft(cluster, draft, storedOf, {
+    const summary = await commitDraft(cluster, draft, findVerifiedChunk, {
       signal,
       warn: (sentence) => run.log.warn(sentence),
     });
-    const result = backupResult(summary, storeName);
+    const result = toBackupResult(summary, storeName);
     const isRequired = (await registry.get(name))?.requireProof ?? false;
     const isFailure = isRequired && result.proof !== 'proven';
     await recordArrival(redis, result);
@@ -75,7 +75,7 @@ function notVerifiedError({ snapshot, proof, proofReason }: BackupResult): Pipel
 }
 
 /** The job's result. It contains no keys or values from etcd. */
-function backupResult(summary: SnapshotSummary, store: string): BackupResult {
+function toBackupResult(summary: SnapshotSummary, store: string): BackupResult {
   const { id, cluster, revision, proof, proofReason, rows, bytes, chunks, warnings, durationMs } = summary;
   return {
     snapshot: id,

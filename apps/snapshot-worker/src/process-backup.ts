@@ -13,12 +13,12 @@ import {
   QUEUE_POLICIES,
   waitForChildren,
 } from '@etcd-kloset/jobs/internal';
-import { isStoreOutage, outageDeadline, outageError, whileAllowed } from '@etcd-kloset/platform';
+import { isStoreOutage, outageDeadline, outageError, runWithCancellationCheck } from '@etcd-kloset/platform';
 import { DelayedError, type Job } from 'bullmq';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { commitBackup } from './commit-backup.ts';
 import { type BackupContext, type BackupRun } from './context.ts';
-import { readCluster } from './read-cluster.ts';
+import { readClusterAndStageChunks } from './read-cluster.ts';
 import { requireWritableStore } from './require-writable-store.ts';
 
 /**
@@ -60,13 +60,13 @@ export async function processBackup(
   const run: BackupRun = { ...context, job, token };
   try {
     if (job.data.step === 'read') await startAttempt(run);
-    return await whileAllowed(
+    return await runWithCancellationCheck(
       () => requireStillCurrent(run),
       signal,
       async (allowed) => {
         if (job.data.step === 'read') {
           await requireWritableStore(run);
-          await readCluster(run, allowed);
+          await readClusterAndStageChunks(run, allowed);
           // The store was reachable, so any earlier outage is over.
           await job.updateData({ ...job.data, step: 'commit', outageSince: undefined });
         }

@@ -19,43 +19,43 @@ export interface ProgressReporter {
   end(): Promise<void>;
 }
 
-export function reportProgress(run: BackupRun): ProgressReporter {
+export function createProgressReporter(run: BackupRun): ProgressReporter {
   const chunks = { cut: 0, stored: 0 };
   let now: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
   let reported: BackupProgress | undefined;
   let telling = Promise.resolve();
 
-  const tell = async (): Promise<void> => {
+  const publishIfChanged = async (): Promise<void> => {
     if (now === reported) return;
     reported = now;
     await publishProgress(run, { ...now, chunks: { ...chunks } });
   };
   const timer = setInterval(() => {
-    telling = telling.then(tell);
+    telling = telling.then(publishIfChanged);
   }, REPORT_INTERVAL_MS);
-  const become = (change: Partial<BackupProgress>): void => {
+  const updateProgress = (change: Partial<BackupProgress>): void => {
     now = { ...now, ...change };
   };
   return {
     observe: (progress) => {
       if (progress.stage === 'stream') {
-        become({ stage: 'stream', streamBytes: progress.bytes, expectedBytes: progress.expected });
+        updateProgress({ stage: 'stream', streamBytes: progress.bytes, expectedBytes: progress.expected });
       } else if (progress.stage === 'store') {
-        become({ stage: 'store', rows: { new: progress.newRows, known: progress.knownRows } });
+        updateProgress({ stage: 'store', rows: { new: progress.newRows, known: progress.knownRows } });
       }
     },
     cut: () => {
       chunks.cut++;
-      become({});
+      updateProgress({});
     },
     stored: ({ size }) => {
       chunks.stored++;
-      become({ storedBytes: now.storedBytes + size });
+      updateProgress({ storedBytes: now.storedBytes + size });
     },
-    stage: (stage) => become({ stage }),
+    stage: (stage) => updateProgress({ stage }),
     end: async () => {
       clearInterval(timer);
-      await telling.then(tell);
+      await telling.then(publishIfChanged);
     },
   };
 }

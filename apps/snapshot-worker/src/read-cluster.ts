@@ -13,14 +13,14 @@ import {
 } from '@etcd-kloset/platform';
 import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
-import { inProcessSink, remoteSink } from './sinks.ts';
-import { type ProgressReporter, reportProgress } from './progress.ts';
+import { createInProcessSink, createRemoteSink } from './sinks.ts';
+import { type ProgressReporter, createProgressReporter } from './progress.ts';
 
 /**
  * The `read` step: spools the snapshot stream at etcd's full speed, stages the new rows as chunks as space
  * allows, and stages the draft for the `commit` step.
  */
-export async function readCluster(run: BackupRun, signal: AbortSignal): Promise<void> {
+export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSignal): Promise<void> {
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup, attempt, cluster, store } = job.data;
   const began = performance.now();
@@ -28,7 +28,7 @@ export async function readCluster(run: BackupRun, signal: AbortSignal): Promise<
   await emitOnce(redis, 'backup.started', started, { traceparent: activeTraceparent() });
   const definition = await readConfirmedDefinition(run);
   const opened = await stores.open(store, 'backup');
-  const progress = reportProgress(run);
+  const progress = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
   const ended = new AbortController();
   const whileReading = AbortSignal.any([signal, ended.signal]);
@@ -54,7 +54,7 @@ export async function readCluster(run: BackupRun, signal: AbortSignal): Promise<
  */
 async function readConfirmedDefinition({ job, registry }: BackupRun): Promise<RegisteredCluster> {
   const { cluster, store } = job.data;
-  const definition = await registry.confirm(cluster);
+  const definition = await registry.getFromStore(cluster);
   if (definition === undefined) {
     const problem = registry
       .problems()
@@ -114,7 +114,7 @@ async function buildDraft(
     warn: (sentence) => log.warn(sentence),
     makeSink:
       job.data.sealsItself === true
-        ? (threads, cluster) => inProcessSink(cluster, threads, progress)
+        ? (threads, cluster) => createInProcessSink(cluster, threads, progress)
         : createRemoteSinkFactory(run, progress, signal),
   });
 }
@@ -127,7 +127,7 @@ function createRemoteSinkFactory(
   const { backup, attempt, store } = job.data;
   const parent = { id: job.id!, queue: job.queueQualifiedName };
   return (threads, cluster) =>
-    remoteSink({
+    createRemoteSink({
       staging,
       attempt: { backup, attempt: attempt! },
       store,

@@ -15,7 +15,7 @@ import { type Cluster, createMasterBundle, ownerRing } from '@etcd-kloset/kloset
 import { chunkMac, encryptionTarget } from '@etcd-kloset/backup';
 import { type ChunkJob, crc32c, PipelineThreads } from '@etcd-kloset/pipeline';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { remoteSink, type RemoteSinkOptions } from './sinks.ts';
+import { createRemoteSink, type RemoteSinkOptions } from './sinks.ts';
 
 const CHUNK = 65_536;
 const content = randomBytes(CHUNK);
@@ -77,7 +77,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
     attempts.push(attempt);
     await staging.beginAttempt(attempt.backup, attempt.attempt, 'main');
     const jobs: SealJob[] = [];
-    const sink = remoteSink({
+    const sink = createRemoteSink({
       staging,
       attempt,
       store: 'main',

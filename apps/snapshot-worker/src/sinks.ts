@@ -1,6 +1,6 @@
 import { type ChunkRef, type SealJob, type Staging, type StoredChunk } from '@etcd-kloset/jobs/internal';
 import { type Cluster, releaseBuffer } from '@etcd-kloset/kloset';
-import { verifyChunkMac, type ChunkSink, localSink } from '@etcd-kloset/backup';
+import { verifyChunkMac, type ChunkSink, createLocalSink } from '@etcd-kloset/backup';
 import { type ChunkJob, type PipelineThreads, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
 import { type ProgressReporter } from './progress.ts';
 
@@ -29,7 +29,7 @@ export interface RemoteSinkOptions {
  * A sink that hands chunks to other workers through the staging area, with one job each. It applies
  * backpressure when the staging area is full.
  */
-export function remoteSink(options: RemoteSinkOptions): ChunkSink {
+export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
   const { cluster, signal } = options;
   const key = stagingKey(cluster.ring, cluster.id);
   const waiting: PromiseWithResolvers<StoredChunk>[] = [];
@@ -40,7 +40,7 @@ export function remoteSink(options: RemoteSinkOptions): ChunkSink {
     failure ??= { error };
     for (const { reject } of waiting) reject(error);
   };
-  const listen = async (): Promise<void> => {
+  const listenForStoredChunks = async (): Promise<void> => {
     const { backup, attempt } = options.attempt;
     const owner = { ring: cluster.ring, id: cluster.id, epoch: cluster.ring.epoch };
     for await (const reported of options.staging.waitForStored(backup, attempt, signal)) {
@@ -57,9 +57,9 @@ export function remoteSink(options: RemoteSinkOptions): ChunkSink {
       // Avoid an unhandled rejection if the caller no longer waits.
       stored.promise.catch(() => undefined);
       const sequence = waiting.push(stored) - 1;
-      if (sequence === 0) listen().catch(fail);
+      if (sequence === 0) listenForStoredChunks().catch(fail);
       options.onCut?.();
-      const sending = send(options, key, sequence, job).catch(fail);
+      const sending = stageAndQueueChunk(options, key, sequence, job).catch(fail);
       inFlight.add(sending);
       void sending.then(() => inFlight.delete(sending));
       if (inFlight.size >= IN_FLIGHT) await Promise.race(inFlight);
@@ -73,7 +73,7 @@ export function remoteSink(options: RemoteSinkOptions): ChunkSink {
 }
 
 /** Stages the chunk before adding its job, so that the chunk worker always finds the data. */
-async function send(
+async function stageAndQueueChunk(
   { staging, attempt, store, threads, addSealJob, signal }: RemoteSinkOptions,
   key: Uint8Array,
   sequence: number,
@@ -101,12 +101,12 @@ async function send(
  * A sink that encrypts and stores chunks in this process. It is used after another worker returned a chunk
  * without a valid MAC.
  */
-export function inProcessSink(
+export function createInProcessSink(
   cluster: Cluster,
   threads: PipelineThreads,
   progress: Pick<ProgressReporter, 'cut' | 'stored'>,
 ): ChunkSink {
-  const sink = localSink(cluster, threads);
+  const sink = createLocalSink(cluster, threads);
   return {
     async put(job) {
       progress.cut();

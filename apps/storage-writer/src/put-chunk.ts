@@ -7,7 +7,7 @@ import {
   outageDeadline,
   outageError,
   type StorePool,
-  whileAllowed,
+  runWithCancellationCheck,
 } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { type Storage } from '@etcd-kloset/storage';
@@ -37,8 +37,8 @@ export async function putChunk(
 ): Promise<PutResult> {
   const { metrics, redis, staging, stores } = context;
   const { chunk, store, cluster, digest, size } = job.data;
-  const requireWanted = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
-  return await whileAllowed(requireWanted, signal, async (allowed) => {
+  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
+  return await runWithCancellationCheck(requireNotCancelled, signal, async (allowed) => {
     const state = await staging.stateOf(chunk);
     if (state.form === 'stored' || state.form === 'superseded') return { outcome: state.form };
     const bytes = state.form === 'sealed' ? await staging.getSealed(chunk, digest) : undefined;

@@ -7,7 +7,7 @@ import {
   clusterPrefix,
   readLastCheckReport,
   listClusters,
-  parseName,
+  parseObjectName,
 } from '@etcd-kloset/kloset';
 import { type Boot, type OpenedStore } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
@@ -68,7 +68,7 @@ export async function runScheduledCheck(
 async function hasReportSince({ store, ring }: OpenedStore, folder: string, since: number): Promise<boolean> {
   const reports: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
-    reports.push(parseName(name).id);
+    reports.push(parseObjectName(name).id);
   const last = await readLastCheckReport(clusterById(store, ring, folder), reports);
   return last !== undefined && Date.parse(last.time) >= since;
 }

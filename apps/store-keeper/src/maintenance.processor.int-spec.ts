@@ -18,7 +18,7 @@ import {
   issueMaintenanceCredential,
   listSegments,
   markerName,
-  newId,
+  newTimestampedId,
   putSegment,
   encryptRecord,
   snapshotName,
@@ -29,9 +29,9 @@ import {
   type Boot,
   type ConfigurationInput,
   configurationFrom,
-  createBoot,
+  createServiceInfrastructure,
   createLogger,
-  definitionKeys,
+  parseDefinitionKeys,
   newDefinitionKeys,
   signOrder,
 } from '@etcd-kloset/platform';
@@ -43,7 +43,7 @@ const folder = temporaryFolder();
 
 const HOUR_MS = 3_600_000;
 const signing = newDefinitionKeys();
-const api = definitionKeys(signing.signingKey, signing.publicKey);
+const api = parseDefinitionKeys(signing.signingKey, signing.publicKey);
 
 await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   let server: RedisServer;
@@ -96,7 +96,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
       definitions: { publicKeyFile: at('api.pub') },
     });
     const log = createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } });
-    boot = await createBoot({ service: 'store-keeper', config, log });
+    boot = await createServiceInfrastructure({ service: 'store-keeper', config, log });
     await before?.();
     keeping = new MaintenanceProcessor(boot);
     keeping.onApplicationBootstrap();
@@ -113,7 +113,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     for (let ago = count - 1; ago >= 0; ago--) {
       const time = new Date(Date.now() - ago * HOUR_MS - 60_000);
       const summary = sampleSummary({
-        ...{ id: newId(time), cluster, time: time.toISOString(), parent: ids.at(-1) },
+        ...{ id: newTimestampedId(time), cluster, time: time.toISOString(), parent: ids.at(-1) },
         // The snapshot references no objects.
         ...{ rows: { total: 0, new: 0 }, buckets: [], chunks: { new: 0, total: 0 } },
         ...changes(count - 1 - ago),
@@ -220,7 +220,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect((await events()).map(({ type }) => type)).toContain('retention.stopped');
 
     const thief = newDefinitionKeys();
-    const false_ = definitionKeys(thief.signingKey, thief.publicKey);
+    const false_ = parseDefinitionKeys(thief.signingKey, thief.publicKey);
     expect(await order('accept', 'wiped', ids[5]!, false_)).toContain('order.not-authentic');
     expect(await order('pin', 'wiped', ids[0]!)).toBeUndefined();
     expect(await storage.stat(markerName(made.ring.clusterIdOf('wiped'), 'pinned', ids[0]!))).toBeDefined();

@@ -22,7 +22,7 @@ import {
   keepRunning,
   outageDeadline,
   outageError,
-  storeQueues,
+  openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -39,7 +39,7 @@ const RETRY_FAILED_AFTER_MS = 3_600_000;
 /** Processes the `keeping.<store>` queues, and queues the prunes and checks that are due. Each task has a fixed job id, so any number of replicas run it once. */
 @Injectable()
 export class MaintenanceProcessor extends QueueProcessor {
-  readonly #queues = storeQueues(this.boot, ({ store }) => maintenanceQueue(store));
+  readonly #queues = openPerStoreQueues(this.boot, ({ store }) => maintenanceQueue(store));
   /** The stores whose missing key file has been logged. */
   readonly #withoutKey = new Set<string>();
   #scheduler: Background | undefined;
@@ -141,8 +141,8 @@ async function recordFailure(
   if (job === undefined || error === undefined) return;
   const { store, task } = job.data;
   log.warn('A maintenance task failed.', { store, task, error });
-  const isRegular = (each: string): each is StoreTask => (STORE_TASKS as readonly string[]).includes(each);
-  if (!isRegular(task)) return;
+  const isScheduledTask = (each: string): each is StoreTask => (STORE_TASKS as readonly string[]).includes(each);
+  if (!isScheduledTask(task)) return;
   const [startedAt, finishedAt] = [job.processedOn ?? job.timestamp, job.finishedOn!].map((ms) =>
     new Date(ms).toISOString(),
   );

@@ -12,7 +12,7 @@ import {
   type Cluster,
   clusterById,
   listClusterIds,
-  forget,
+  applyForgetPlan,
   type ForgetPlan,
   prune,
   type PrunedCluster,
@@ -133,14 +133,14 @@ async function applyRetention(
     name = known?.name ?? readClusterName(cluster, planned.plan);
     if (planned.plan.decisions.some(({ keep }) => !keep)) {
       // Redis may have an outdated definition, whose labels select another policy.
-      const certain = await registry.confirm(name);
+      const certain = await registry.getFromStore(name);
       if (!isDeepStrictEqual(selectRetentionRules(config, store, certain), planned.rules))
         planned = await planRetention(context, store, cluster, certain, signal);
       if (planned === undefined) return undefined;
     }
     const { plan } = planned;
-    if (plan.stopped !== undefined) return { name, snapshots: [], stopped: describeStop(name, plan.stopped) };
-    const snapshots = await forget(plan, new Date(), signal);
+    if (plan.stopped !== undefined) return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
+    const snapshots = await applyForgetPlan(plan, new Date(), signal);
     await recordForgottenSnapshots(redis, store, cluster.id, snapshots);
     return { name, snapshots, stopped: undefined };
   } catch (error) {
@@ -154,7 +154,7 @@ async function applyRetention(
   }
 }
 
-function describeStop(cluster: string, { code, message }: RetentionAnomaly): Stopped {
+function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): Stopped {
   const advice = `Review GET /v1/clusters/${encodeURIComponent(cluster)}/retention. If the snapshots are legitimate, accept them there.`;
   return { cluster, what: 'forget', error: { code, message, advice } };
 }
@@ -211,12 +211,12 @@ async function emitPruneEvents(
   }
   if (freed.objects > 0) metrics.freedBytes.add(freed.bytes, { store });
   if (freed.objects > 0) await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
-  const reasonOf = ({ cluster, error }: Stopped): string => `${cluster} ${error.code}`;
+  const stopReasonKey = ({ cluster, error }: Stopped): string => `${cluster} ${error.code}`;
   const before = (await lastRuns(redis, store)).prune?.stopped ?? [];
-  const known = new Set(before.map(reasonOf));
+  const known = new Set(before.map(stopReasonKey));
   for (const each of stopped) {
     const { cluster, error } = each;
-    if (!known.has(reasonOf(each))) await emitEvent(redis, 'retention.stopped', { cluster, store, error });
+    if (!known.has(stopReasonKey(each))) await emitEvent(redis, 'retention.stopped', { cluster, store, error });
   }
   const still = new Set(stopped.map(({ cluster }) => cluster));
   for (const cluster of new Set(before.map((each) => each.cluster)))

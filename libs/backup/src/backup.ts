@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { PipelineError } from '@etcd-kloset/pipeline';
-import { localSink } from './4-store/chunk-sink.ts';
+import { createLocalSink } from './4-store/chunk-sink.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
 import { withDraft, type BackupOptions } from './draft-snapshot.ts';
 
@@ -14,7 +14,7 @@ import { withDraft, type BackupOptions } from './draft-snapshot.ts';
 export async function backupCluster(options: BackupOptions): Promise<SnapshotSummary> {
   return withDraft(
     options,
-    (threads, cluster) => localSink(cluster, threads),
+    (threads, cluster) => createLocalSink(cluster, threads),
     ({ cluster, draft, sink, loadTable }) =>
       commitDraft(cluster, draft, (sequence) => sink.storedOf(sequence), {
         ...options,

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { checkStore, clusterByName, readSummary, type Store } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, requireEtcd, type EtcdClient } from '@etcd-kloset/testing';
-import { makeTestStore, openFiles, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, listOpenFiles, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
 import { stagedSink, type StagedSink } from './spec-support/staged-sink.ts';
@@ -57,7 +57,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
 
   it('is verified by all voters, can be committed elsewhere, and is the parent of the next backup', async () => {
     const drafted = await draft();
-    expect(openFiles(spoolFolder)).toEqual([]);
+    expect(listOpenFiles(spoolFolder)).toEqual([]);
     expect(drafted.draft.summary.proof).toBe('proven');
     const bytes = encodeDraft(drafted.draft);
     expect(bytes.length).toBeLessThan(1024 * 1024);
@@ -109,7 +109,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
     });
     await expect(drafting).rejects.toBe(refusal);
     expect(stages).toEqual(['connect']);
-    expect(openFiles(spoolFolder)).toEqual([]);
+    expect(listOpenFiles(spoolFolder)).toEqual([]);
   });
 
   describe('that is aborted', () => {
@@ -123,7 +123,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
       await client.put('/k/stop', 'there is something to store');
     });
     afterEach(() => {
-      expect(openFiles(spoolFolder)).toEqual([]);
+      expect(listOpenFiles(spoolFolder)).toEqual([]);
     });
     const expectStopped = async (more: Partial<DraftOptions>): Promise<void> => {
       await expect(draft({ ...more, signal: controller.signal })).rejects.toBe(reason);

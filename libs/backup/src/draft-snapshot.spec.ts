@@ -2,8 +2,8 @@ import { buffer } from 'node:stream/consumers';
 import { checkStore } from '@etcd-kloset/kloset';
 import { openSnapshot, readAttachments, streamSnapshot } from '@etcd-kloset/restore';
 import {
-  boundStorage,
-  etcdFile,
+  bindStorageMethods,
+  buildEtcdFile,
   makeTestStore,
   Scratch,
   type TestStore,
@@ -54,7 +54,7 @@ async function draft(file: Uint8Array, options: Partial<MakeDraftOptions> = {}):
 async function commit({ draft: made, sink }: Drafted) {
   await sink.storeAll();
   const now = new Date(made.startedAt.getTime() + 60_000);
-  const storage = { ...boundStorage(test.storage), now: () => Promise.resolve(now) };
+  const storage = { ...bindStorageMethods(test.storage), now: () => Promise.resolve(now) };
   const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
   return commitDraft(cluster, made, (sequence) => sink.storedOf(sequence), { now: () => now });
 }
@@ -71,14 +71,14 @@ async function expectIntact(): Promise<void> {
 
 /** A database whose last pages are overwritten. */
 function broken(writes: readonly Write[]): Buffer {
-  const file = etcdFile(writes);
+  const file = buildEtcdFile(writes);
   file.fill(0xee, file.length - 40_000);
   return file;
 }
 
 describe('a database whose chunks are stored by other workers', () => {
   it('gives the same snapshot as a direct backup, and its rows are reused the next time', async () => {
-    const file = etcdFile(makeWrites(9000));
+    const file = buildEtcdFile(makeWrites(9000));
     const first = await draft(file);
     const summary = await commit(first);
 
@@ -87,7 +87,7 @@ describe('a database whose chunks are stored by other workers', () => {
       store: alone.cluster.store,
       ring: alone.ring,
       cluster: 'prod',
-      file: scratch.named('direct.db', file),
+      file: scratch.writeNamedFile('direct.db', file),
       skipHashCheck: true,
     });
     await alone.remove();
@@ -104,7 +104,7 @@ describe('a database whose chunks are stored by other workers', () => {
 
   it('stores its attachments, which the draft lists', async () => {
     const attachments = [{ name: 'pki/ca.crt', mode: 0o600, bytes: Buffer.from('a certificate') }];
-    const made = await draft(etcdFile(makeWrites(10)), { attachments });
+    const made = await draft(buildEtcdFile(makeWrites(10)), { attachments });
     expect(made.draft.attachmentChunks).toHaveLength(1);
     const { id } = await commit(made);
     const files = await readAttachments(await openSnapshot(test.cluster.store, test.ring, id));
@@ -113,7 +113,7 @@ describe('a database whose chunks are stored by other workers', () => {
 
   it('limits the total size of restored attachments, even if a forged record lists one many times', async () => {
     const attachments = [{ name: 'pki/ca.crt', mode: 0o600, bytes: Buffer.alloc(4 * 1024 * 1024) }];
-    const { id } = await commit(await draft(etcdFile(makeWrites(10)), { attachments }));
+    const { id } = await commit(await draft(buildEtcdFile(makeWrites(10)), { attachments }));
     const opened = await openSnapshot(test.cluster.store, test.ring, id);
     const listed = (times: number) => {
       const [attached] = opened.summary.attachments;
@@ -141,7 +141,7 @@ describe('a database whose chunks are stored by other workers', () => {
   });
 
   it("is stored as an opaque snapshot if the decoded rows do not match the member's hash", async () => {
-    const file = etcdFile(makeWrites(9000));
+    const file = buildEtcdFile(makeWrites(9000));
     const wrong = { ...unprovenVerdict('our rows do not give the hash', []), decodingIsWrong: true };
     const made = await draft(file, { prove: () => Promise.resolve(wrong) });
     expect(made.draft.summary.encoding).toBe('opaque');
@@ -157,7 +157,7 @@ describe('a database whose chunks are stored by other workers', () => {
   it('is not drafted if the sink rejects its chunks', async () => {
     const put = () => Promise.reject(new Error('staging is gone'));
     const sink = { ...stagedSink(test.cluster, packers, { workers }), put };
-    await expect(draftFile(test.cluster, scratch, etcdFile(makeWrites(9000)), sink)).rejects.toThrow(
+    await expect(draftFile(test.cluster, scratch, buildEtcdFile(makeWrites(9000)), sink)).rejects.toThrow(
       'staging is gone',
     );
   });

@@ -21,7 +21,7 @@ import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent.ts';
 import { describeSource } from './1-take/describe-source.ts';
-import { memberLabel, takeStream } from './1-take/take-stream.ts';
+import { memberLabel, spoolSnapshotStream } from './1-take/take-stream.ts';
 import { makeDraft } from './make-draft.ts';
 
 export interface BackupOptions extends Observer, AttachOptions {
@@ -202,7 +202,7 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   if (changes === undefined) return undefined;
   toClose.push(() => changes.close());
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
-  const facts = { ...commonFacts(options), ...changes.facts, revisionAtLeast: 0 };
+  const facts = { ...buildSourceFacts(options), ...changes.facts, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
   const made = await draftChanges({ ...recorded, cluster, read: parent, sink, facts }, changes);
   return { ...made, cluster, sink };
@@ -215,7 +215,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
 ): Promise<Drafted<Sink>> {
   const { spoolFolder, proof: scope = 'all' } = options;
   let asking: PendingHashes | undefined;
-  const taken = await takeStream({
+  const taken = await spoolSnapshotStream({
     ...{ ...recorded, client, now, signal },
     idKey,
     folder: spoolFolder,
@@ -241,13 +241,13 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     isBasis: options.fullEveryMs !== undefined,
     isNewCluster: options.isNewCluster,
     facts: {
-      ...commonFacts(options),
+      ...buildSourceFacts(options),
       time: taken.time,
       etcd: describeSource(client, source, ranked),
       revisionAtLeast: Number(atLeast ?? 0n),
     },
     prove: async (rows, { revision, compactRevision }) => {
-      const answers = (await asking?.answers(compactRevision)) ?? [];
+      const answers = (await asking?.waitForAnswers(compactRevision)) ?? [];
       const voters = ranked.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
         answers,
@@ -263,7 +263,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   return { ...made, cluster, sink };
 }
 
-function commonFacts({ cluster, labels = {} }: BackupOptions) {
+function buildSourceFacts({ cluster, labels = {} }: BackupOptions) {
   return { clusterName: cluster, source: 'cluster', labels } as const;
 }
 

@@ -1,6 +1,6 @@
 export { type Intake, StreamIntake } from './1-take/stream-intake.ts';
 export { type Verdict } from './3-prove/compare-hashes.ts';
-export { type ChunkSink, localSink, encryptionTarget } from './4-store/chunk-sink.ts';
+export { type ChunkSink, createLocalSink, encryptionTarget } from './4-store/chunk-sink.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireComplete } from './5-commit/commit.ts';

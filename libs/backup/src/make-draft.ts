@@ -6,8 +6,8 @@ import { type DecodedFile, timeStage } from '@etcd-kloset/pipeline';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from './4-store/chunk-sink.ts';
-import { buildBasis, isRebuiltBucket } from './4-store/basis.ts';
-import { chooseOwnParent, type OwnParent } from './4-store/ambiguous-name.ts';
+import { buildIncrementalBasis, isRebuiltBucket } from './4-store/basis.ts';
+import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-name.ts';
 import {
   selectReusableParts,
   readParent,
@@ -16,7 +16,7 @@ import {
 } from './4-store/parent.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { blocksAsRows } from './4-store/blocks-as-rows.ts';
-import { storeDecoded } from './4-store/store-decoded.ts';
+import { storeDecodedRows } from './4-store/store-decoded.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
 import {
@@ -54,7 +54,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
   const storingBuckets = storeOtherBuckets(cluster, analysis.others, options.isBasis);
   // A failure to store the rows is reported first.
   storingBuckets.catch(() => undefined);
-  const stored = await timeStage(options, 'store', storeDecoded(options, rows, parent));
+  const stored = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
   const bucketChunks = await storingBuckets;
   const verdict = await unlessAborted(proving, signal);
   if (verdict.decodingIsWrong) {
@@ -75,7 +75,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
     statusHash: analysis.statusHash,
     kubernetes: analysis.kubernetes,
     bucketChunks,
-    basis: options.isBasis === true ? buildBasis(analysis.others) : undefined,
+    basis: options.isBasis === true ? buildIncrementalBasis(analysis.others) : undefined,
     verdict,
     opaqueReason: undefined,
     sequence: rows,
@@ -164,6 +164,6 @@ async function chooseParent(
   const warn = createWarnCallback(options);
   const latest = await (options.parent ?? readParent(cluster, warn));
   const own: OwnParent =
-    judgedBefore === true ? latest : await chooseOwnParent(cluster, latest, facts.etcd.clusterId, warn);
+    judgedBefore === true ? latest : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
   return { ...selectReusableParts(own, encoding, warn), read: own };
 }

@@ -1,6 +1,6 @@
 import { openStore } from '@etcd-kloset/kloset';
 import { countingStorage } from '@etcd-kloset/storage';
-import { bboltFile, makeTestStore, OTHER_BUCKETS, encodeRow, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildBboltFile, makeTestStore, OTHER_BUCKETS, encodeRow, Scratch } from '@etcd-kloset/pipeline/testing';
 import { FULL_TABLE_ROWS } from './4-store/store-tables.ts';
 import { importFile } from './import/import-file.ts';
 
@@ -18,13 +18,13 @@ describe('the backup after a large first one', () => {
       encodeRow({ main: 10 + i, key: `/k/${i % 50}`, value: '' }),
     );
     const backup = async (rows: number, time: string) => {
-      const database = bboltFile({ ...OTHER_BUCKETS, key: key.slice(0, rows) });
+      const database = buildBboltFile({ ...OTHER_BUCKETS, key: key.slice(0, rows) });
       const { gets, puts } = { gets: counted.counts.get, puts: counted.counts.put };
       const summary = await importFile({
         store: await openStore(counted, { cache: { folder: scratch.folder, warn } }),
         ring: test.ring,
         cluster: 'prod',
-        file: scratch.named(`${time}.db`, database),
+        file: scratch.writeNamedFile(`${time}.db`, database),
         time: new Date(time),
         skipHashCheck: true,
       });

@@ -4,23 +4,23 @@ import path from 'node:path';
 import {
   checkStore,
   clusterByName,
-  forget,
+  applyForgetPlan,
   listCluster,
   listSnapshots,
-  newId,
+  newTimestampedId,
   planForget,
   prune,
   readSnapshot,
   type SnapshotMap,
 } from '@etcd-kloset/kloset';
-import { clockedStorage, newStore, type TestClock } from '@etcd-kloset/kloset/testing';
+import { withTestClock, newStore, type TestClock } from '@etcd-kloset/kloset/testing';
 import { StatusHash } from '@etcd-kloset/mvcc';
 import { countingStorage, openStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { restoreToFile } from '@etcd-kloset/restore';
 import { encodeRow, sampleSummary, Scratch, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { selectReusableParts, readParent } from './4-store/parent.ts';
-import { commit } from './5-commit/commit.ts';
+import { commitSnapshotRecord } from './5-commit/commit.ts';
 import { SimulatedCluster } from './spec-support/simulated-cluster.ts';
 import { encodeWrites, storedContent, storeWrites } from './spec-support/row-store.ts';
 
@@ -56,7 +56,7 @@ beforeAll(async () => {
   threads = new PipelineThreads(1);
   const folder = path.join(scratch.folder, 'store');
   mkdirSync(folder);
-  storage = countingStorage(clockedStorage(await openStorage(folder), clock));
+  storage = countingStorage(withTestClock(await openStorage(folder), clock));
   const { store, bundle, ring } = await newStore(storage);
   const cluster = clusterByName(store, ring, 'prod');
   test = {
@@ -97,10 +97,10 @@ async function backUp(rows: readonly Write[], revision: number): Promise<string>
   const parent = selectReusableParts(read, 'rows', warn);
   const before = parent.map && { tables: parent.map.tables, rowChunks: parent.chunks };
   const { stored, map } = await storeWrites(test, scratch, threads, rows, before);
-  const status = new StatusHash().bucket(Buffer.from('key'));
-  for (const [key, value] of rows.map(encodeRow)) status.row(key, value);
-  const id = newId(clock.now);
-  await commit({
+  const status = new StatusHash().addBucket(Buffer.from('key'));
+  for (const [key, value] of rows.map(encodeRow)) status.addRow(key, value);
+  const id = newTimestampedId(clock.now);
+  await commitSnapshotRecord({
     cluster,
     summary: sampleSummary({
       id,
@@ -165,7 +165,7 @@ describe('a year of hourly backups, with forget and prune every day', () => {
         const ofBackup = countRequests(storage) - requests;
         const plan = await planForget(test.cluster, { rules: RULES });
         expect(plan.stopped).toBeUndefined();
-        await forget(plan, clock.now);
+        await applyForgetPlan(plan, clock.now);
         const { clusters } = await prune(test.cluster.store, test.ring, { now: () => clock.now });
         expect(clusters[0]).toMatchObject({ stopped: undefined, warnings: [] });
         const { chunks, tables, bytes, snapshots } = await listCluster(test.cluster);

@@ -11,7 +11,7 @@ export { type BoltBucket } from './read/bolt-bucket.ts';
 export { BoltFile } from './read/bolt-file.ts';
 export { type ByteSource, memorySource } from './read/byte-source.ts';
 export { fileSource } from './read/file-source.ts';
-export { requireBounds } from './read/walk-leaves.ts';
+export { requireKeysWithinBounds } from './read/walk-leaves.ts';
 export { type BoltPlan, BoltPlanner } from './write/bolt-plan.ts';
 export { BoltWriter } from './write/bolt-writer.ts';
 export { BATCH_BYTES } from './write/tree-packer.ts';

@@ -1,5 +1,5 @@
 import { verifyChangeLog } from '@etcd-kloset/change-log';
-import { newestReports } from '@etcd-kloset/drill';
+import { readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
   ignoreObjectError,
@@ -50,10 +50,10 @@ export async function readChangeLogReports(
   cluster: Cluster,
   reportIds: readonly string[],
 ): Promise<readonly ChangeLogReport[]> {
-  const { check, drill } = await newestReports(cluster, reportIds, ['check', 'drill']);
-  return changeLogReportsIn([check, drill]);
+  const { check, drill } = await readNewestReports(cluster, reportIds, ['check', 'drill']);
+  return extractChangeLogReports([check, drill]);
 }
 
-export function changeLogReportsIn(reports: readonly (Marker | undefined)[]): readonly ChangeLogReport[] {
+export function extractChangeLogReports(reports: readonly (Marker | undefined)[]): readonly ChangeLogReport[] {
   return reports.flatMap((report) => (report?.['changeLog'] as ChangeLogReport | undefined) ?? []);
 }

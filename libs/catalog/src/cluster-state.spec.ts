@@ -7,13 +7,13 @@ import {
   clusterByName,
   createMasterBundle,
   createStore,
-  credentialRing,
+  createCredentialRing,
   ensureConfig,
   changeLogObjectName,
   type SegmentDescription,
   issueWriterCredential,
   listCluster,
-  newId,
+  newTimestampedId,
   ownerRing,
   putSegment,
   putReport,
@@ -61,7 +61,7 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
   ];
   for (const object of needs) await storage.put(nameOf(object), Buffer.alloc(object.size));
   const summary: SnapshotSummary = {
-    ...{ format: 1, id: newId(time), cluster: 'prod', time: time.toISOString(), source: 'file', proof },
+    ...{ format: 1, id: newTimestampedId(time), cluster: 'prod', time: time.toISOString(), source: 'file', proof },
     ...{
       etcd: { clusterId: 'cdf818194e3a8c32', members: [], alarms: [] },
       encoding: 'rows',
@@ -146,7 +146,7 @@ describe('the state of a cluster', () => {
       return putSegment(cluster, segment, noRows, time);
     };
     await follow(1, 7, 100);
-    await storage.put(changeLogObjectName(cluster.id, newId(now)), Buffer.from('corrupt'));
+    await storage.put(changeLogObjectName(cluster.id, newTimestampedId(now)), Buffer.from('corrupt'));
     const reached = { revision: 7, time: new Date('2026-11-24T18:20:00.000Z') };
     expect(await state(4)).toMatchObject({ changeLog: reached, health: { status: 'healthy' } });
     expect((await state(4, { maxLagMs: HOUR })).health.problems).toMatchObject([
@@ -202,7 +202,7 @@ describe('the state of a cluster', () => {
     const drill = { type: 'drill', snapshot: 'x', passed: true };
     await report(50, drill);
     for (let hours = 48; hours > 30; hours--) await report(hours, { type: 'check', sound: hours === 31 });
-    const writer = credentialRing(issueWriterCredential(bundle));
+    const writer = createCredentialRing(issueWriterCredential(bundle));
     const own = ownerRing(createMasterBundle());
     const thief = { ...cluster, ring: { ...writer, keeperKey: () => own.keeperKey(1) } };
     await report(1, drill, thief);

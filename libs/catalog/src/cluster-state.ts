@@ -1,4 +1,4 @@
-import { type DrillReport, isDrillReport, newestReports } from '@etcd-kloset/drill';
+import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
   chunkName,
   type Cluster,
@@ -24,7 +24,7 @@ import {
   readSummary,
 } from '@etcd-kloset/kloset';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
-import { changeLogReportsIn } from './change-log-reports.ts';
+import { extractChangeLogReports } from './change-log-reports.ts';
 import { type ChangeLogState, readChangeLogState } from './change-log-state.ts';
 import {
   assessDrill,
@@ -155,7 +155,7 @@ async function readStoredEvidence(cluster: Cluster, hasChangeLog: boolean): Prom
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listCluster(cluster);
   const complete = await findNewestRestorable(cluster, listing, counting);
-  const { drill, check } = await newestReports(cluster, listing.marks.report, ['drill', 'check']);
+  const { drill, check } = await readNewestReports(cluster, listing.marks.report, ['drill', 'check']);
   const newest = intact.at(-1);
   return {
     ...complete,
@@ -189,7 +189,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   const summary =
     latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
   if (summary === undefined) return found;
-  const { drill, check } = await newestReports(cluster, listing.marks.report, ['drill', 'check']);
+  const { drill, check } = await readNewestReports(cluster, listing.marks.report, ['drill', 'check']);
   const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
     cluster,
     summary,
@@ -211,7 +211,7 @@ async function readChangeLogEvidence(
 ): Promise<Pick<StoredEvidence, 'changeLog' | 'verifiedUpTo'>> {
   if (latest === undefined) return { changeLog: undefined, verifiedUpTo: verified?.revision };
   const state = await readChangeLogState(cluster, latest);
-  const results = changeLogReportsIn(reports).filter(({ snapshot }) => snapshot === latest.id);
+  const results = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
   const isCurrent = verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
   const revisions = [
     ...(isCurrent ? [verified.revision] : []),

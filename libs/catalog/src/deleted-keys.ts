@@ -55,7 +55,7 @@ export async function listDeletedKeys(
   const { since, until, routine, matches, limit } = query;
   const findTime = createWriteTimeLookup(newest.timeline);
   const latest = newest.snapshots.at(-1)!;
-  const sources = chooseSources(newest.timeline, query).reverse();
+  const sources = chooseViewsWithDeletions(newest.timeline, query).reverse();
   const found = new Map<string, DeletedObject>();
   let searched = 0;
   for (const { snapshot, revision } of sources.slice(0, MAX_VIEWS)) {
@@ -93,7 +93,7 @@ export async function listDeletedKeys(
 }
 
 /** Returns the views that can show deletions in the period, oldest first. */
-function chooseSources(
+function chooseViewsWithDeletions(
   { snapshots, segments }: Timeline,
   query: DeletedKeyQuery,
 ): { snapshot: string; revision: number | undefined }[] {

@@ -95,12 +95,12 @@ export function assessHealth(evidence: HealthEvidence, policy: HealthPolicy, now
   const problems =
     evidence.storeError === undefined
       ? [
-          ...snapshotProblems(evidence, policy, now),
-          ...changeLogProblems(evidence, policy, now),
-          ...drillProblems(evidence, policy, now),
+          ...findSnapshotProblems(evidence, policy, now),
+          ...findChangeLogProblems(evidence, policy, now),
+          ...findDrillProblems(evidence, policy, now),
         ]
       : [
-          problem(
+          createProblem(
             'store.unavailable',
             `The store is unavailable: ${evidence.storeError}`,
             'Make the store reachable. Until then nothing can be backed up or restored.',
@@ -148,13 +148,13 @@ export function assessDrill(
   return !drill.passed ? 'failed' : assessRpo(drill, maxAgeMs, now) === 'ok' ? 'ok' : 'too-old';
 }
 
-function* snapshotProblems(
+function* findSnapshotProblems(
   { latest, verified, incomplete, revoked }: HealthEvidence,
   { rpoMs, inheritedSnapshot }: HealthPolicy,
   now: Date,
 ): Generator<HealthProblem> {
   if (latest?.insteadOf !== undefined) {
-    yield problem(
+    yield createProblem(
       'name.ambiguous',
       `Two different clusters may be using this name: snapshot ${latest.id} shares no data with snapshot ${latest.insteadOf}.`,
       'If the cluster was rebuilt, confirm that with `etcd-kloset backup --new-cluster`. Otherwise give the other cluster a name of its own.',
@@ -168,41 +168,41 @@ function* snapshotProblems(
         : latest.proof === 'proven'
           ? 'No verified backup can be restored.'
           : `There is no verified backup: the newest snapshot, ${latest.id}, is unverified.`;
-    yield problem('backup.missing', why, 'Take a backup while a quorum of the members is reachable.');
+    yield createProblem('backup.missing', why, 'Take a backup while a quorum of the members is reachable.');
   } else if (inheritedSnapshot !== undefined && verified.id <= inheritedSnapshot) {
-    yield problem(
+    yield createProblem(
       'backup.predates-cluster',
       `The newest verified backup, ${verified.id}, was taken before this cluster was registered, and may belong to another cluster of the same name.`,
       'Take a backup.',
     );
   } else if (rpo === 'in-the-future') {
-    yield problem(
+    yield createProblem(
       'backup.in-the-future',
       `The newest verified backup, ${verified.id}, is dated in the future.`,
       'Correct the clock of the host that takes the backups.',
     );
   } else if (rpo === 'too-old') {
-    yield problem(
+    yield createProblem(
       'backup.too-old',
       `The newest verified backup, ${verified.id}, is ${formatAge(verified.time, now)} old, and the RPO is ${formatDuration(rpoMs!)}.`,
       'Take a backup, and find out why the scheduled ones stopped.',
     );
   }
   if (incomplete.length > 0)
-    yield problem(
+    yield createProblem(
       'backup.incomplete',
-      `${describeSnapshots(incomplete)} cannot be restored, because objects are missing or truncated.`,
+      `${formatSnapshotList(incomplete)} cannot be restored, because objects are missing or truncated.`,
       'Run `etcd-kloset check`, and take a new backup.',
     );
   if (revoked.length > 0) yield describeRevokedKey(revoked);
   if (latest?.proof === 'mismatch')
-    yield problem(
+    yield createProblem(
       'etcd.corrupt',
       `The etcd members held different data when snapshot ${latest.id} was taken.`,
       'Replace the corrupt member.',
     );
   if (latest?.alarms !== undefined && latest.alarms.length > 0)
-    yield problem(
+    yield createProblem(
       'etcd.alarm',
       `etcd had raised ${latest.alarms.join(' and ')} when snapshot ${latest.id} was taken.`,
       'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
@@ -211,9 +211,9 @@ function* snapshotProblems(
 
 /** @param snapshots the ids of those that were written with a revoked key */
 export function describeRevokedKey(snapshots: readonly string[]): HealthProblem {
-  return problem(
+  return createProblem(
     'backup.revoked-key',
-    `A revoked key is still in use. ${describeSnapshots(snapshots)} cannot be trusted.`,
+    `A revoked key is still in use. ${formatSnapshotList(snapshots)} cannot be trusted.`,
     'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen.',
   );
 }
@@ -223,36 +223,36 @@ function* findWarnings(
   { isPaused }: HealthPolicy,
 ): Generator<Health['warnings'][number]> {
   if (lastFailure !== undefined)
-    yield problem(
+    yield createProblem(
       'backup.failed',
       `The last backup failed: ${lastFailure.message}`,
       lastFailure.advice ?? 'Retry the backup.',
     );
   else if (isDue === true)
-    yield problem('backup.due', 'The next verified backup is late, so the RPO is at risk.', 'Take a backup.');
+    yield createProblem('backup.due', 'The next verified backup is late, so the RPO is at risk.', 'Take a backup.');
   if (latest?.proof === 'unproven' && verified !== undefined)
-    yield problem(
+    yield createProblem(
       'backup.unverified',
       `The newest snapshot, ${latest.id}, is unverified.`,
       'Take a backup while a quorum of the members is reachable.',
     );
   if (isPaused === true)
-    yield problem('schedule.paused', 'The backup schedule is paused.', 'Resume the schedule.');
+    yield createProblem('schedule.paused', 'The backup schedule is paused.', 'Resume the schedule.');
 }
 
-function* changeLogProblems(
+function* findChangeLogProblems(
   { changeLog }: HealthEvidence,
   { maxLagMs }: HealthPolicy,
   now: Date,
 ): Generator<HealthProblem> {
   if (changeLog?.unusable !== undefined)
-    yield problem(
+    yield createProblem(
       'change-log.unusable',
       `Recent changes cannot be restored: ${changeLog.unusable}.`,
       'Take a full backup, and run `etcd-kloset check`.',
     );
   if (changeLog?.mismatch !== undefined)
-    yield problem(
+    yield createProblem(
       'change-log.mismatch',
       `Verification failed: ${changeLog.mismatch}.`,
       'Take a full backup. Its verification shows whether an etcd member is corrupt.',
@@ -262,7 +262,7 @@ function* changeLogProblems(
     (changeLog?.time !== undefined && now.getTime() - changeLog.time.getTime() <= maxLagMs)
   )
     return;
-  yield problem(
+  yield createProblem(
     'change-log.lagging',
     changeLog?.time === undefined
       ? 'Continuous backup has stored nothing.'
@@ -271,14 +271,14 @@ function* changeLogProblems(
   );
 }
 
-function* drillProblems(
+function* findDrillProblems(
   { drill }: HealthEvidence,
   { maxDrillAgeMs }: HealthPolicy,
   now: Date,
 ): Generator<HealthProblem> {
   const state = assessDrill(drill, maxDrillAgeMs, now);
   if (state === 'failed')
-    yield problem(
+    yield createProblem(
       'drill.failed',
       `The last drill (test restore) failed: ${drill!.message ?? 'no reason was recorded'}`,
       'Fix the cause, and run the drill again.',
@@ -288,15 +288,15 @@ function* drillProblems(
       drill === undefined
         ? 'No drill (test restore) has been run.'
         : `The last drill (test restore) is older than ${formatDuration(maxDrillAgeMs)}.`;
-    yield problem('drill.overdue', message, 'Run `etcd-kloset drill`.');
+    yield createProblem('drill.overdue', message, 'Run `etcd-kloset drill`.');
   }
 }
 
-function problem<const Code>(code: Code, message: string, advice: string): HealthProblem<Code> {
+function createProblem<const Code>(code: Code, message: string, advice: string): HealthProblem<Code> {
   return { code, message, advice };
 }
 
-function describeSnapshots([first, ...others]: readonly string[]): string {
+function formatSnapshotList([first, ...others]: readonly string[]): string {
   return `Snapshot ${first!}${others.length === 0 ? '' : ` and ${others.length} more`}`;
 }
 

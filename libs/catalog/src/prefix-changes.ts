@@ -4,7 +4,7 @@ import {
   type DecodedRows,
   decodeRowsPayload,
   type SnapshotSummary,
-  tableReader,
+  createTableLoader,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, forEachKeyRow, startsWith } from '@etcd-kloset/pipeline';
 import { lastWriteTime } from './restore-ranges.ts';
@@ -44,7 +44,7 @@ export async function* listPrefixChanges(
 ): AsyncGenerator<PrefixChanges> {
   const reading = abortableCluster(cluster, signal);
   /** Yields the changes in the segments after a snapshot, and returns where they end. */
-  async function* fromChangeLog(
+  async function* listChangeLogChanges(
     base: SnapshotSummary,
     upTo: number,
   ): AsyncGenerator<PrefixChanges, [number, string]> {
@@ -65,14 +65,14 @@ export async function* listPrefixChanges(
   for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
     const isContinued = previous !== undefined && changeLog.isSameTimeline(previous, summary);
-    const end = previous && (yield* fromChangeLog(previous, isContinued ? summary.revision : Infinity));
+    const end = previous && (yield* listChangeLogChanges(previous, isContinued ? summary.revision : Infinity));
     const [since, after] = isContinued ? end! : [summary.compactRevision, undefined];
     if (since < summary.revision) {
       const rowChunks = map.rowChunks.filter(({ digest }) => !isContinued || !previousChunks.has(digest));
       const counter = new ChangeCounter(prefix, since, summary.revision);
       await forEachKeyRow(
         { cluster: reading, map: { ...map, rowChunks } },
-        tableReader(reading, map.tables),
+        createTableLoader(reading, map.tables),
         (rows, row) => counter.add(rows, row),
         signal,
       );
@@ -81,7 +81,7 @@ export async function* listPrefixChanges(
     previous = summary;
     previousChunks = new Set(map.rowChunks.map(({ digest }) => digest));
   }
-  if (previous !== undefined) yield* fromChangeLog(previous, Infinity);
+  if (previous !== undefined) yield* listChangeLogChanges(previous, Infinity);
 }
 
 /** Counts the changes to keys with a prefix, in the revisions greater than `after` and up to `to`. Rows must come in revision order. */

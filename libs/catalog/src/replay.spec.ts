@@ -1,12 +1,12 @@
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Segment, putSegment, putRetraction, readTimelines } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { importFile } from '@etcd-kloset/backup';
 import { narrowToPrefix, type KeyView, viewFile, viewSnapshot } from '@etcd-kloset/inspect';
 import {
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
   encodeRow,
   Scratch,
@@ -39,7 +39,7 @@ describe('replaying a change log without timeline numbers', () => {
   beforeEach(async () => {
     scratch = new Scratch();
     test = await makeTestStore();
-    const file = scratch.named('30.db', etcdFile(writes.filter(({ main }) => main <= 30)));
+    const file = scratch.writeNamedFile('30.db', buildEtcdFile(writes.filter(({ main }) => main <= 30)));
     const { store, ring } = test.cluster;
     const { id } = await importFile({ store, ring, cluster: 'prod', file, skipHashCheck: true });
     const opened = await openSnapshot(store, ring, id);
@@ -160,7 +160,7 @@ describe('replaying a change log without timeline numbers', () => {
     await put(30, 40);
     await put(40, 50);
     await put(50, 69);
-    await joinNow(test.cluster);
+    await joinSegmentsNow(test.cluster);
     expect((await viewSnapshot(snapshot, { revision: 60 })).revision).toBe(60);
     const folder = path.join(test.folder, 'followed', test.cluster.id);
     const [joined, ...others] = await readdir(folder);

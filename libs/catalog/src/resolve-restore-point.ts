@@ -129,7 +129,7 @@ async function resolveRevision(
   const found = locateRevision(ranges, revision);
   const current = found.find(({ range }) => range.isCurrentTimeline);
   const others = found.filter((each) => each !== current);
-  const choices = (locations: readonly RevisionLocation[]): string =>
+  const formatTimelineChoices = (locations: readonly RevisionLocation[]): string =>
     locations
       .map(
         ({ range, base }) =>
@@ -149,7 +149,7 @@ async function resolveRevision(
         ? `revision ${revision} cannot be restored in the current timeline; it exists only in the history before a rollback`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
-        advice: `Name the snapshot instead of latest: ${choices(found)}.`,
+        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(found)}.`,
         context: { revision, snapshots: found.map(({ base }) => base.id).join(' ') },
       },
     );
@@ -158,7 +158,7 @@ async function resolveRevision(
     others.length === 0
       ? []
       : [
-          `revision ${revision} is taken from the current timeline. For the data from before the rollback, name snapshot ${choices(others)}`,
+          `revision ${revision} is taken from the current timeline. For the data from before the rollback, name snapshot ${formatTimelineChoices(others)}`,
         ];
   // If no range has the revision, opening the nearest snapshot explains which revisions are missing.
   const nearest = ranges
@@ -177,20 +177,20 @@ async function resolveTime(
   const all = intact.some(({ id }) => id === summary.id)
     ? intact
     : [...intact, summary].sort((a, b) => (a.id < b.id ? -1 : 1));
-  const isLater = (each: SnapshotSummary): boolean =>
+  const isAfterRequestedTime = (each: SnapshotSummary): boolean =>
     Date.parse(each.time) + (each.clockOffsetMs ?? 0) > time.getTime();
-  const before = all.findLast((each) => !isLater(each));
-  const after = all.find(isLater);
+  const before = all.findLast((each) => !isAfterRequestedTime(each));
+  const after = all.find(isAfterRequestedTime);
   const named = all.find(({ id }) => id === summary.id)!;
   const first = Math.min(
     ...[before ?? after, named].map((each) => (each === undefined ? Infinity : all.indexOf(each))),
   );
   const timelines = await readTimelines(cluster, all.slice(first), signal);
-  const timelineWith = (snapshot: SnapshotSummary | undefined): Timeline | undefined =>
+  const findTimelineWithSnapshot = (snapshot: SnapshotSummary | undefined): Timeline | undefined =>
     timelines.find(({ snapshots }) => snapshots.some((each) => each === snapshot));
 
   for (const timeline of new Set(
-    (isLatest ? [before, after] : [named]).flatMap((each) => timelineWith(each) ?? []),
+    (isLatest ? [before, after] : [named]).flatMap((each) => findTimelineWithSnapshot(each) ?? []),
   )) {
     const at = findRevisionAtTime(timeline, time);
     const base = at && (isLatest ? chooseBaseSnapshot(listRestoreRanges(timeline), at.revision) : named);
@@ -202,7 +202,7 @@ async function resolveTime(
   const previous = isLatest ? before : holder === undefined ? named : undefined;
   const alternative = previous && (await describeLastState(cluster, previous, time, signal));
   if (holder === undefined) throw nothingStoredSinceError(named, isLatest, time, alternative);
-  const at = await findByLeaseRenewals(cluster, holder, time, alternative, signal);
+  const at = await resolveTimeByLeaseRenewals(cluster, holder, time, alternative, signal);
   return { snapshot: holder.id, revision: at.revision, at, warnings: [] };
 }
 
@@ -251,7 +251,7 @@ function nothingStoredSinceError(
       );
 }
 
-async function findByLeaseRenewals(
+async function resolveTimeByLeaseRenewals(
   cluster: Cluster,
   { id, cluster: name }: SnapshotSummary,
   time: Date,

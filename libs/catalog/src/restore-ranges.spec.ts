@@ -1,13 +1,13 @@
 import path from 'node:path';
 import {
-  diskCache,
+  createDiskCache,
   type SegmentDescription,
   putSegment,
   type SnapshotSummary,
   type Cluster,
   readTimelines,
 } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { jest } from '@jest/globals';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { chooseBaseSnapshot, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
@@ -135,14 +135,14 @@ describe('restore ranges', () => {
     const [hours, perHour] = [24, 10];
     for (let at = 0; at < hours * perHour; at++)
       await follow(at + 1, at + 2, {}, new Date(begin + (at * 3_600_000) / perHour));
-    await joinNow(test.cluster);
+    await joinSegmentsNow(test.cluster);
     const { storage } = test.cluster.store;
     const [reading, listing] = [jest.spyOn(storage, 'get'), jest.spyOn(storage, 'list')];
     const snapshot = taken('a', [1, 1], { time: new Date(begin).toISOString() });
     expect(await shown([snapshot])).toEqual([[`1-${hours * perHour + 1}`, 'a', undefined]]);
     expect([reading.mock.calls.length, listing.mock.calls.length]).toEqual([hours, 1]);
     const folder = path.join(test.folder, 'cache');
-    const cache = diskCache(test.ring.store, { folder, warn: () => undefined });
+    const cache = createDiskCache(test.ring.store, { folder, warn: () => undefined });
     const cached = { ...test.cluster, store: { ...test.cluster.store, cache } };
     reading.mockClear();
     for (let look = 0; look < 2; look++)

@@ -66,10 +66,10 @@ export function chooseBaseSnapshot(
   ranges: readonly RestoreRange[],
   revision: number,
 ): SnapshotSummary | undefined {
-  const holds = ({ from, to }: RevisionRange): boolean => from <= revision && revision <= to;
-  const snapshots = ranges.find(holds)?.snapshots ?? [];
+  const containsRevision = ({ from, to }: RevisionRange): boolean => from <= revision && revision <= to;
+  const snapshots = ranges.find(containsRevision)?.snapshots ?? [];
   return (
-    snapshots.find((each) => holds(revisionRange(each))) ??
+    snapshots.find((each) => containsRevision(revisionRange(each))) ??
     snapshots.findLast((each) => each.revision < revision)
   );
 }

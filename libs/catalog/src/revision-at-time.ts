@@ -23,7 +23,7 @@ const COARSEST_STEP_MS = 1000;
 export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTime | undefined {
   const timeMs = time.getTime();
   const segments = timeline.segments.filter(({ missed }) => missed === undefined);
-  const known = lastKnownWrite(timeline, segments, timeMs);
+  const known = lastCertainRevisionAt(timeline, segments, timeMs);
   if (known === undefined) return undefined;
   const [revision, writtenMs] = known;
   const found = { revision, written: new Date(writtenMs) };
@@ -39,12 +39,12 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
   }
   const next =
     decodeWriteTimes(following.writeTimes).find(([later]) => later > revision)?.[1] ?? following.receivedMs;
-  const possible = lastPossibleWrite(segments, revision, timeMs);
+  const possible = lastPossibleRevisionAt(segments, revision, timeMs);
   return { ...found, next: new Date(next), uncertainUpTo: possible > revision ? possible : undefined };
 }
 
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
-function lastPossibleWrite(segments: readonly SegmentOutline[], certain: number, timeMs: number): number {
+function lastPossibleRevisionAt(segments: readonly SegmentOutline[], certain: number, timeMs: number): number {
   let possible = certain;
   for (
     let segment = findSegment(segments, possible + 1);
@@ -66,18 +66,18 @@ function lastPossibleWrite(segments: readonly SegmentOutline[], certain: number,
 }
 
 /** The highest revision that had certainly been written by a time. */
-function lastKnownWrite(
+function lastCertainRevisionAt(
   { snapshots }: Timeline,
   segments: readonly SegmentOutline[],
   timeMs: number,
 ): WriteTime | undefined {
   let best: WriteTime | undefined;
-  const consider = (candidate: WriteTime): void => {
+  const keepIfBetter = (candidate: WriteTime): void => {
     if (candidate[1] <= timeMs && candidate[0] > (best?.[0] ?? 0)) best = candidate;
   };
-  for (const { to, receivedMs } of segments) consider([to, receivedMs]);
+  for (const { to, receivedMs } of segments) keepIfBetter([to, receivedMs]);
   for (const { to, writeTimes } of segments)
-    if (to > (best?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(consider);
+    if (to > (best?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(keepIfBetter);
   for (const { revision, time, clockOffsetMs = 0 } of snapshots) {
     const takenMs = Date.parse(time) + Math.max(0, clockOffsetMs);
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
@@ -86,7 +86,7 @@ function lastKnownWrite(
     );
     const isJustAfter =
       recorded !== undefined && recorded[1] > takenMs && recorded[1] - takenMs <= COARSEST_STEP_MS;
-    consider([Math.max(1, revision), isJustAfter ? recorded[1] : takenMs]);
+    keepIfBetter([Math.max(1, revision), isJustAfter ? recorded[1] : takenMs]);
   }
   return best;
 }

@@ -52,7 +52,7 @@ export function summarizeTimeline(
   const buckets = [...Map.groupBy(recent, ({ minute }) => minute - (minute % bucketMinutes))].sort(
     ([a], [b]) => a - b,
   );
-  const isVisible = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
+  const isInPeriod = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
   return {
     bucketSeconds: bucketMinutes * 60,
     activity: buckets.map(([minute, entries]) => ({
@@ -64,12 +64,12 @@ export function summarizeTimeline(
         0,
       ),
     })),
-    ranges: ranges.filter((range) => isVisible({ ends: rangeEndTime(range) })).map(describeRange),
-    gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isVisible),
+    ranges: ranges.filter((range) => isInPeriod({ ends: rangeEndTime(range) })).map(describeRange),
+    gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
     rollbacks: timelines
       .slice(1)
       .map(({ number, snapshots }) => ({ time: snapshots[0]!.time, timeline: number }))
-      .filter(({ time }) => isVisible({ ends: time })),
+      .filter(({ time }) => isInPeriod({ ends: time })),
     massDeletions: findMassDeletions(segments, intact, policy).filter(({ until }) => until > since),
   };
 }

@@ -15,9 +15,9 @@ export function createWriteTimeLookup({
   const decoded = new Map<string, ReturnType<typeof decodeWriteTimes>>();
   let segment: Timeline['segments'][number] | undefined;
   return (revision) => {
-    const holds = ({ after, to }: NonNullable<typeof segment>): boolean => after < revision && revision <= to;
+    const containsRevision = ({ after, to }: NonNullable<typeof segment>): boolean => after < revision && revision <= to;
     // Callers ask for neighbouring revisions, so the previous segment usually has the next one too.
-    if (segment === undefined || !holds(segment)) segment = segments.find(holds);
+    if (segment === undefined || !containsRevision(segment)) segment = segments.find(containsRevision);
     if (segment === undefined) {
       const snapshot = snapshots.find((each) => Math.max(1, each.revision) >= revision);
       return snapshot && { time: new Date(snapshot.time), isExact: false };

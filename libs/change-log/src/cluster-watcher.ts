@@ -153,8 +153,8 @@ export class ClusterWatcher {
   #startChain(position: Position, timeline: BaseTimeline, isStoredRow: Chain['isStoredRow']): Chain {
     this.#gap = undefined;
     this.#upToDateAt = undefined;
-    this.#shared.pending.begin(position, timeline);
-    this.#shared.times.begin(
+    this.#shared.pending.startChain(position, timeline);
+    this.#shared.times.restartAt(
       position.revision,
       timeline.then((number) => number !== undefined),
     );
@@ -192,13 +192,13 @@ export class ClusterWatcher {
     const first = BigInt(chain.revision + 1);
     // Revisions up to this one were written while the follower was not watching.
     let backlogEnd = await client.linearizableRevision();
-    contact.takeLoss();
+    contact.takeContactLossTime();
     if (this.#isDisconnected) note?.(`continuous backup has resumed at revision ${first}`);
     this.#isDisconnected = false;
     const start = chain.isStoredRow === undefined ? first : first - 1n;
     const onClusterRevision = (revision: bigint, time: Date): void => {
-      contact.answered();
-      times.ask(Number(revision), time);
+      contact.recordAnswer();
+      times.recordClusterRevision(Number(revision), time);
     };
     const leases = new LeaseRequests(client);
     const watched = client.watch({ from: start, before: chain.lastChanges, signal, onClusterRevision });
@@ -216,7 +216,7 @@ export class ClusterWatcher {
       }
       if (gap !== undefined) return this.#endAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;
-      const lostAt = contact.takeLoss();
+      const lostAt = contact.takeContactLossTime();
       const atMs = clock.now();
       const isLate = lostAt !== undefined || revision <= backlogEnd;
       if (!isLate) this.#upToDateAt = atMs;
@@ -224,7 +224,7 @@ export class ClusterWatcher {
       pending.add(
         received,
         { atMs, isLate, clockErrorMs: clock.errorMs(), notBeforeMs: isLate ? this.#upToDateAt : undefined },
-        leases.request(rows),
+        leases.requestNewLeases(rows),
       );
       chain.revision = Number(revision);
       // A failure here needs no report, because the watch fails for the same reason.
@@ -265,7 +265,7 @@ export class ClusterWatcher {
     const { hashIntervalMs = DEFAULT_HASH_INTERVAL_MS, warn } = this.#options;
     chain.compactionCheckedAt = performance.now();
     chain.isCollecting = true;
-    const record = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
+    const collectAndRecordHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
       const hashes = await collectHashes(client, revision, onlyFromMemory);
       if (chain !== this.#chain || hashes.length === 0) return false;
       chain.hashedAt = performance.now();
@@ -284,9 +284,9 @@ export class ClusterWatcher {
         chain.unhashedCompaction = oldest;
       }
       // etcd has the hash only once the compaction has finished, so the next check asks again.
-      if (chain.unhashedCompaction !== undefined && (await record(chain.unhashedCompaction, true)))
+      if (chain.unhashedCompaction !== undefined && (await collectAndRecordHashes(chain.unhashedCompaction, true)))
         chain.unhashedCompaction = undefined;
-      if (performance.now() - chain.hashedAt >= hashIntervalMs) await record(chain.revision, false);
+      if (performance.now() - chain.hashedAt >= hashIntervalMs) await collectAndRecordHashes(chain.revision, false);
     } finally {
       chain.isCollecting = false;
     }

@@ -9,7 +9,7 @@ const CUT_MS = 13_000;
 /** Notices when the follower may have received writes late, so that their arrival time is not taken for their write time. */
 export class ContactMonitor {
   readonly #clock: FollowerClock;
-  readonly #timer = setInterval(() => this.#check(), TICK_MS).unref();
+  readonly #timer = setInterval(() => this.#detectContactLoss(), TICK_MS).unref();
   #lastTick = performance.now();
   #lastAnswer = performance.now();
   #lostAt: number | undefined;
@@ -19,14 +19,14 @@ export class ContactMonitor {
   }
 
   /** Records that etcd has just answered a request. */
-  answered(): void {
-    this.#check();
+  recordAnswer(): void {
+    this.#detectContactLoss();
     this.#lastAnswer = performance.now();
   }
 
   /** If contact was lost since the last call, returns when, in milliseconds since 1970. */
-  takeLoss(): number | undefined {
-    this.#check();
+  takeContactLossTime(): number | undefined {
+    this.#detectContactLoss();
     const lostAt = this.#lostAt;
     if (lostAt === undefined) return undefined;
     this.#lostAt = undefined;
@@ -38,7 +38,7 @@ export class ContactMonitor {
     clearInterval(this.#timer);
   }
 
-  #check(): void {
+  #detectContactLoss(): void {
     const now = performance.now();
     if (now - this.#lastTick > PAUSED_MS) this.#lostAt ??= this.#lastTick;
     if (now - this.#lastAnswer > CUT_MS) this.#lostAt ??= this.#lastAnswer;

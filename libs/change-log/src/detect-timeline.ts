@@ -11,7 +11,7 @@ import {
   changeLogObjectName,
   isBackdatedId,
   listSegmentObjects,
-  newId,
+  newTimestampedId,
   planReplay,
   readHeadersOfObject,
   readRowChecksums,
@@ -102,7 +102,7 @@ async function readNewestSegments(
   signal: AbortSignal | undefined,
 ): Promise<readonly Segment[]> {
   const since = Math.min(Date.parse(time), Date.now()) - SKEW_MS;
-  const after = changeLogObjectName(cluster.id, newId(new Date(since)));
+  const after = changeLogObjectName(cluster.id, newTimestampedId(new Date(since)));
   // Credentials that were issued before continuous backup was set up may not list this prefix.
   const listed = (await ignoreObjectError(listSegmentObjects(cluster, { after, signal }), signal)) ?? [];
   const headers = await Promise.all(
@@ -142,17 +142,17 @@ async function isRolledBack(
   const current = highest > observed.revision ? await observed.readClusterRevision() : undefined;
   if (current !== undefined && current >= observed.revision && current < highest) return true;
 
-  const row = (revision: number) => observed.rows && findRow(observed.rows, revision);
+  const findObservedRow = (revision: number) => observed.rows && findFirstRowChecksums(observed.rows, revision);
   for (const { to, after, before, last, lastCrc, epoch } of segments
     .toSorted((a, b) => b.to - a.to)
     .slice(0, NEWEST_OBJECTS_READ)) {
-    const [end, start] = [row(to), row(after)];
+    const [end, start] = [findObservedRow(to), findObservedRow(after)];
     if (end !== undefined && lastCrc !== undefined) return end.crc !== lastCrc;
     if (end !== undefined && last !== undefined && epoch === cluster.ring.epoch) return end.hash !== last;
     if (start !== undefined && before !== undefined) return start.crc !== before;
   }
   if (snapshot === undefined) return false;
-  const found = row(snapshot.revision);
+  const found = findObservedRow(snapshot.revision);
   const expected = found && (await readLastRowCrc(cluster, snapshot));
   if (expected !== undefined) return expected !== found?.crc;
 
@@ -173,7 +173,7 @@ async function readLastRowCrc(
 }
 
 /** Returns the checksums of the first row of a revision, unless it is compacted. */
-export function findRow(
+export function findFirstRowChecksums(
   rows: RowSequence,
   revision: number,
 ): { readonly crc: number; readonly hash: string } | undefined {

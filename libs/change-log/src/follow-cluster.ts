@@ -40,7 +40,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   await new ClusterWatcher(watching, { pending, times, clock }, fail).run().catch(fail);
   ended.abort();
   await storing;
-  pending.end();
+  pending.releaseBudget();
   failed.signal.throwIfAborted();
 }
 
@@ -54,11 +54,11 @@ async function storeSegments(
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
   let isUnavailable = false;
   let stored: number | undefined;
-  const storeReady = async (cluster: Cluster): Promise<void> => {
-    for (let next = pending.first(); next !== undefined; next = pending.first()) {
-      const description = await next.describe();
+  const storeReadySegments = async (cluster: Cluster): Promise<void> => {
+    for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {
+      const description = await next.buildHeader();
       // The watcher may have discarded revisions while the description was awaited.
-      if (next !== pending.first() || description.to !== next.end.revision) continue;
+      if (next !== pending.oldestReadySegment() || description.to !== next.endPosition.revision) continue;
       if (description.timeline !== undefined) {
         const { rows, receivedAt } = next;
         if (Date.now() - checkedAt > STORE_CHECK_MS) {
@@ -69,7 +69,7 @@ async function storeSegments(
         const id = await putSegment(cluster, description, rows, receivedAt);
         onPut?.(cluster, id, description.activity);
         stored = description.to;
-        times.store(stored);
+        times.recordStoredRevision(stored);
         if (isUnavailable || Date.now() - notedAt > PROGRESS_NOTE_MS) {
           note?.(
             `${isUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${stored} are stored`,
@@ -83,11 +83,11 @@ async function storeSegments(
   };
   for (;;) {
     await pending.waitUntilDue(everyMs, ended);
-    if (pending.first() === undefined) break;
+    if (pending.oldestReadySegment() === undefined) break;
     try {
       await inStore(async (cluster) => {
-        while (pending.first() !== undefined) {
-          await storeReady(cluster);
+        while (pending.oldestReadySegment() !== undefined) {
+          await storeReadySegments(cluster);
           await pending.waitUntilDue(everyMs, ended);
         }
       });

@@ -1,7 +1,7 @@
 export { resourceKind } from './activity.ts';
 export { describeDisagreement } from './compaction-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
-export { detectTimeline, findRow, type ObservedState, readStoredHistory } from './detect-timeline.ts';
+export { detectTimeline, findFirstRowChecksums, type ObservedState, readStoredHistory } from './detect-timeline.ts';
 export { followCluster } from './follow-cluster.ts';
 export { type FollowOptions } from './follow-options.ts';
 export { collectLeaseTtls } from './lease-ttls.ts';

@@ -1,4 +1,4 @@
-import { emptyFields, type KeyHasher, parseCanonical } from '@etcd-kloset/mvcc';
+import { emptyFields, type KeyHasher, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 
 /** A slot takes 20 bytes. The table starts small, because many clusters write to only a few hundred keys. */
 const MIN_SLOTS = 256;
@@ -23,19 +23,19 @@ export class KeyVersions {
    * Records a change. If an earlier change of the key was missed, it returns the revision at which the key
    * was last seen.
    */
-  note(keyValue: Uint8Array, revision: number): number | undefined {
+  recordChange(keyValue: Uint8Array, revision: number): number | undefined {
     const fields = this.#fields;
     // A row with unknown fields, from a newer etcd, is not checked.
-    if (!parseCanonical(keyValue, 0, keyValue.length, fields)) return undefined;
+    if (!parseCanonicalKeyValue(keyValue, 0, keyValue.length, fields)) return undefined;
     this.#hasher.hash(keyValue, fields.keyStart, fields.keyEnd);
     const { low, high } = this.#hasher;
-    const slot = this.#slots.of(low);
+    const slot = this.#slots.slotIndex(low);
     const { hashes, versions, revisions } = this.#slots;
     const isKnown = hashes[2 * slot] === low && hashes[2 * slot + 1] === high;
     const [seenAt, seen] = [revisions[slot]!, versions[slot]!];
     // A deletion has no version.
     this.#slots.put(low, high, fields.version, revision);
-    if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.doubled();
+    if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
     if (!isKnown || seenAt === 0) return undefined;
     const follows = fields.version === 0 ? seen > 0 : fields.version === seen + 1;
     return follows ? undefined : seenAt;
@@ -58,7 +58,7 @@ class Slots {
     this.revisions = new Float64Array(count);
   }
 
-  of(low: number): number {
+  slotIndex(low: number): number {
     return low % this.count;
   }
 
@@ -68,7 +68,7 @@ class Slots {
   }
 
   put(low: number, high: number, version: number, revision: number): void {
-    const slot = this.of(low);
+    const slot = this.slotIndex(low);
     if (this.revisions[slot] === 0) this.#taken++;
     this.hashes[2 * slot] = low;
     this.hashes[2 * slot + 1] = high;
@@ -76,7 +76,7 @@ class Slots {
     this.revisions[slot] = revision;
   }
 
-  doubled(): Slots {
+  withDoubledSize(): Slots {
     const doubled = new Slots(2 * this.count);
     for (const [slot, revision] of this.revisions.entries()) {
       if (revision === 0) continue;

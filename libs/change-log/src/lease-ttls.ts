@@ -1,6 +1,6 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type SegmentOutline } from '@etcd-kloset/kloset';
-import { emptyFields, parseCanonical } from '@etcd-kloset/mvcc';
+import { emptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 import { type WatchedRow } from './watched-rows.ts';
 
 /** A lease that is forgotten here is only requested again. */
@@ -23,19 +23,19 @@ export class LeaseRequests {
   }
 
   /** Starts a request for each lease that these rows use for the first time. */
-  request(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
+  requestNewLeases(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
     const answers: LeaseAnswer[] = [];
     for (const { value } of rows) {
-      const lease = parseCanonical(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;
+      const lease = parseCanonicalKeyValue(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;
       if (lease === 0n || this.#requested.has(lease) || this.#outstanding >= MAX_OUTSTANDING) continue;
       if (this.#requested.size >= MAX_REMEMBERED) this.#requested.clear();
       this.#requested.add(lease);
-      answers.push(this.#ask(lease));
+      answers.push(this.#fetchGrantedTtl(lease));
     }
     return answers;
   }
 
-  async #ask(lease: bigint): LeaseAnswer {
+  async #fetchGrantedTtl(lease: bigint): LeaseAnswer {
     this.#outstanding++;
     try {
       const seconds = await this.#client.leaseGrantedTtl(lease);

@@ -1,6 +1,6 @@
 import {
   encodeWriteTimes,
-  lastOfEachStep,
+  keepLastPerInterval,
   type putSegment,
   type RecordedHash,
   type SegmentDescription,
@@ -12,7 +12,7 @@ import {
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
   emptyFields,
-  parseCanonical,
+  parseCanonicalKeyValue,
 } from '@etcd-kloset/mvcc';
 import { ActivityCounter } from './activity.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
@@ -82,12 +82,12 @@ export class PendingSegment {
   }
 
   /** Returns the empty segment that continues this one. */
-  successor(): PendingSegment {
+  createNextSegment(): PendingSegment {
     const { bytes, lengths } = this.revisions.at(-1)!;
-    return new PendingSegment(this.end, this.timeline, crc32c(bytes.subarray(0, lengths[0])));
+    return new PendingSegment(this.endPosition, this.timeline, crc32c(bytes.subarray(0, lengths[0])));
   }
 
-  get end(): Position {
+  get endPosition(): Position {
     return { ...this.from, revision: this.revisions.at(-1)?.revision ?? this.from.revision };
   }
 
@@ -105,7 +105,7 @@ export class PendingSegment {
   }
 
   /** Returns the header fields, as soon as the base snapshot and the lease TTLs are known. */
-  async describe(): Promise<SegmentDescription> {
+  async buildHeader(): Promise<SegmentDescription> {
     const timely = this.revisions
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
@@ -115,8 +115,8 @@ export class PendingSegment {
       etcdCluster: this.from.etcdCluster,
       timeline: await this.timeline,
       after: this.from.revision,
-      to: this.end.revision,
-      times: lastOfEachStep(timely, 1000).map(([revision, atMs]) => [revision, Math.floor(atMs / 1000)]),
+      to: this.endPosition.revision,
+      times: keepLastPerInterval(timely, 1000).map(([revision, atMs]) => [revision, Math.floor(atMs / 1000)]),
       writeTimes: encodeWriteTimes(timely),
       notBefore: this.revisions[0]?.notBeforeMs,
       clockError: clockError === 0 ? undefined : Math.ceil(clockError),
@@ -140,7 +140,7 @@ export class PendingSegment {
         findUserKey(bytes, valueStart, end, place);
         const isUpdate = (): boolean => {
           const fields = emptyFields();
-          return parseCanonical(bytes, valueStart, end, fields) && fields.version > 1;
+          return parseCanonicalKeyValue(bytes, valueStart, end, fields) && fields.version > 1;
         };
         counter.add(bytes.subarray(place.keyStart, place.keyEnd), revision, isDeletion, atMs, isUpdate);
       }

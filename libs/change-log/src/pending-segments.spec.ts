@@ -18,11 +18,11 @@ const at = (second: number, isLate = false): Arrival => ({ atMs: second * 1000 +
 let pending: PendingSegments;
 beforeEach(() => {
   pending = new PendingSegments();
-  pending.begin(from, Promise.resolve(1));
+  pending.startChain(from, Promise.resolve(1));
 });
 
 function take(): PendingSegment | undefined {
-  const first = pending.first();
+  const first = pending.oldestReadySegment();
   if (first !== undefined) pending.remove(first);
   return first;
 }
@@ -35,9 +35,9 @@ describe('pending segments', () => {
     pending.add(revision(14), at(103));
     // The clock was set back.
     pending.add(revision(15), at(90));
-    pending.close();
-    expect(await take()!.describe()).toMatchObject({ etcdCluster: 'c', after: 10, to: 11, times: [] });
-    expect(await take()!.describe()).toMatchObject({
+    pending.closeOpenSegment();
+    expect(await take()!.buildHeader()).toMatchObject({ etcdCluster: 'c', after: 10, to: 11, times: [] });
+    expect(await take()!.buildHeader()).toMatchObject({
       ...{
         etcdCluster: 'c',
         after: 11,
@@ -62,8 +62,8 @@ describe('pending segments', () => {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: index === 1 ? undefined : 'v' });
       pending.add({ revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined }, at(61));
     }
-    pending.close();
-    expect((await take()!.describe()).activity).toEqual([
+    pending.closeOpenSegment();
+    expect((await take()!.buildHeader()).activity).toEqual([
       { minute: 1, kind: 'pods', written: 1, deleted: 1, firstDeletion: 12 },
       { minute: 1, kind: 'example.com/widgets', written: 1, deleted: 0 },
       { minute: 1, kind: '', written: 1, deleted: 0 },
@@ -72,10 +72,10 @@ describe('pending segments', () => {
 
   it('can be discarded from a gap on', async () => {
     for (const main of [11, 12, 13]) pending.add(revision(main), at(main));
-    pending.close();
+    pending.closeOpenSegment();
     pending.add(revision(14), at(14));
     pending.discardAfter(12);
-    expect(await take()!.describe()).toMatchObject({
+    expect(await take()!.buildHeader()).toMatchObject({
       after: 10,
       to: 12,
       times: [
@@ -99,14 +99,14 @@ describe('pending segments', () => {
     const first = take()!;
     await budget;
     expect(first.rows.lengths).toHaveLength(8);
-    expect(await pending.first()!.describe()).toMatchObject({ after: 18, to: 26 });
+    expect(await pending.oldestReadySegment()!.buildHeader()).toMatchObject({ after: 18, to: 26 });
   });
 
   it('share a memory budget in which each cluster can use an even share', async () => {
     const large = 'x'.repeat(1000);
     const budget = new SharedMemoryBudget(100_000);
     const [busy, calm] = [new PendingSegments(budget), new PendingSegments(budget)];
-    for (const each of [busy, calm]) each.begin(from, Promise.resolve(1));
+    for (const each of [busy, calm]) each.startChain(from, Promise.resolve(1));
     let main = 10;
     const fill = (rows: PendingSegments): number => {
       const before = main;
@@ -115,14 +115,14 @@ describe('pending segments', () => {
     };
     expect(fill(busy)).toBeGreaterThan(50);
     expect(fill(calm)).toBeGreaterThan(25);
-    busy.close();
+    busy.closeOpenSegment();
     const isThere = calm.waitForSpace(never);
-    busy.remove(busy.first()!);
+    busy.remove(busy.oldestReadySegment()!);
     await isThere;
     expect(fill(calm)).toBeGreaterThan(25);
     expect(fill(busy)).toBeGreaterThan(25);
-    calm.end();
+    calm.releaseBudget();
     expect(fill(busy)).toBeGreaterThan(0);
-    busy.end();
+    busy.releaseBudget();
   });
 });

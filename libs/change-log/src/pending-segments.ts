@@ -28,7 +28,7 @@ export class PendingSegments {
   }
 
   /** Gives up this queue's share of the memory budget. */
-  end(): void {
+  releaseBudget(): void {
     this.#budget?.leave(this);
   }
 
@@ -38,8 +38,8 @@ export class PendingSegments {
   }
 
   /** Starts a new chain of segments after a position. */
-  begin(from: Position, timeline: BaseTimeline): void {
-    this.close();
+  startChain(from: Position, timeline: BaseTimeline): void {
+    this.closeOpenSegment();
     this.#open = new PendingSegment(from, timeline);
   }
 
@@ -63,53 +63,53 @@ export class PendingSegments {
 
   add(revision: WatchedRows, arrival: Arrival, leases: readonly LeaseAnswer[] = []): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
-    if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.close();
+    if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
     const open = this.#open!;
     open.add(revision, arrival);
     open.leases.push(...leases);
-    if (open.bytes >= FULL_SEGMENT_BYTES) this.close();
-    this.#changed();
+    if (open.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
+    this.#updateBudgetAndWake();
   }
 
   /** Drops the buffered revisions that are greater than the given one. */
   discardAfter(revision: number): void {
-    this.close();
+    this.closeOpenSegment();
     for (const each of this.#closed)
       each.revisions = each.revisions.filter((row) => row.revision <= revision);
     this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
-    this.#changed();
+    this.#updateBudgetAndWake();
   }
 
   /** Makes the open segment ready to be stored. */
-  close(): void {
+  closeOpenSegment(): void {
     const open = this.#open;
     if (open === undefined || open.revisions.length === 0) return;
     this.#closed.push(open);
-    this.#open = open.successor();
+    this.#open = open.createNextSegment();
     this.wake();
   }
 
   /** The oldest segment that is ready. It stays in the queue until `remove` is called. */
-  first(): PendingSegment | undefined {
+  oldestReadySegment(): PendingSegment | undefined {
     return this.#closed[0];
   }
 
   remove(segment: PendingSegment): void {
     this.#closed = this.#closed.filter((each) => each !== segment);
-    this.#changed();
+    this.#updateBudgetAndWake();
   }
 
   /** Waits until a segment should be stored: after the interval if anything is buffered, or earlier if a segment is full. */
   async waitUntilDue(intervalMs: number, signal: AbortSignal): Promise<void> {
     const time = new AbortController();
     const timer = setTimeout(() => time.abort(), intervalMs);
-    await this.#until(() => this.#closed.length > 0, AbortSignal.any([signal, time.signal]));
+    await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, time.signal]));
     clearTimeout(timer);
-    await this.#until(() => this.#bytes > 0, signal);
+    await this.#waitUntil(() => this.#bytes > 0, signal);
     if (this.#closed.length === 0 && !signal.aborted)
       await withTimeoutOr(this.#expectedHashes, HASH_WAIT_MS, () => undefined);
     // While the store is unavailable the open segment keeps growing, which avoids many small objects.
-    if (this.#closed.length === 0) this.close();
+    if (this.#closed.length === 0) this.closeOpenSegment();
   }
 
   get isFull(): boolean {
@@ -118,16 +118,16 @@ export class PendingSegments {
 
   /** Waits until more changes may be buffered, or the signal is aborted. */
   waitForSpace(signal: AbortSignal): Promise<void> {
-    return this.#until(() => !this.isFull, signal);
+    return this.#waitUntil(() => !this.isFull, signal);
   }
 
   /** Waits until everything is stored, or the signal is aborted. */
   flush(signal: AbortSignal): Promise<void> {
-    this.close();
-    return this.#until(() => this.#bytes === 0, signal);
+    this.closeOpenSegment();
+    return this.#waitUntil(() => this.#bytes === 0, signal);
   }
 
-  #changed(): void {
+  #updateBudgetAndWake(): void {
     this.#budget?.setUsage(this, this.#bytes);
     this.wake();
   }
@@ -136,7 +136,7 @@ export class PendingSegments {
     return this.#closed.reduce((sum, { bytes }) => sum + bytes, this.#open?.bytes ?? 0);
   }
 
-  async #until(condition: () => boolean, signal: AbortSignal): Promise<void> {
+  async #waitUntil(condition: () => boolean, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && !condition())
       await once(this.#changes, 'change', { signal }).catch(() => undefined);
   }

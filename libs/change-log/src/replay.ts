@@ -69,7 +69,7 @@ export async function replayChangeLog(
       if (rows === undefined || (isUnbroken && !found.add(head, rows))) unusable.add(head.id);
     }
     if (unusable.size > known) continue;
-    found.table();
+    found.buildTable();
     const state = {
       ...snapshot,
       cluster: { ...cluster, store: { ...cluster.store, storage: found.storage() } },
@@ -105,7 +105,7 @@ async function* decryptSegments(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<DecryptedSegment> {
   const { ring, id } = cluster;
-  const open = async (head: SegmentOutline, chunk: Uint8Array | undefined): Promise<DecryptedSegment> => {
+  const decryptSegment = async (head: SegmentOutline, chunk: Uint8Array | undefined): Promise<DecryptedSegment> => {
     if (chunk === undefined) return { head, rows: undefined };
     const place = { store: ring.store, cluster: id };
     const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, chunkName(id, head.digest));
@@ -114,7 +114,7 @@ async function* decryptSegments(
   };
   const opening: Promise<DecryptedSegment>[] = [];
   for await (const { head, chunk } of readRowsOfSegments(cluster, path, signal)) {
-    const next = open(head, chunk);
+    const next = decryptSegment(head, chunk);
     // The promise is awaited later. This only prevents an unhandled rejection until then.
     next.catch(() => undefined);
     if (opening.push(next) > OPENED_AHEAD) yield await opening.shift()!;
@@ -187,7 +187,7 @@ class ReplayedChunks {
     if (use!.rows === 0) return true;
     this.rows += use!.rows;
     this.#untabled.push({ section, chunk: withLiveMap(use!) });
-    if (this.#untabled.length === SEGMENTS_PER_TABLE) this.table();
+    if (this.#untabled.length === SEGMENTS_PER_TABLE) this.buildTable();
     this.#segments.set(chunkName(this.#cluster.id, digest), segment);
     this.#bytesLeft -= section.plainBytes;
     if (this.#bytesLeft >= 0) this.held.set(digest, rows);
@@ -195,7 +195,7 @@ class ReplayedChunks {
   }
 
   /** Builds a table for the segments that have none yet. It must be called after the last segment. */
-  table(): void {
+  buildTable(): void {
     const untabled = this.#untabled.splice(0);
     if (untabled.length === 0) return;
     const { digest, size, parts } = encryptTable(

@@ -45,9 +45,9 @@ export async function findResumePoint(
     await readSegmentsAfter(cluster, summary),
   );
   if (retractedBy !== undefined) return undefined;
-  const inSnapshot = async (): Promise<string | undefined> =>
+  const readLastRowHash = async (): Promise<string | undefined> =>
     summary.encoding === 'rows' ? (await readRowChecksums(cluster, map, summary.revision))?.hash : undefined;
-  const hash = segments.length > 0 ? segments.at(-1)!.last : await ignoreObjectError(inSnapshot());
+  const hash = segments.length > 0 ? segments.at(-1)!.last : await ignoreObjectError(readLastRowHash());
   return {
     revision: reached,
     timeline: summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1,

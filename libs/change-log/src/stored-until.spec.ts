@@ -11,15 +11,15 @@ beforeEach(() => {
 
 describe('StoredTimes', () => {
   it('reports the last time at which the cluster had no unstored write', () => {
-    times.begin(10, Promise.resolve(false));
-    times.ask(10, at(0));
-    times.ask(12, at(10));
-    times.ask(15, at(20));
+    times.restartAt(10, Promise.resolve(false));
+    times.recordClusterRevision(10, at(0));
+    times.recordClusterRevision(12, at(10));
+    times.recordClusterRevision(15, at(20));
     expect(told).toEqual([]);
-    times.store(13);
-    times.store(14);
-    times.store(15);
-    times.ask(15, at(30));
+    times.recordStoredRevision(13);
+    times.recordStoredRevision(14);
+    times.recordStoredRevision(15);
+    times.recordClusterRevision(15, at(30));
     expect(told).toEqual([
       [10, 13],
       [20, 15],
@@ -29,9 +29,9 @@ describe('StoredTimes', () => {
 
   it('reports nothing until the base snapshot is stored', async () => {
     const isLed = Promise.withResolvers<boolean>();
-    times.begin(10, isLed.promise);
-    times.ask(10, at(0));
-    times.ask(10, at(10));
+    times.restartAt(10, isLed.promise);
+    times.recordClusterRevision(10, at(0));
+    times.recordClusterRevision(10, at(10));
     expect(told).toEqual([]);
     isLed.resolve(true);
     await isLed.promise;
@@ -40,24 +40,24 @@ describe('StoredTimes', () => {
 
   it('starts again after a rollback', async () => {
     const isLed = Promise.withResolvers<boolean>();
-    times.begin(100, isLed.promise);
-    times.begin(3, Promise.resolve(false));
+    times.restartAt(100, isLed.promise);
+    times.restartAt(3, Promise.resolve(false));
     isLed.resolve(true);
     await isLed.promise;
-    times.ask(4, at(0));
+    times.recordClusterRevision(4, at(0));
     expect(told).toEqual([]);
-    times.store(4);
+    times.recordStoredRevision(4);
     expect(told).toEqual([[0, 4]]);
   });
 
   it('catches up after a long store outage', () => {
-    times.begin(0, Promise.resolve(false));
-    for (let second = 1; second <= 10_000; second++) times.ask(second, at(second));
-    times.store(9000);
-    times.store(10_000);
+    times.restartAt(0, Promise.resolve(false));
+    for (let second = 1; second <= 10_000; second++) times.recordClusterRevision(second, at(second));
+    times.recordStoredRevision(9000);
+    times.recordStoredRevision(10_000);
     expect(told.at(-1)).toEqual([10_000, 10_000]);
-    times.ask(10_001, at(10_001));
-    times.store(10_001);
+    times.recordClusterRevision(10_001, at(10_001));
+    times.recordStoredRevision(10_001);
     expect(told.at(-1)).toEqual([10_001, 10_001]);
   });
 });

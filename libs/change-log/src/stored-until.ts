@@ -26,22 +26,22 @@ export class StoredTimes {
   }
 
   /** Starts again at a revision, which counts as stored once its base snapshot is. */
-  begin(revision: number, hasBase: Promise<boolean>): void {
+  restartAt(revision: number, hasBase: Promise<boolean>): void {
     const beginning = ++this.#beginning;
     this.#stored = undefined;
     this.#observed = [];
     void hasBase.then((is) => {
-      if (is && beginning === this.#beginning) this.store(revision);
+      if (is && beginning === this.#beginning) this.recordStoredRevision(revision);
     });
   }
 
-  store(revision: number): void {
+  recordStoredRevision(revision: number): void {
     this.#stored = Math.max(this.#stored ?? 0, revision);
     this.#reportIfComplete();
   }
 
   /** Records that the cluster's revision was at most this one at a time. */
-  ask(revision: number, time: Date): void {
+  recordClusterRevision(revision: number, time: Date): void {
     if (this.#observed.at(-1)?.revision === revision || this.#observed.length === MAX_OBSERVATIONS)
       this.#observed.pop();
     this.#observed.push({ revision, time });

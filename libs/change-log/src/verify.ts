@@ -7,14 +7,14 @@
 import { tmpdir } from 'node:os';
 import {
   decodeRowsPayload,
-  liveRows,
+  iterateLiveRows,
   planReplay,
   readKeySection,
   type RecordedHash,
   rowMismatchError,
   type SegmentOutline,
   type SnapshotSummary,
-  tableReader,
+  createTableLoader,
 } from '@etcd-kloset/kloset';
 import {
   CRC,
@@ -33,7 +33,7 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import {
-  createYielder,
+  createEventLoopYielder,
   runWithYields,
   type OpenedSnapshot,
   PipelineError,
@@ -188,12 +188,12 @@ async function readRowChecksumsAndKeys(
     held,
   );
   const hasher = createKeyHasher();
-  const breathe = createYielder(signal);
-  for await (const block of liveRows(rowChunks, tableReader(cluster, tables))) {
+  const breathe = createEventLoopYielder(signal);
+  for await (const block of iterateLiveRows(rowChunks, createTableLoader(cluster, tables))) {
     await breathe();
     for (let i = 0; i < block.count; i++) {
       const [chunk, row] = [block.chunk[i]!, block.index[i]!];
-      const rows = chunks.ready(chunk) ?? (await chunks.load(chunk));
+      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
       if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
       const key = rows.userKey(row) ?? NO_KEY;
       hasher.hash(key, 0, key.length);
@@ -206,7 +206,7 @@ async function readRowChecksumsAndKeys(
       batch.u32[at + FLAGS] = block.tombstone[i]!;
       batch.u32[at + KEY_LOW] = hasher.low;
       batch.u32[at + KEY_HIGH] = hasher.high;
-      chunks.rowTaken(chunk);
+      chunks.markRowConsumed(chunk);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { connectEtcd, type EtcdClient } from '@etcd-kloset/etcd';
-import { readMain } from '@etcd-kloset/mvcc';
+import { readMainRevision } from '@etcd-kloset/mvcc';
 import {
   describeWith,
   ETCD_VERSIONS,
@@ -84,7 +84,7 @@ for (const version of ETCD_VERSIONS) {
     async function snapshot(): Promise<readonly Row[]> {
       const blobs: Uint8Array[] = [];
       const [member] = await client.members();
-      await client.snapshot(member!, (blob) => void blobs.push(blob));
+      await client.streamSnapshot(member!, (blob) => void blobs.push(blob));
       return walkBuckets(Buffer.concat(blobs).subarray(0, -32)).find(({ name }) => name === 'key')!.rows;
     }
 
@@ -108,7 +108,7 @@ for (const version of ETCD_VERSIONS) {
         expect(keys).toEqual(keys.toSorted());
         const hexOf = ([key]: Row): string => Buffer.from(key).toString('hex');
         expect(stored.filter((row) => followed.get(hexOf(row))?.equals(row[1]) !== true)).toEqual([]);
-        const isThere = (key: Uint8Array): boolean => readMain(key, 0) > Number(compacted);
+        const isThere = (key: Uint8Array): boolean => readMainRevision(key, 0) > Number(compacted);
         const kept = keys.filter((key) => isThere(Buffer.from(key, 'hex')));
         expect(kept).toEqual(stored.filter(([key]) => isThere(key)).map(hexOf));
         expect(kept.length).toBeGreaterThan(100);

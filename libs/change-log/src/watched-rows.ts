@@ -55,7 +55,7 @@ export async function* convertWatchEventsToRows(
       next = revision + 1n;
     }
     const rows = events.map(({ keyValue, isDelete }, sub) => {
-      const seenAt = versions.note(keyValue, main);
+      const seenAt = versions.recordChange(keyValue, main);
       // If no revision lies between the two changes, the earlier one must be from another timeline, so the
       // gap includes it.
       if (seenAt !== undefined && seenAt <= after) after = BigInt(Math.min(seenAt, main - 2));

@@ -49,7 +49,7 @@ export async function* events(
   let waitMs = FIRST_RETRY_MS;
   while (!signal.aborted) {
     try {
-      for await (const { id, type, data } of parseEventStream(await open(client, options, after, signal))) {
+      for await (const { id, type, data } of parseEventStream(await openEventStream(client, options, after, signal))) {
         waitMs = FIRST_RETRY_MS;
         if (type === 'gap') onGap?.(data);
         else if (type === 'position') after = id;
@@ -64,12 +64,12 @@ export async function* events(
       onLost?.(error);
       if (error instanceof ApiProblem) waitMs = Math.max(waitMs, 1000 * (error.retryAfterSeconds ?? 0));
     }
-    await pause(waitMs, signal);
+    await sleepUnlessAborted(waitMs, signal);
     waitMs = Math.min(2 * waitMs, MAX_RETRY_MS);
   }
 }
 
-async function open(
+async function openEventStream(
   { url, key, fetch: own = fetch }: ClientOptions,
   { types = [], cluster }: EventsOptions,
   after: string | undefined,
@@ -102,7 +102,7 @@ function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
+async function sleepUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise<void>((resolve) => {
     const end = (): void => {
@@ -145,7 +145,7 @@ async function* parseEventStream(
       text = blocks.pop()!;
       if (text.length > MAX_MESSAGE_BYTES) throw tooLargeError(new Response(), MAX_MESSAGE_BYTES);
       for (const block of blocks) {
-        const event = parse(block);
+        const event = parseEventBlock(block);
         if (event !== undefined) yield event;
       }
     }
@@ -154,12 +154,12 @@ async function* parseEventStream(
   }
 }
 
-function parse(block: string): ServerSentEvent | undefined {
-  const field = (name: string): string | undefined => {
+function parseEventBlock(block: string): ServerSentEvent | undefined {
+  const readField = (name: string): string | undefined => {
     const line = block.split('\n').find((each) => each.startsWith(`${name}:`));
     return line?.slice(name.length + 1).trimStart();
   };
-  const [id, data] = [field('id'), field('data')];
+  const [id, data] = [readField('id'), readField('data')];
   if (data === undefined) return id === undefined ? undefined : { id, type: 'position', data };
-  return { id, type: field('event') ?? 'message', data: JSON.parse(data) };
+  return { id, type: readField('event') ?? 'message', data: JSON.parse(data) };
 }

@@ -14,7 +14,7 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { type KeyEntry, viewFile } from '@etcd-kloset/inspect';
 import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { makeTestStore, RandomWrites, seeded, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, RandomWrites, createSeededRandom, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { followCluster } from '@etcd-kloset/change-log';
 import { disableAuthAndReadRows } from './verify-restored-data.ts';
 
@@ -54,7 +54,7 @@ for (const version of testedEtcdVersions()) {
         const connection = { endpoints: etcd.endpoints };
         const writing = ((await etcd.leader())! + 1) % 3;
         const writer = await etcd.client(writing);
-        const writes = new RandomWrites(writer, { chance: seeded(30), transactions: 0.3 });
+        const writes = new RandomWrites(writer, { chance: createSeededRandom(30), transactions: 0.3 });
         await writes.write(60);
         const { id } = await backupCluster({ store: cluster.store, ring, cluster: 'prod', connection });
         snapshot = await openSnapshot(cluster.store, ring, id);

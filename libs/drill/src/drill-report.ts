@@ -35,7 +35,7 @@ const MAX_REPORTS_READ = 512;
  *
  * @param ids the ids of all reports of the cluster
  */
-export async function newestReports<Type extends string>(
+export async function readNewestReports<Type extends string>(
   cluster: Cluster,
   ids: readonly string[],
   types: readonly Type[],

@@ -11,7 +11,7 @@ describe('the programs of a drill', () => {
   afterAll(() => scratch.remove());
 
   const program = (name: string, says: string): string => {
-    const file = scratch.named(name, Buffer.from(`#!/bin/sh\necho '${says}'\n`));
+    const file = scratch.writeNamedFile(name, Buffer.from(`#!/bin/sh\necho '${says}'\n`));
     chmodSync(file, 0o755);
     return file;
   };

@@ -5,9 +5,9 @@ import path from 'node:path';
 import {
   chunkName,
   clusterByName,
-  credentialRing,
+  createCredentialRing,
   issueWriterCredential,
-  newId,
+  newTimestampedId,
   openStore,
   planRepair,
   putReport,
@@ -20,7 +20,7 @@ import {
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
-import { readMain, readSub } from '@etcd-kloset/mvcc';
+import { readMainRevision, readSubRevision } from '@etcd-kloset/mvcc';
 import { StorageError } from '@etcd-kloset/storage';
 import {
   describeWith,
@@ -32,8 +32,8 @@ import {
 } from '@etcd-kloset/testing';
 import { backupCluster, importFile } from '@etcd-kloset/backup';
 import {
-  bboltFile,
-  boundStorage,
+  buildBboltFile,
+  bindStorageMethods,
   makeTestStore,
   type Row,
   encodeRow,
@@ -41,7 +41,7 @@ import {
   type TestStore,
   walkBuckets,
 } from '@etcd-kloset/pipeline/testing';
-import { drill, type DrillOptions } from './drill.ts';
+import { drillSnapshot, type DrillOptions } from './drill.ts';
 import { findDrillTools } from './drill-tools.ts';
 import { listDrillReports } from './drill-report.ts';
 import { decryptOutput } from './drill-output.ts';
@@ -83,7 +83,7 @@ for (const version of testedEtcdVersions()) {
     });
 
     const runDrill = async (id: string, more: Partial<DrillOptions> = {}, cluster = test.cluster) =>
-      drill(cluster, id, {
+      drillSnapshot(cluster, id, {
         tools: await findDrillTools({ etcd: tools.etcd, etcdutl: tools.etcdutl ?? tools.etcdctl }),
         temporaryFolder,
         ...more,
@@ -172,17 +172,17 @@ for (const version of testedEtcdVersions()) {
 
     it('returns the result to a read-only user, and warns that it was not stored', async () => {
       const denied = new StorageError('storage.denied', 'you may not write here');
-      const storage = { ...boundStorage(test.storage), put: () => Promise.reject(denied) };
+      const storage = { ...bindStorageMethods(test.storage), put: () => Promise.reject(denied) };
       const reader = { ...test.cluster, store: { ...test.cluster.store, storage } };
-      const { failure, report, warnings } = await runDrill(newId(new Date()), {}, reader);
+      const { failure, report, warnings } = await runDrill(newTimestampedId(new Date()), {}, reader);
       expect({ code: failure?.code, report }).toEqual({ code: 'object.missing', report: undefined });
       expect(warnings).toEqual([expect.stringMatching(/could not be saved .* you may not write here/)]);
     });
 
     it('rejects a record that was forged with a writer key', async () => {
       const { record, map } = await readSnapshot(test.cluster, proven.id);
-      const ring = credentialRing(issueWriterCredential(test.bundle));
-      const id = newId(new Date());
+      const ring = createCredentialRing(issueWriterCredential(test.bundle));
+      const id = newTimestampedId(new Date());
       const hashKV = proven.hashKV.map((answer) => ({ ...answer, hash: 1 }));
       const summary = { ...proven, id, hashKV };
       const name = snapshotName(test.cluster.id, id);
@@ -201,7 +201,7 @@ for (const version of testedEtcdVersions()) {
         const buckets = walkBuckets((await readFile(database)).subarray(0, -32)).map(
           ({ name, rows }) => [name, name === 'key' ? [...rows, odd(rows.at(-1)![0])] : rows] as const,
         );
-        const file = scratch.named('opaque.db', bboltFile(Object.fromEntries(buckets)));
+        const file = scratch.writeNamedFile('opaque.db', buildBboltFile(Object.fromEntries(buckets)));
         const { store } = test.cluster;
         const options = { store, ring: test.ring, cluster: 'prod', file, skipHashCheck: true };
         const { id, encoding } = await importFile(options);
@@ -212,7 +212,7 @@ for (const version of testedEtcdVersions()) {
       it('passes only if a probe confirms the data', async () => {
         // etcd never writes a put and a deletion with the same revision, but it starts on such a database.
         const id = await opaque((last) =>
-          encodeRow({ main: readMain(last, 0), sub: readSub(last, 0), key: 'nobody', value: undefined }),
+          encodeRow({ main: readMainRevision(last, 0), sub: readSubRevision(last, 0), key: 'nobody', value: undefined }),
         );
         const { failure, keys } = await runDrill(id);
         expect({ code: failure?.code, keys }).toEqual({ code: 'drill.not-confirmed', keys: 20 });

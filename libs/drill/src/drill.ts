@@ -28,7 +28,7 @@ import {
   findNameAmbiguity,
   findLaterCompactRevision,
   restoreArguments,
-  restoreChoices,
+  resolveRestoreOptions,
   restoreNotices,
   restoreToFile,
   runTool,
@@ -42,11 +42,11 @@ import {
   disableAuthAndReadRows,
   type RestoredRows,
 } from './verify-restored-data.ts';
-import { type DrillReport, isDrillReport, newestReports } from './drill-report.ts';
+import { type DrillReport, isDrillReport, readNewestReports } from './drill-report.ts';
 import { type DrillTools, requireCompatibleEtcd } from './drill-tools.ts';
 import { createDrillWorkspace, type DrillWorkspace } from './workspace.ts';
 import { type Probe, runProbe } from './run-probe.ts';
-import { startThrowaway, type ThrowawayEtcd, throwawayName } from './throwaway-etcd.ts';
+import { startTemporaryEtcd, type ThrowawayEtcd, generateMemberName } from './throwaway-etcd.ts';
 import { encryptOutput } from './drill-output.ts';
 import { verifyChangeLog } from '@etcd-kloset/change-log';
 
@@ -101,12 +101,12 @@ export interface DrillResult {
  * `restore.output-full`, and `moment.*` for an unavailable revision; KlosetStoreError `key.*`; StorageError;
  * the signal's reason
  */
-export async function drill(cluster: Cluster, id: string, options: DrillOptions): Promise<DrillResult> {
+export async function drillSnapshot(cluster: Cluster, id: string, options: DrillOptions): Promise<DrillResult> {
   const { record = true, now = () => new Date(), signal } = options;
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
   const { marks } = await listCluster(cluster, signal);
-  const last = await newestReports(
+  const last = await readNewestReports(
     cluster,
     marks.report,
     ['drill'],
@@ -194,7 +194,7 @@ async function runStages(
   found: PartialResult,
 ): Promise<void> {
   const { tools, temporaryFolder = tmpdir(), temporaryBytes, probe, signal, warn } = options;
-  const timed = async <T>(stage: DrillStage, work: () => Promise<T>): Promise<T> => {
+  const runTimedStage = async <T>(stage: DrillStage, work: () => Promise<T>): Promise<T> => {
     const begun = performance.now();
     const result = await work();
     found.stages[stage] = Math.round(performance.now() - begun);
@@ -218,12 +218,12 @@ async function runStages(
   try {
     const file = path.join(place.folder, 'snapshot.db');
     const dataDir = path.join(place.folder, 'data');
-    const name = throwawayName();
-    await timed('restore', () => restoreToFile(snapshot, file, { ...options, bumpRevision: 0 }));
+    const name = generateMemberName();
+    await runTimedStage('restore', () => restoreToFile(snapshot, file, { ...options, bumpRevision: 0 }));
     found.stages.restore! += Math.round(reading);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);
-    await timed('data-dir', async () => {
-      const choices = restoreChoices(snapshot, { name, bumpRevision: 0 });
+    await runTimedStage('data-dir', async () => {
+      const choices = resolveRestoreOptions(snapshot, { name, bumpRevision: 0 });
       await runTool(tools.restore.path, restoreArguments(choices, file, dataDir), signal);
       await rm(file);
     });
@@ -231,11 +231,11 @@ async function runStages(
     rows = await readRestoredRows(database, place, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
     const { path: program } = tools.etcd;
-    const running = await timed('start', () =>
-      startThrowaway({ program, dataDir, name, databaseBytes: bytes, place, signal }),
+    const running = await runTimedStage('start', () =>
+      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, place, signal }),
     );
     etcd = running;
-    await timed('compare', async () => {
+    await runTimedStage('compare', async () => {
       try {
         found.answer = await queryEtcd(running, comparableRevision(summary), id);
       } catch (error) {
@@ -246,7 +246,7 @@ async function runStages(
     await emitRestoreWarnings(snapshot, warn);
     await verifyChangeLogAfter(taken, found, signal);
     if (probe !== undefined)
-      await timed('probe', () => runProbe(probe, probeEnvironment(running.endpoint, summary), place, signal));
+      await runTimedStage('probe', () => runProbe(probe, probeEnvironment(running.endpoint, summary), place, signal));
     if (found.confirmedBy === undefined && probe === undefined) throw notConfirmedError(id);
     found.confirmedBy ??= 'probe';
   } finally {

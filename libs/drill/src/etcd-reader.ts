@@ -47,7 +47,7 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
     },
   });
 
-  async function call<T>(limitMs: number, send: (options: { deadline: number }) => Promise<T>): Promise<T> {
+  async function callWithDeadline<T>(limitMs: number, send: (options: { deadline: number }) => Promise<T>): Promise<T> {
     try {
       return await unlessAborted(send({ deadline: Date.now() + limitMs }), signal);
     } catch (cause) {
@@ -61,12 +61,12 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
 
   return {
     async memberNames() {
-      await call(CALL_LIMIT_MS, (options) => etcd.kv.range({ key: ZERO, count_only: true }, options));
-      const { members } = await call(CALL_LIMIT_MS, (options) => etcd.cluster.memberList({}, options));
+      await callWithDeadline(CALL_LIMIT_MS, (options) => etcd.kv.range({ key: ZERO, count_only: true }, options));
+      const { members } = await callWithDeadline(CALL_LIMIT_MS, (options) => etcd.cluster.memberList({}, options));
       return members.map(({ name }) => name);
     },
     async hashKV(revision) {
-      const answer = await call(SCAN_LIMIT_MS, (options) => etcd.hashKV(revision, options));
+      const answer = await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.hashKV(revision, options));
       return {
         hash: Number(answer.hash),
         compactRevision: Math.max(0, Number(answer.compact_revision)),
@@ -75,7 +75,7 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
     },
     async countKeys(revision) {
       const all = { key: ZERO, range_end: ZERO, revision, count_only: true };
-      return Number((await call(SCAN_LIMIT_MS, (options) => etcd.kv.range(all, options))).count);
+      return Number((await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.kv.range(all, options))).count);
     },
     close: () => etcd.close(),
   };

@@ -1,4 +1,4 @@
-export { type DrillReport, isDrillReport, listDrillReports, newestReports } from './drill-report.ts';
+export { type DrillReport, isDrillReport, listDrillReports, readNewestReports } from './drill-report.ts';
 export { type DrillTools, findDrillTools } from './drill-tools.ts';
-export { drill, type DrillResult } from './drill.ts';
+export { drillSnapshot, type DrillResult } from './drill.ts';
 export { decryptOutput } from './drill-output.ts';

@@ -41,17 +41,17 @@ const END_MS = 1_000;
 const GIB = 2 ** 30;
 
 /** Generates a unique member name, which proves that the etcd answering on the port is ours. */
-export function throwawayName(): string {
+export function generateMemberName(): string {
   return `drill-${randomBytes(8).toString('hex')}`;
 }
 
 /**
  * @throws PipelineError `drill.etcd-failed` or `drill.no-space` with etcd's last error; the signal's reason
  */
-export async function startThrowaway(options: ThrowawayOptions): Promise<ThrowawayEtcd> {
+export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<ThrowawayEtcd> {
   for (let left = PORTS - 1; ; left--) {
-    const port = await freePort();
-    const running = launch(options, port);
+    const port = await findFreePort();
+    const running = spawnEtcd(options, port);
     try {
       const reader = await waitUntilServing(running, options);
       return {
@@ -62,10 +62,10 @@ export async function startThrowaway(options: ThrowawayOptions): Promise<Throwaw
           await Promise.race([sleep(END_MS), running.ended]);
           return exitError(running, options) ?? error;
         },
-        stop: () => stop(running, reader),
+        stop: () => stopEtcd(running, reader),
       };
     } catch (error) {
-      await stop(running);
+      await stopEtcd(running);
       options.signal?.throwIfAborted();
       if (left === 0 || !running.said().includes('address already in use')) throw error;
     }
@@ -81,7 +81,7 @@ interface Running {
   readonly said: () => string;
 }
 
-function launch({ program, dataDir, name, databaseBytes, place }: ThrowawayOptions, port: number): Running {
+function spawnEtcd({ program, dataDir, name, databaseBytes, place }: ThrowawayOptions, port: number): Running {
   const endpoint = `http://127.0.0.1:${port}`;
   const nobody = 'http://127.0.0.1:0';
   const child = spawn(
@@ -104,14 +104,14 @@ function launch({ program, dataDir, name, databaseBytes, place }: ThrowawayOptio
   const { pid } = child;
   if (pid !== undefined) place.watch(pid);
   const ended = new Promise<void>((resolve) => {
-    const note = (how: string): void => {
+    const recordExit = (how: string): void => {
       end ??= how;
       if (pid !== undefined) place.forget(pid);
       resolve();
     };
-    child.once('error', ({ message }) => note(`cannot be run (${message})`));
+    child.once('error', ({ message }) => recordExit(`cannot be run (${message})`));
     child.once('close', (code, signal) =>
-      note(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
+      recordExit(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
     );
   });
   return { child, endpoint, ended, end: () => end, said: () => said };
@@ -161,7 +161,7 @@ async function tryConnect(
   }
 }
 
-async function stop({ child, ended, end }: Running, reader?: EtcdReader): Promise<void> {
+async function stopEtcd({ child, ended, end }: Running, reader?: EtcdReader): Promise<void> {
   reader?.close();
   if (end() !== undefined) return;
   child.kill('SIGTERM');
@@ -170,7 +170,7 @@ async function stop({ child, ended, end }: Running, reader?: EtcdReader): Promis
   clearTimeout(timer);
 }
 
-async function freePort(): Promise<number> {
+async function findFreePort(): Promise<number> {
   const server = createServer();
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -188,9 +188,9 @@ function extractLastError(said: string): string {
   const lines = said.split('\n').filter((line) => line.trim() !== '');
   const line =
     lines.findLast((each) => /"level":"(fatal|panic|error)"|^panic: /.test(each)) ?? lines.at(-1) ?? '';
-  const field = (name: string): string | undefined =>
+  const readLogField = (name: string): string | undefined =>
     new RegExp(`"${name}":"((?:[^"\\\\]|\\\\.)*)"`).exec(line)?.[1];
-  return [field('msg') ?? line, field('error')].filter((each) => each !== undefined).join(': ');
+  return [readLogField('msg') ?? line, readLogField('error')].filter((each) => each !== undefined).join(': ');
 }
 
 function etcdFailedError(how: string, words: string): PipelineError {

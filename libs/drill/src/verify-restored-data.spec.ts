@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { etcdFile, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, Scratch } from '@etcd-kloset/pipeline/testing';
 import {
   verifyRestoredData,
   type EtcdAnswer,
@@ -16,9 +16,9 @@ describe('the answers of a restored etcd', () => {
   let hash: number;
   beforeAll(async () => {
     scratch = new Scratch();
-    const file = scratch.named(
+    const file = scratch.writeNamedFile(
       'db',
-      etcdFile([
+      buildEtcdFile([
         { main: 2, key: '/a', value: '1' },
         { main: 3, key: '/b', value: '1' },
         { main: 4, key: '/a', value: undefined },

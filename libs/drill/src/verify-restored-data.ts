@@ -16,8 +16,8 @@ import {
   MAIN,
   findNewestLiveRows,
   openPrivateFile,
-  readMain,
-  readSub,
+  readMainRevision,
+  readSubRevision,
   ROW_F64,
   ROW_U32,
   RowLog,
@@ -25,7 +25,7 @@ import {
   SUB,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { createYielder, runWithYields, PipelineError } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, runWithYields, PipelineError } from '@etcd-kloset/pipeline';
 
 /** What the restored etcd reports about its data. */
 export interface EtcdAnswer {
@@ -185,7 +185,7 @@ async function readRows(
 ): Promise<RestoredRows | undefined> {
   const log = new RowLog({ openSpill: () => openPrivateFile(folder) });
   const hasher = createKeyHasher();
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   const at = { keyStart: 0, keyEnd: 0 };
   let nameless = 0;
   try {
@@ -200,8 +200,8 @@ async function readRows(
       hasher.hash(value, at.keyStart, at.keyEnd);
       const { batch, index } = log.append();
       const u = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = readMain(key, 0);
-      batch.u32[u + SUB] = readSub(key, 0);
+      batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
+      batch.u32[u + SUB] = readSubRevision(key, 0);
       batch.u32[u + LENGTH] = key.length + value.length;
       batch.u32[u + CRC] = crc32c(value, crc32c(key));
       batch.u32[u + FLAGS] = key.length === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;

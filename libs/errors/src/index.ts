@@ -10,4 +10,4 @@ export {
   withoutLineEnding,
 } from './decode-text.ts';
 export { printable } from './printable.ts';
-export { suggest } from './suggest.ts';
+export { suggestClosestName } from './suggest.ts';

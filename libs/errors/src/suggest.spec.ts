@@ -1,6 +1,6 @@
-import { suggest } from './suggest.ts';
+import { suggestClosestName } from './suggest.ts';
 
-describe('suggest', () => {
+describe('suggestClosestName', () => {
   const known = ['url', 'store', 'endpoints', 'passwordFile', 'stagingBytes'];
 
   it.each([
@@ -11,10 +11,10 @@ describe('suggest', () => {
     ['password', 'passwordFile'],
     ['stageingBytes', 'stagingBytes'],
   ])('corrects %s to %s', (given, meant) => {
-    expect(suggest(given, known)).toBe(meant);
+    expect(suggestClosestName(given, known)).toBe(meant);
   });
 
   it.each(['x', 'ur1x', 'schedule', ''])('suggests nothing for %j', (given) => {
-    expect(suggest(given, known)).toBeUndefined();
+    expect(suggestClosestName(given, known)).toBeUndefined();
   });
 });

@@ -1,5 +1,5 @@
 /** Returns the name in `known` that the user probably meant by `given`, or undefined if none is close. */
-export function suggest(given: string, known: readonly string[]): string | undefined {
+export function suggestClosestName(given: string, known: readonly string[]): string | undefined {
   const wanted = given.toLowerCase();
   // A prefix match comes first, for example `password` for `passwordFile`.
   const longer = known.filter((name) => wanted.length > 2 && name.toLowerCase().startsWith(wanted));

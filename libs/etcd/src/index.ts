@@ -3,7 +3,7 @@
  * `writeIf`, `grantLease`, `disarm` and the membership calls modify a cluster.
  */
 
-export { chooseMembers } from './client/choose-members.ts';
+export { rankSnapshotSources } from './client/choose-members.ts';
 export { type EtcdClient } from './client/client.ts';
 export { connectEtcd } from './client/connect-etcd.ts';
 export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/cluster.ts';

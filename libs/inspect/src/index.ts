@@ -14,7 +14,7 @@ export { ChangeLogVersions } from './keys/change-log-versions.ts';
 export {
   listChunksForHistory,
   type KeyEvent,
-  keyHistory,
+  readKeyHistory,
   readSnapshotRecords,
   type Snapshots,
 } from './keys/key-history.ts';
@@ -54,7 +54,7 @@ export {
   findVersionsByName,
   candidateKeysForName,
   resolveKeyRange,
-  requireOneCluster,
+  requireOneKubernetesCluster,
   readKnownTypes,
   expandKindAndNames,
 } from './keys/resolve-names.ts';
@@ -65,7 +65,7 @@ export { buildInspectCommands } from './inspect-commands.ts';
 export { countKeys, type KeyCounts } from './summary/key-counts.ts';
 export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
 export { type MemberData, readKnownMembers, readMemberData } from './summary/member-data.ts';
-export { type Sizes, storeSizes } from './summary/store-sizes.ts';
+export { type Sizes, measureStoreSizes } from './summary/store-sizes.ts';
 export {
   keepsLaterLease,
   type KeyChoice,

@@ -32,16 +32,16 @@ export function buildInspectCommands(
   store: StoreDescription,
   { key, prefix, namespace, before, reference = id, ...moment }: Wanted,
 ): InspectCommands {
-  const program = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
+  const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   const place = [...storeDescriptionArguments(store), '--cluster', cluster];
   const within = namespace === undefined ? [] : ['-n', namespace];
   const at = restorePointArguments(moment);
   const below = prefix === undefined || prefix.length === 0 ? [] : [formatKeyArgument(prefix)];
-  const side = (snapshot: string, then: number | undefined): string =>
+  const formatDiffSide = (snapshot: string, then: number | undefined): string =>
     then === undefined ? snapshot : `${snapshot}@${then}`;
   return {
-    levels: program('ls', reference, ...below, ...at, ...place),
-    export: program(
+    levels: formatCommand('ls', reference, ...below, ...at, ...place),
+    export: formatCommand(
       'export',
       reference,
       ...below,
@@ -52,18 +52,18 @@ export function buildInspectCommands(
       ...place,
     ),
     ...(key !== undefined && {
-      value: program('get', reference, formatKeyArgument(key), ...within, ...at, ...place),
-      manifest: `${program('get', reference, formatKeyArgument(key), ...within, '--manifest', ...at, ...place)} | kubectl apply -f -`,
-      versions: program('get', reference, formatKeyArgument(key), ...within, '--all-versions', ...place),
-      history: program('log', formatKeyArgument(key), ...within, ...place),
+      value: formatCommand('get', reference, formatKeyArgument(key), ...within, ...at, ...place),
+      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...within, '--manifest', ...at, ...place)} | kubectl apply -f -`,
+      versions: formatCommand('get', reference, formatKeyArgument(key), ...within, '--all-versions', ...place),
+      history: formatCommand('log', formatKeyArgument(key), ...within, ...place),
     }),
     // `diff` accepts a time only for the earlier side.
     ...(before !== undefined &&
       moment.time === undefined && {
-        diff: program(
+        diff: formatCommand(
           'diff',
-          side(before.id, before.revision),
-          side(id, moment.revision),
+          formatDiffSide(before.id, before.revision),
+          formatDiffSide(id, moment.revision),
           ...(key === undefined ? below : [formatKeyArgument(key)]),
           ...within,
           ...restorePointArguments({ time: before.time }),

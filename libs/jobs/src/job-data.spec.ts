@@ -1,26 +1,26 @@
 import { backupJob, sealJob } from './spec-support/job-data.ts';
-import { checkJobData, receiveJobData } from './job-data.ts';
+import { checkJobData, validateReceivedJobData } from './job-data.ts';
 
 describe('job data', () => {
   it('loses the fields that a newer version added when a worker receives it', () => {
     const backup = backupJob();
-    expect(receiveJobData('backups', { ...backup, priority: 'high' })).toEqual(backup);
+    expect(validateReceivedJobData('backups', { ...backup, priority: 'high' })).toEqual(backup);
     const seal = sealJob();
     const newer = { ...seal, chunk: { ...seal.chunk, part: 1 }, hint: {} };
-    expect(receiveJobData('chunks', newer)).toEqual(seal);
+    expect(validateReceivedJobData('chunks', newer)).toEqual(seal);
     expect(newer.chunk.part).toBe(1);
   });
 
   it('is rejected if a known field is invalid or the version differs', () => {
-    expect(() => receiveJobData('backups', { ...backupJob(), step: 'dance', more: 1 })).toThrow(/step/);
-    expect(() => receiveJobData('backups', { ...backupJob(), version: 2 })).toThrow(/version/);
-    expect(() => receiveJobData('backups', undefined)).toThrow(/not valid/);
+    expect(() => validateReceivedJobData('backups', { ...backupJob(), step: 'dance', more: 1 })).toThrow(/step/);
+    expect(() => validateReceivedJobData('backups', { ...backupJob(), version: 2 })).toThrow(/version/);
+    expect(() => validateReceivedJobData('backups', undefined)).toThrow(/not valid/);
   });
 
   it('may not have unknown fields when it is added, or when it is a backup request', () => {
     expect(() => checkJobData('backups', { ...backupJob(), priority: 'high' })).toThrow(/priority/);
     const request = { version: 1, request: backupJob().backup, cluster: 'prod', trigger: 'queue' };
-    expect(receiveJobData('requests', request)).toEqual(request);
-    expect(() => receiveJobData('requests', { ...request, lables: {} })).toThrow(/lables/);
+    expect(validateReceivedJobData('requests', request)).toEqual(request);
+    expect(() => validateReceivedJobData('requests', { ...request, lables: {} })).toThrow(/lables/);
   });
 });

@@ -83,7 +83,7 @@ export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown):
  * running during a rolling upgrade. Backup requests are validated strictly, because an unknown field from
  * another team is probably a typo.
  */
-export function receiveJobData<Kind extends QueueKind>(kind: Kind, data: unknown): JobData[Kind] {
+export function validateReceivedJobData<Kind extends QueueKind>(kind: Kind, data: unknown): JobData[Kind] {
   const issues = kind === 'requests' ? [] : (SCHEMAS[kind].safeParse(data).error?.issues ?? []);
   const known = structuredClone(data);
   for (const issue of issues) {

@@ -7,18 +7,18 @@ export {
   type ChunkUse,
   createChunkUses,
   isLive,
-  liveRows,
+  iterateLiveRows,
   type LoadTable,
   markLive,
-  tableReader,
+  createTableLoader,
   withLiveMap,
 } from './rows/live-rows.ts';
-export { matchRows } from './rows/match-rows.ts';
-export { chunksToRewrite, DEFAULT_REWRITE, tiersToMerge } from './rows/choose-chunks-to-rewrite.ts';
+export { matchRowsAgainstParent } from './rows/match-rows.ts';
+export { chunksToRewrite, DEFAULT_REWRITE, chooseItemsToMerge } from './rows/choose-chunks-to-rewrite.ts';
 export { computeRowColumns, buildTableSection } from './rows/build-table-section.ts';
-export { type IndexedChunk, type KeyBounds, type KeyRow, rowsByKey, rowsOfKey } from './rows/rows-by-key.ts';
+export { type IndexedChunk, type KeyBounds, type KeyRow, iterateRowsByKey, rowsOfKey } from './rows/rows-by-key.ts';
 export { ByteReader, ByteWriter } from './format/bytes.ts';
-export { compress, decompress, joinFrame, releaseBuffer, splitFrame } from './format/compress.ts';
+export { compress, decompress, prependPlainBytesToFrame, releaseBuffer, splitPlainBytesFromFrame } from './format/compress.ts';
 export {
   chunkName,
   clusterPrefix,
@@ -33,9 +33,9 @@ export {
   KEYS_PREFIX,
   markerName,
   newBackdatedId,
-  newId,
+  newTimestampedId,
   noteName,
-  parseName,
+  parseObjectName,
   snapshotName,
   timestampPrefix,
   STORE_FILE,
@@ -57,7 +57,7 @@ export {
 export { type NeededObject, type RowChunk, type SnapshotMap } from './format/snapshot-map.ts';
 export { decodeSummary, encodeSummary, type HashAnswer, type SnapshotSummary } from './format/summary.ts';
 export { encodeColumns, newRowColumns, type RowColumns, type TableSection } from './format/table.ts';
-export { rowHasher } from './crypto/digests.ts';
+export { createRowHasher } from './crypto/digests.ts';
 export {
   type ChunkKind,
   type PrecompressedSections,
@@ -72,7 +72,7 @@ export {
   encryptForOwner,
   encryptForWriters,
 } from './objects/cluster-secrets.ts';
-export { type PlainRecord, readRecord, encryptRecord } from './objects/snapshot-record.ts';
+export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';
 export {
   type PruneWaitOptions,
   listAfterCommit,
@@ -158,7 +158,7 @@ export {
 export {
   decodeWriteTimes,
   encodeWriteTimes,
-  lastOfEachStep,
+  keepLastPerInterval,
   lastReceivedMs,
   type WriteTime,
 } from './change-log/write-times.ts';
@@ -193,7 +193,7 @@ export {
   openStore,
   type OpenStoreOptions,
 } from './open/open-store.ts';
-export { getObject, listBounded, putObject, readObject, requireMemoryForNames } from './store/read-object.ts';
+export { getObject, listWithinMemoryLimit, putObject, readObject, requireMemoryForNames } from './store/read-object.ts';
 export { suggestClusters, requireCluster } from './cluster/require-cluster.ts';
 export {
   findSnapshot,
@@ -219,7 +219,7 @@ export {
   findStillLost,
 } from './damage/replacements.ts';
 export { type DeletionTimings, deletionTimings, type RecoveredObject, type Store } from './store/store.ts';
-export { diskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
+export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
 export { type CheckReport, readLastCheckReport, readCheckReport } from './check/check-reports.ts';
 export { checkStore, resolveClusterFolder } from './check/check-store.ts';
 export { type CheckProblem, type CheckReads, type CheckResult } from './check/check-types.ts';
@@ -233,7 +233,7 @@ export {
 } from './keys/credential-file.ts';
 export {
   type Credential,
-  credentialRing,
+  createCredentialRing,
   issueMaintenanceCredential,
   issueWriterCredential,
 } from './keys/credential.ts';
@@ -247,7 +247,7 @@ export {
   keyFileName,
   labelOfKeyFile,
   type NamedKeyFile,
-  openBundle,
+  decryptMasterKeys,
   openKeyFiles,
   type OwnerSecrets,
   wrapBundle,
@@ -276,10 +276,10 @@ export {
   extendLocks,
   type LockSurvey,
   type CountedNames,
-  requireLocks,
-  requireWantedLock,
+  requireLockSupport,
+  requireRequestedLocksEnforced,
   surveyLocks,
-  verifyLock,
+  testLockEnforcement,
 } from './locks/locks.ts';
 export { KEEP_FOLLOWED_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
@@ -288,11 +288,11 @@ export { type DeferredDeletions } from './prune/removals.ts';
 export { planRepair } from './repair/plan-repair.ts';
 export { type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
-export { type Candidate, chooseKept, type KeepReason } from './retention/choose-kept.ts';
+export { type Candidate, chooseSnapshotsToKeep, type KeepReason } from './retention/choose-kept.ts';
 export {
   acceptHistory,
-  forget,
-  forgetOne,
+  applyForgetPlan,
+  forgetSnapshot,
   type ForgetPlan,
   pinSnapshot,
   planForget,

@@ -14,7 +14,7 @@ export { findRecreator } from './objects/recreated-objects.ts';
 export { type Recreatable, toManifest, type ManifestOptions, TOO_LARGE_REMARK } from './objects/manifest.ts';
 export { isSecret, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-commands.ts';
-export { isNoise, withoutManagedFields, withoutNoise } from './objects/noise.ts';
+export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noise.ts';
 export { type KnownTypes } from './objects/served-version.ts';
 export { resolveObjectName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';

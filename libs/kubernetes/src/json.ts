@@ -24,7 +24,7 @@ export function getStringAtPath(json: Json | undefined, ...path: readonly string
 }
 
 /** Looks up an untrusted name, such as `constructor`, without hitting the prototype. */
-export function lookUp<Item>(table: Readonly<Record<string, Item>>, name: string): Item | undefined {
+export function getOwnProperty<Item>(table: Readonly<Record<string, Item>>, name: string): Item | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
@@ -44,17 +44,17 @@ const MAX_DEPTH = 500;
 
 /** @throws SyntaxError if the text is not JSON or is nested too deeply. */
 export function parseJson(text: string): Json {
-  const json = (LONG_NUMBER.test(text) ? JSON.parse(text, exactNumber) : JSON.parse(text)) as Json;
-  if (!isShallow(json, MAX_DEPTH)) throw new SyntaxError('the JSON is nested too deeply');
+  const json = (LONG_NUMBER.test(text) ? JSON.parse(text, reviveBigInteger) : JSON.parse(text)) as Json;
+  if (!isWithinDepth(json, MAX_DEPTH)) throw new SyntaxError('the JSON is nested too deeply');
   return json;
 }
 
-function isShallow(json: Json, maxDepth: number): boolean {
+function isWithinDepth(json: Json, maxDepth: number): boolean {
   if (typeof json !== 'object' || json === null) return true;
-  return maxDepth > 0 && Object.values(json).every((below) => isShallow(below, maxDepth - 1));
+  return maxDepth > 0 && Object.values(json).every((below) => isWithinDepth(below, maxDepth - 1));
 }
 
-function exactNumber(_: string, value: Json, { source }: { source?: string } = {}): Json {
+function reviveBigInteger(_: string, value: Json, { source }: { source?: string } = {}): Json {
   if (typeof value !== 'number' || Number.isSafeInteger(value) || !/^-?\d+$/.test(source ?? '')) return value;
   return BigInt(source!);
 }

@@ -39,7 +39,7 @@ function formatItems(list: readonly Json[], indent: string): string {
 
 function formatScalar(value: Json, indent: string): string {
   if (typeof value === 'string')
-    return isBlock(value) ? formatBlock(value, `${indent}  `) : formatString(value);
+    return fitsLiteralBlock(value) ? formatBlock(value, `${indent}  `) : formatString(value);
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? '[]' : '{}';
   return String(value);
 }
@@ -80,7 +80,7 @@ function escapeCharacter(character: string): string {
 }
 
 /** Whether a multi-line string can be written as a literal block. */
-function isBlock(text: string): boolean {
+function fitsLiteralBlock(text: string): boolean {
   return /^\S/.test(text) && text.includes('\n') && !/(?:^|\n)[ \t]+$/.test(text) && !HIDDEN.test(text);
 }
 

@@ -47,7 +47,7 @@ function applyShiftTable(table: Uint32Array, crc: number): number {
 function buildMultiplicationTable(factor: number): Uint32Array {
   const table = new Uint32Array(1024);
   const ofBit = new Uint32Array(32);
-  for (let bit = 0; bit < 32; bit++) ofBit[bit] = multiply(factor, 2 ** bit);
+  for (let bit = 0; bit < 32; bit++) ofBit[bit] = multiplyModPolynomial(factor, 2 ** bit);
   for (let byte = 0; byte < 4; byte++) {
     for (let value = 1; value < 256; value++) {
       const low = value & -value;
@@ -63,13 +63,13 @@ function powerOfX(n: bigint): number {
   let result = 0x8000_0000;
   let square = 0x4000_0000;
   for (let rest = n; rest > 0n; rest >>= 1n) {
-    if (rest & 1n) result = multiply(result, square);
-    square = multiply(square, square);
+    if (rest & 1n) result = multiplyModPolynomial(result, square);
+    square = multiplyModPolynomial(square, square);
   }
   return result;
 }
 
-function multiply(a: number, b: number): number {
+function multiplyModPolynomial(a: number, b: number): number {
   let product = 0;
   let factor = b;
   for (let mask = 0x8000_0000; mask !== 0; mask >>>= 1) {

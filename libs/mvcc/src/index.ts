@@ -11,14 +11,14 @@ export {
   emptyFields,
   findUserKey,
   keyValueSize,
-  parseCanonical,
+  parseCanonicalKeyValue,
   writeKeyValue,
   type KeyValueFields,
 } from './key-value.ts';
 export {
   isRevisionKey,
-  readMain,
-  readSub,
+  readMainRevision,
+  readSubRevision,
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
   writeRevisionKey,

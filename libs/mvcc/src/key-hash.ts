@@ -29,15 +29,15 @@ export function createKeyHasher(seed: Uint8Array = randomBytes(16)): KeyHasher {
       for (; at + 4 <= end; at += 4) {
         const word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
         a = Math.imul(a ^ word, seedC);
-        b = Math.imul(b ^ rotate(word, 16), seedD);
-        a = rotate(a, 13) + b;
-        b = rotate(b, 17) ^ a;
+        b = Math.imul(b ^ rotateLeft(word, 16), seedD);
+        a = rotateLeft(a, 13) + b;
+        b = rotateLeft(b, 17) ^ a;
       }
       for (; at < end; at++) {
         a = Math.imul(a ^ bytes[at]!, seedC);
-        b = rotate(Math.imul(b ^ a, seedD), 15) + a;
+        b = rotateLeft(Math.imul(b ^ a, seedD), 15) + a;
       }
-      this.low = finalizeHash(a ^ rotate(b, 9)) >>> 0;
+      this.low = finalizeHash(a ^ rotateLeft(b, 9)) >>> 0;
       this.high = finalizeHash(b + Math.imul(a, 0x9e3779b1)) >>> 0;
     },
   };
@@ -74,7 +74,7 @@ export class KeyMap<Value> {
   }
 }
 
-function rotate(x: number, by: number): number {
+function rotateLeft(x: number, by: number): number {
   return (x << by) | (x >>> (32 - by));
 }
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { emptyFields, findUserKey, keyValueSize, parseCanonical, writeKeyValue } from './key-value.ts';
+import { emptyFields, findUserKey, keyValueSize, parseCanonicalKeyValue, writeKeyValue } from './key-value.ts';
 
 const KEY = 0x0a;
 const CREATE_REVISION = 0x10;
@@ -33,13 +33,13 @@ const concatBytes = (...parts: readonly (readonly number[])[]): Uint8Array => Ui
 const a = Uint8Array.of(0x61);
 
 function isCanonical(bytes: Uint8Array): boolean {
-  return parseCanonical(bytes, 0, bytes.length, emptyFields());
+  return parseCanonicalKeyValue(bytes, 0, bytes.length, emptyFields());
 }
 
 /** Parses the bytes and writes the fields again. Returns undefined if the bytes are not canonical. */
 function rewritten(bytes: Uint8Array, start: number, end: number): Buffer | undefined {
   const fields = emptyFields();
-  if (!parseCanonical(bytes, start, end, fields)) return undefined;
+  if (!parseCanonicalKeyValue(bytes, start, end, fields)) return undefined;
   const key = bytes.subarray(fields.keyStart, fields.keyEnd);
   const value = bytes.subarray(fields.valueStart, fields.valueEnd);
   const out = Buffer.alloc(end - start + 64, 0xee);
@@ -106,7 +106,7 @@ describe('a canonical KeyValue', () => {
         // Values from an earlier parse must be overwritten.
         fields.lease = 99n;
         fields.version = fields.createRevision = fields.modRevision = 99;
-        expect(parseCanonical(bytes, around, end, fields)).toBe(true);
+        expect(parseCanonicalKeyValue(bytes, around, end, fields)).toBe(true);
         expect(fields).toMatchObject(numbers);
         expect(Buffer.from(bytes.subarray(fields.keyStart, fields.keyEnd))).toEqual(Buffer.from(key));
         expect(Buffer.from(bytes.subarray(fields.valueStart, fields.valueEnd))).toEqual(Buffer.from(value));
@@ -177,7 +177,7 @@ describe('a canonical KeyValue', () => {
     expect(isCanonical(whole)).toBe(true);
     const fieldEnds = [0, 3, 6, 9, whole.length];
     for (let end = 0; end < whole.length; end++) {
-      expect(parseCanonical(whole, 0, end, emptyFields())).toBe(fieldEnds.includes(end));
+      expect(parseCanonicalKeyValue(whole, 0, end, emptyFields())).toBe(fieldEnds.includes(end));
     }
     expect(isCanonical(concatBytes(text(KEY, a), [0x2a, 0x7f, 0x61]))).toBe(false);
   });

@@ -41,8 +41,8 @@ export function emptyFields(): KeyValueFields {
  * identical bytes: fields in ascending order, no default values, shortest varints, and no number above 2^53
  * except the lease. Otherwise it returns false, and the caller must store the row verbatim.
  */
-export function parseCanonical(bytes: Uint8Array, start: number, end: number, out: KeyValueFields): boolean {
-  reset(out, start);
+export function parseCanonicalKeyValue(bytes: Uint8Array, start: number, end: number, out: KeyValueFields): boolean {
+  resetFields(out, start);
   const at = { position: start, end };
   let lastTag = 0;
   while (at.position < end) {
@@ -173,7 +173,7 @@ export function writeKeyValue(
   return at;
 }
 
-function reset(out: KeyValueFields, start: number): void {
+function resetFields(out: KeyValueFields, start: number): void {
   out.keyStart = out.keyEnd = out.valueStart = out.valueEnd = start;
   out.createRevision = out.modRevision = out.version = 0;
   out.lease = NO_LEASE;

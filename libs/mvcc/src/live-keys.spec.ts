@@ -47,7 +47,7 @@ describe('LiveKeys', () => {
         for (const { key, main, sub, isTombstone } of all) {
           live.add(Buffer.from(`key ${key}`), main, sub, isTombstone, key % GROUPS);
         }
-        expect(Array.from(live.counts(GROUPS))).toEqual(countWithReference(all));
+        expect(Array.from(live.countByGroup(GROUPS))).toEqual(countWithReference(all));
       }),
     );
   });
@@ -56,6 +56,6 @@ describe('LiveKeys', () => {
     const live = new LiveKeys();
     for (let i = 0; i < 100_000; i++)
       live.add(Buffer.from(`/registry/pods/${i}`), i + 2, 0, i % 4 === 0, i % 2);
-    expect(Array.from(live.counts(2))).toEqual([25_000, 50_000]);
+    expect(Array.from(live.countByGroup(2))).toEqual([25_000, 50_000]);
   });
 });

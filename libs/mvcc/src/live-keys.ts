@@ -59,7 +59,7 @@ export class LiveKeys {
   }
 
   /** Counts the live keys in each group. */
-  counts(groups: number): Float64Array {
+  countByGroup(groups: number): Float64Array {
     const counts = new Float64Array(groups);
     for (const group of this.aliveGroups()) counts[group]!++;
     return counts;

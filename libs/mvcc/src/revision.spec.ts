@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { MvccError } from './errors.ts';
-import { isRevisionKey, readMain, readSub, writeRevisionKey } from './revision.ts';
+import { isRevisionKey, readMainRevision, readSubRevision, writeRevisionKey } from './revision.ts';
 
 const MAX_MAIN = Number.MAX_SAFE_INTEGER;
 const MAX_SUB = 0xffff_ffff;
@@ -41,8 +41,8 @@ describe('a revision key', () => {
         expect(out.subarray(0, offset)).toEqual(new Uint8Array(offset).fill(0xee));
         expect(out.subarray(offset + size)).toEqual(new Uint8Array(40 - offset - size).fill(0xee));
         expect(isRevisionKey(out, offset, offset + size)).toBe(true);
-        expect(readMain(out, offset)).toBe(main);
-        expect(readSub(out, offset)).toBe(sub);
+        expect(readMainRevision(out, offset)).toBe(main);
+        expect(readSubRevision(out, offset)).toBe(sub);
       }),
     );
   });
@@ -68,16 +68,16 @@ describe('a revision key', () => {
   it('is read exactly up to the supported maximum, and rejected above it', () => {
     const key = Buffer.alloc(17);
     key.writeBigUInt64BE(2n ** 53n - 1n);
-    expect(readMain(key, 0)).toBe(MAX_MAIN);
+    expect(readMainRevision(key, 0)).toBe(MAX_MAIN);
     key.writeBigUInt64BE(2n ** 53n);
-    expect(codeThrownBy(() => readMain(key, 0))).toBe('mvcc.bad-revision');
+    expect(codeThrownBy(() => readMainRevision(key, 0))).toBe('mvcc.bad-revision');
     key.writeBigUInt64BE(2n ** 64n - 1n);
-    expect(codeThrownBy(() => readMain(key, 0))).toBe('mvcc.bad-revision');
+    expect(codeThrownBy(() => readMainRevision(key, 0))).toBe('mvcc.bad-revision');
 
     key.writeBigUInt64BE(2n ** 32n - 1n, 9);
-    expect(readSub(key, 0)).toBe(MAX_SUB);
+    expect(readSubRevision(key, 0)).toBe(MAX_SUB);
     key.writeBigUInt64BE(2n ** 32n, 9);
-    expect(codeThrownBy(() => readSub(key, 0))).toBe('mvcc.bad-revision');
+    expect(codeThrownBy(() => readSubRevision(key, 0))).toBe('mvcc.bad-revision');
   });
 
   it('sorts bytewise in revision order', () => {

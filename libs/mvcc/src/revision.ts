@@ -27,7 +27,7 @@ export function isRevisionKey(bytes: Uint8Array, start: number, end: number): bo
  * The main revision, as an exact number.
  * @throws MvccError `mvcc.bad-revision` above 2^53 - 1.
  */
-export function readMain(bytes: Uint8Array, start: number): number {
+export function readMainRevision(bytes: Uint8Array, start: number): number {
   const high = readU32(bytes, start);
   if (high > MAX_HIGH_WORD) {
     throw new MvccError('mvcc.bad-revision', 'a row has a main revision above 2^53');
@@ -39,7 +39,7 @@ export function readMain(bytes: Uint8Array, start: number): number {
  * Reads the sub revision, which is the position of a row within its transaction.
  * @throws MvccError `mvcc.bad-revision` above 2^32 - 1.
  */
-export function readSub(bytes: Uint8Array, start: number): number {
+export function readSubRevision(bytes: Uint8Array, start: number): number {
   if (readU32(bytes, start + 9) !== 0) {
     throw new MvccError('mvcc.bad-revision', 'a row has a sub revision above 2^32');
   }

@@ -132,7 +132,7 @@ describe.each([
   });
 
   it('can be shared for reading, and only the original closes the spill file', () => {
-    const shared = structuredClone(log.share());
+    const shared = structuredClone(log.toShared());
     const taken = RowLog.fromShared(shared);
     expect(taken.count).toBe(total);
     for (const start of [0, BLOCK - 5, 2 * BLOCK - 5, 4 * BLOCK - 5, total - 10])
@@ -194,7 +194,7 @@ describe('the runs of a RowRuns', () => {
         expect(numbers.length).toBe(expected.length);
         expect(numbers.every((n, i) => n === expected[i])).toBe(true);
         expect(readAll(runs).length).toBe(expected.length);
-        expect(readAll(RowRuns.fromShared(log, structuredClone(runs.share()))).join()).toBe(numbers.join());
+        expect(readAll(RowRuns.fromShared(log, structuredClone(runs.toShared()))).join()).toBe(numbers.join());
       }),
       { numRuns: 5 },
     );
@@ -203,10 +203,10 @@ describe('the runs of a RowRuns', () => {
   it('are merged if they are adjacent, so that a file in order needs only one run', () => {
     const runs = new RowRuns(log);
     for (let start = 0; start < 5000; start += 2) runs.add(start, 2);
-    expect(runs.share().starts).toHaveLength(1);
+    expect(runs.toShared().starts).toHaveLength(1);
     runs.add(6000, 1);
     runs.add(5000, 1);
-    expect(runs.share()).toMatchObject({
+    expect(runs.toShared()).toMatchObject({
       starts: Uint32Array.of(0, 6000, 5000),
       counts: Uint32Array.of(5000, 1, 1),
       rows: 5002,
@@ -218,7 +218,7 @@ describe('the runs of a RowRuns', () => {
     const backwards = Array.from({ length: 5000 }, (_, i) => 9999 - 2 * i);
     for (const start of backwards) runs.add(start, 1);
     expect(readAll(runs)).toEqual(backwards);
-    const taken = RowRuns.fromShared(log, runs.share());
+    const taken = RowRuns.fromShared(log, runs.toShared());
     for (const start of [7, 3, 20_000]) taken.add(start, 1);
     expect(readAll(taken)).toEqual([...backwards, 7, 3, 20_000]);
   });

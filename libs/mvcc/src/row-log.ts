@@ -39,7 +39,7 @@ export interface RowBatch {
   readonly count: number;
 }
 
-export function rowBatch(buffer: ArrayBufferLike, offset: number, count: number): RowBatch {
+export function createRowBatch(buffer: ArrayBufferLike, offset: number, count: number): RowBatch {
   return {
     f64: new Float64Array(buffer, offset, count * ROW_F64),
     u32: new Uint32Array(buffer, offset, count * ROW_U32),
@@ -102,15 +102,15 @@ export class RowLog {
   static fromShared(shared: SharedRowLog): RowLog {
     const log = new RowLog({ openSpill: throwReadOnly });
     log.#isReadOnly = true;
-    log.#blocks = shared.blocks.map((block) => rowBatch(block, 0, BLOCK_ROWS));
-    log.#tail = rowBatch(shared.tail, 0, BLOCK_ROWS);
+    log.#blocks = shared.blocks.map((block) => createRowBatch(block, 0, BLOCK_ROWS));
+    log.#tail = createRowBatch(shared.tail, 0, BLOCK_ROWS);
     log.#tailCount = shared.tailCount;
     log.#count = shared.count;
     log.#spill = shared.spill;
     return log;
   }
 
-  share(): SharedRowLog {
+  toShared(): SharedRowLog {
     return {
       blocks: this.#blocks.map(({ f64 }) => f64.buffer as SharedArrayBuffer),
       tail: this.#tail.f64.buffer as SharedArrayBuffer,
@@ -137,7 +137,7 @@ export class RowLog {
   read(start: number, count: number): RowBatch {
     const out = new Uint8Array(count * ROW_BYTES);
     this.readInto(start, count, out, 0);
-    return rowBatch(out.buffer, 0, count);
+    return createRowBatch(out.buffer, 0, count);
   }
 
   /** Copies rows `[start, start + count)` to `offset` of `out`. */
@@ -192,7 +192,7 @@ function throwReadOnly(): never {
 }
 
 function newBlock(): RowBatch {
-  return rowBatch(new SharedArrayBuffer(BLOCK_ROWS * ROW_BYTES), 0, BLOCK_ROWS);
+  return createRowBatch(new SharedArrayBuffer(BLOCK_ROWS * ROW_BYTES), 0, BLOCK_ROWS);
 }
 
 export interface SharedRowRuns {
@@ -221,7 +221,7 @@ export class RowRuns implements RowSequence {
   }
 
   /** The runs as plain arrays, for another thread. */
-  share(): SharedRowRuns {
+  toShared(): SharedRowRuns {
     return {
       starts: this.#starts.slice(0, this.#runs),
       counts: this.#counts.slice(0, this.#runs),
@@ -265,12 +265,12 @@ export class RowRuns implements RowSequence {
         start += take;
         left -= take;
         if (filled === BLOCK_ROWS) {
-          yield rowBatch(buffer, 0, filled);
+          yield createRowBatch(buffer, 0, filled);
           filled = 0;
         }
       }
     }
-    if (filled > 0) yield rowBatch(buffer, 0, filled);
+    if (filled > 0) yield createRowBatch(buffer, 0, filled);
   }
 
   #grow(): void {

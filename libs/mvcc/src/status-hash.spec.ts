@@ -14,8 +14,8 @@ describe('the status hash', () => {
       fc.property(fc.array(bucket, { maxLength: 4 }), (buckets) => {
         const hash = new StatusHash();
         for (const { name, rows } of buckets) {
-          hash.bucket(name);
-          for (const [key, value] of rows) hash.row(key, value);
+          hash.addBucket(name);
+          for (const [key, value] of rows) hash.addRow(key, value);
         }
         const all = buckets.flatMap(({ name, rows }) => [name, ...rows.flat()]);
         expect(hash.value()).toBe(plainCrc32c(Buffer.concat(all)));
@@ -28,16 +28,16 @@ describe('the status hash', () => {
     for (let i = 0; i < 50; i++)
       store.txn([i % 5 === 4 ? { delete: 'k3' } : { put: `k${i % 7}`, value: 'x'.repeat(i) }]);
     const name = Buffer.from('key');
-    const byBytes = new StatusHash().bucket(name);
-    const byCrc = new StatusHash().bucket(name);
+    const byBytes = new StatusHash().addBucket(name);
+    const byCrc = new StatusHash().addBucket(name);
     for (const { key, value } of store.rows) {
-      byBytes.row(key, value);
-      byCrc.crc(crc32c(Buffer.concat([key, value])), key.length + value.length);
+      byBytes.addRow(key, value);
+      byCrc.addRowByCrc(crc32c(Buffer.concat([key, value])), key.length + value.length);
     }
     const last = Buffer.from('lease');
-    const expected = byBytes.bucket(last).value();
-    expect(byCrc.bucket(last).value()).toBe(expected);
-    expect(new StatusHash().bucket(name).rows(loggedRows(store.rows)).bucket(last).value()).toBe(expected);
+    const expected = byBytes.addBucket(last).value();
+    expect(byCrc.addBucket(last).value()).toBe(expected);
+    expect(new StatusHash().addBucket(name).addRows(loggedRows(store.rows)).addBucket(last).value()).toBe(expected);
     expect(expected).toBe(
       plainCrc32c(Buffer.concat([name, ...store.rows.flatMap(({ key, value }) => [key, value]), last])),
     );

@@ -8,18 +8,18 @@ import { CRC, LENGTH, ROW_U32, type RowSequence } from './row-log.ts';
 export class StatusHash {
   #crc = 0;
 
-  bucket(name: Uint8Array): this {
+  addBucket(name: Uint8Array): this {
     this.#crc = crc32c(name, this.#crc);
     return this;
   }
 
-  row(key: Uint8Array, value: Uint8Array): this {
+  addRow(key: Uint8Array, value: Uint8Array): this {
     this.#crc = crc32c(value, crc32c(key, this.#crc));
     return this;
   }
 
   /** Adds rows by their stored CRCs, without reading their bytes. */
-  rows(rows: RowSequence): this {
+  addRows(rows: RowSequence): this {
     for (const { u32, count } of rows.batches()) {
       for (let at = 0; at < count * ROW_U32; at += ROW_U32) {
         this.#crc = combineCrc32c(this.#crc, u32[at + CRC]!, u32[at + LENGTH]!);
@@ -29,7 +29,7 @@ export class StatusHash {
   }
 
   /** Adds one row by its CRC-32C and its length in bytes. */
-  crc(crc: number, length: number): this {
+  addRowByCrc(crc: number, length: number): this {
     this.#crc = combineCrc32c(this.#crc, crc, length);
     return this;
   }

@@ -4,10 +4,10 @@ import {
   abortableCluster,
   abortableStore,
   preferAbortReason,
-  createYielder,
+  createEventLoopYielder,
   runWithYields,
 } from './abortable.ts';
-import { boundStorage, makeTestStore, type TestStore } from './testing/test-store.ts';
+import { bindStorageMethods, makeTestStore, type TestStore } from './testing/test-store.ts';
 
 const reason = new Error('told to stop');
 
@@ -20,10 +20,10 @@ describe('preferAbortReason', () => {
   });
 });
 
-describe('createYielder', () => {
+describe('createEventLoopYielder', () => {
   it('yields to the event loop, and throws once the signal is aborted', async () => {
     const controller = new AbortController();
-    const yieldIfDue = createYielder(controller.signal);
+    const yieldIfDue = createEventLoopYielder(controller.signal);
     let turns = 0;
     const loop = (async () => {
       for (;;) if ((await yieldIfDue()) === undefined) turns++;
@@ -37,7 +37,7 @@ describe('createYielder', () => {
   });
 
   it('yields without a signal too', async () => {
-    const yieldIfDue = createYielder(undefined);
+    const yieldIfDue = createEventLoopYielder(undefined);
     const start = performance.now();
     let paused: Promise<void> | undefined;
     while (paused === undefined && performance.now() - start < 10_000) paused = yieldIfDue();
@@ -119,7 +119,7 @@ describe('abortableStore', () => {
     const all = new AbortController();
     const seen: (AbortSignal | undefined)[] = [];
     const watched: Storage = {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       stat: (_: string, options?: RequestOptions) => {
         seen.push(options?.signal);
         return Promise.resolve(undefined);

@@ -16,7 +16,7 @@ const MAX_BLOCKING_MS = 20;
  * Returns a function for a long, mostly synchronous loop to await at every step. It yields to the event loop
  * at intervals, and then throws if the signal is aborted.
  */
-export function createYielder(signal: AbortSignal | undefined): () => Promise<void> | undefined {
+export function createEventLoopYielder(signal: AbortSignal | undefined): () => Promise<void> | undefined {
   let turn = performance.now();
   return () => {
     if (performance.now() - turn < MAX_BLOCKING_MS) return undefined;
@@ -34,7 +34,7 @@ export async function runWithYields<Result>(
   steps: Generator<undefined, Result, undefined>,
   signal: AbortSignal | undefined,
 ): Promise<Result> {
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   for (;;) {
     await yieldIfDue();
     const step = steps.next();

@@ -2,7 +2,7 @@ export {
   abortableCluster,
   abortableStore,
   preferAbortReason,
-  createYielder,
+  createEventLoopYielder,
   runWithYields,
 } from './abortable.ts';
 export { formatNames } from './archives/archive-files.ts';
@@ -22,7 +22,7 @@ export {
   badAttachmentError,
   MAX_ATTACHED_BYTES,
   suspiciousAttachmentWarning,
-  requireNoIdentity,
+  requireNoAgeIdentity,
   requireOrdinaryFolder,
   requireWithinSizeLimit,
 } from './attachments/attachment-file.ts';
@@ -31,8 +31,8 @@ export { isSafeName } from './attachments/safe-name.ts';
 export { PipelineError, type PipelineErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';
 export {
-  chunkOpener,
-  chunkReader,
+  createChunkOpener,
+  createChunkReader,
   type ChunkWork,
   RowChunks,
   withHashingThread,
@@ -40,9 +40,9 @@ export {
 } from './read/chunk-opener.ts';
 export { forEachKeyRow } from './read/key-rows.ts';
 export { type OpenedSnapshot, type Verification } from './read/opened-snapshot.ts';
-export { kubernetesFindings } from './scan/kubernetes-findings.ts';
+export { summarizeKubernetesData } from './scan/kubernetes-findings.ts';
 export {
-  isKubernetes,
+  isKubernetesSnapshot,
   KNOWN_PREFIXES,
   KubernetesRows,
   kubernetesKeyPrefixes,
@@ -61,7 +61,7 @@ export {
 export { readCompactRevision } from './scan/stream-scan.ts';
 export { shellCommand } from './shell-command.ts';
 export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './store-clock.ts';
-export { openJob } from './threads/open-job.ts';
+export { decryptAndDecompressChunk } from './threads/open-job.ts';
 export {
   type DigestedStream,
   PipelineThreads,

@@ -30,7 +30,7 @@ function rowsJob(rows: readonly Row[]): ChunkJob {
   const lengths = rows.map(([rowKey, value]) => rowKey.length + value.length);
   return {
     kind: 'rows',
-    spool: scratch.file(Buffer.concat(rows.flat())),
+    spool: scratch.openUnlinkedFile(Buffer.concat(rows.flat())),
     locations: Float64Array.from(lengths, (_, i) => lengths.slice(0, i).reduce((sum, each) => sum + each, 0)),
     lengths: Uint32Array.from(lengths),
     crcs: Uint32Array.from(rows, (row) => crc32c(Buffer.concat(row))),
@@ -44,7 +44,7 @@ function blocksJob(file: Buffer): ChunkJob {
   const count = Math.ceil(file.length / 65_536);
   return {
     kind: 'blocks',
-    spool: scratch.file(file),
+    spool: scratch.openUnlinkedFile(file),
     numbers: Float64Array.from({ length: count }, (_, i) => i),
     lengths: Uint32Array.from({ length: count }, (_, i) => Math.min(65_536, file.length - i * 65_536)),
     crcs: Uint32Array.from({ length: count }, (_, i) => crc32c(file.subarray(i * 65_536, (i + 1) * 65_536))),
@@ -79,7 +79,7 @@ const opened = ({ digest, bytes }: MadeChunk): Promise<OpenedChunk> =>
     privateKeys: [[1, ring.dataPrivateKey(1)]],
   });
 const sealPacked = (bytes: Uint8Array, changes: { key?: Uint8Array; aad?: Uint8Array } = {}) =>
-  sealer.sealPacked({ bytes: Uint8Array.from(bytes), key, aad, target, level: 3, ...changes });
+  sealer.encryptPackedChunk({ bytes: Uint8Array.from(bytes), key, aad, target, level: 3, ...changes });
 
 /** Builds the packed form of a three-byte chunk. The arguments override individual fields. */
 function packed({

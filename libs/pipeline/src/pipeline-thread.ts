@@ -7,21 +7,21 @@ import {
   encodeBlocksPayload,
   encodeRowsPayload,
   type PrecompressedSections,
-  joinFrame,
+  prependPlainBytesToFrame,
   type PayloadSections,
   releaseBuffer,
   encryptChunk,
   withDigest,
   type EncryptedObject,
-  splitFrame,
+  splitPlainBytesFromFrame,
 } from '@etcd-kloset/kloset';
 import { combineCrc32c, crc32c, readFully } from '@etcd-kloset/mvcc';
 import { SLAB_BYTES, TrailerAwareHash } from './scan/scan-result.ts';
 import { StreamScan } from './scan/stream-scan.ts';
-import { digestJob, endDigestJob, forgetDigests } from './threads/digest-job.ts';
-import { keyHashesJob } from './threads/key-hashes-job.ts';
-import { toTransferable, openJob } from './threads/open-job.ts';
-import { toPortable } from './threads/portable-error.ts';
+import { updateStreamDigest, finishStreamDigest, forgetDigests } from './threads/digest-job.ts';
+import { hashChunkKeys } from './threads/key-hashes-job.ts';
+import { toTransferable, decryptAndDecompressChunk } from './threads/open-job.ts';
+import { serializeError } from './threads/portable-error.ts';
 import {
   type BlocksJob,
   type ChunkJob,
@@ -54,7 +54,7 @@ port.on('message', (message: ToThread) => {
     postToMainThread({
       kind: 'failed',
       id: message.kind === 'job' ? message.id : undefined,
-      error: toPortable(error),
+      error: serializeError(error),
     });
   }
 });
@@ -83,7 +83,7 @@ function handleMessage(message: ToThread): void {
       break;
     }
     case 'job': {
-      const { result, transfer } = doJob(message.job);
+      const { result, transfer } = runJob(message.job);
       postToMainThread({ kind: 'done', id: message.id, result }, transfer);
       break;
     }
@@ -99,21 +99,21 @@ function handleMessage(message: ToThread): void {
   }
 }
 
-function doJob(job: ThreadJob): { result: JobResult; transfer: ArrayBuffer[] } {
+function runJob(job: ThreadJob): { result: JobResult; transfer: ArrayBuffer[] } {
   switch (job.kind) {
     case 'open': {
-      const result = openJob(job);
+      const result = decryptAndDecompressChunk(job);
       return { result, transfer: [result.index.buffer as ArrayBuffer, result.values.buffer as ArrayBuffer] };
     }
     case 'key-hashes': {
-      const result = keyHashesJob(job);
+      const result = hashChunkKeys(job);
       return { result, transfer: [result.hashes.buffer] };
     }
     case 'digest':
-      digestJob(job);
+      updateStreamDigest(job);
       return { result: { bytes: job.bytes }, transfer: [job.bytes.buffer] };
     case 'end-digest':
-      return { result: endDigestJob(job), transfer: [] };
+      return { result: finishStreamDigest(job), transfer: [] };
     case 'pack': {
       const bytes = packChunk(job);
       return { result: { bytes }, transfer: [bytes.buffer] };
@@ -157,8 +157,8 @@ function encryptPayload(
 /** The CRC-32C of empty input. */
 const EMPTY_CRC = 0;
 
-const allocateRows = reusableBuffer();
-const allocateValues = reusableBuffer();
+const allocateRows = createReusableAllocator();
+const allocateValues = createReusableAllocator();
 
 /**
  * Reads a job's data from the spool file and encodes it in columns. The result is valid until the next call.
@@ -219,7 +219,7 @@ const VERSION = 2;
 const KINDS = ['rows', 'blocks'] as const;
 const HEAD_BYTES = 10;
 
-const allocate = reusableBuffer();
+const allocate = createReusableAllocator();
 
 /** Reads a job's data, encodes it in columns, and encrypts it for staging. */
 export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer> {
@@ -230,7 +230,7 @@ export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer>
   head.writeUInt32LE(index.length, 2);
   head.writeUInt32LE(index.length + values.length, 6);
   const frame = compress(values, chunk.level);
-  const packed = encryptStaged(key, aad, [head, ...joinFrame(index, frame)]);
+  const packed = encryptStaged(key, aad, [head, ...prependPlainBytesToFrame(index, frame)]);
   releaseBuffer(frame);
   return packed;
 }
@@ -245,7 +245,7 @@ function finishPackedChunk({ bytes, key, aad, target, level }: SealPackedJob): E
   const [indexEnd, size] = [packed.readUInt32LE(2), packed.readUInt32LE(6)];
   if (indexEnd > size) throw unknownFormatError();
   const [frame, length] = [packed.subarray(HEAD_BYTES), size - indexEnd];
-  const split = splitFrame(frame, [indexEnd, length]);
+  const split = splitPlainBytesFromFrame(frame, [indexEnd, length]);
   if (split !== undefined)
     return encryptPayload(
       target,
@@ -287,7 +287,7 @@ function unknownFormatError(cause?: unknown): PipelineError {
  * Returns an allocator that reuses one large buffer. This is safe because a thread creates one chunk at a
  * time.
  */
-function reusableBuffer(): (bytes: number) => Buffer {
+function createReusableAllocator(): (bytes: number) => Buffer {
   let allocate = Buffer.alloc(0);
   return (bytes) => {
     if (allocate.length < bytes) allocate = Buffer.allocUnsafeSlow(bytes + (bytes >>> 3));

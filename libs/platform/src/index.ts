@@ -4,9 +4,9 @@
  */
 
 export { EndpointFilter, parseEndpoint } from '@etcd-kloset/etcd';
-export { apiKeys, type ApiKeys, hashApiKey, newApiKey } from './auth/api-keys.ts';
+export { createApiKeyAuthenticator, type ApiKeys, hashApiKey, newApiKey } from './auth/api-keys.ts';
 export { authorize, hasLabels, hasRole, maySeeCluster } from './auth/authorize.ts';
-export { createFileNames, type FileNames } from './auth/file-names.ts';
+export { createSecretPathRedactor, type FileNames } from './auth/file-names.ts';
 export { type ClusterDefinition, type ClusterSchedule, PROOF_SCOPES } from './config/cluster-definition.ts';
 export {
   type ApiConfig,
@@ -41,19 +41,19 @@ export { WEBHOOK_FORMATS } from './config/schema/webhooks-schema.ts';
 export { PlatformError, type PlatformErrorCode, WIDER_KEY_NEEDED } from './errors.ts';
 export { createHealthRegistry, type HealthReport } from './health/health-registry.ts';
 export { type OpsServer, startOpsServer } from './health/ops-server.ts';
-export { createLogger, type Logger, nestLogger, withLogFields } from './logs/logger.ts';
+export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
 export { findChannel, NotificationChannel } from './notifications/channel.ts';
-export { raisedProblem, resolvedProblems } from './notifications/problems.ts';
+export { findRaisedProblem, listResolvedProblems } from './notifications/problems.ts';
 export { readWebhookSecrets } from './notifications/webhook-secrets.ts';
 export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/cluster-registry.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
-export { definitionKeys, isOrderSigned, newDefinitionKeys, signOrder } from './registry/definition-keys.ts';
+export { parseDefinitionKeys, isOrderSigned, newDefinitionKeys, signOrder } from './registry/definition-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
-export { definitionInput, parseRequest } from './registry/parse-definition.ts';
+export { toEditableDefinition, parseRequest } from './registry/parse-definition.ts';
 export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';
 export { type Boot, createStop, type ServiceName, type Stop, whenAborted } from './service/boot.ts';
 export { BOOT, bootModule } from './service/boot.module.ts';
-export { createBoot } from './service/create-boot.ts';
+export { createServiceInfrastructure } from './service/create-boot.ts';
 export {
   countBuffersAsHeap,
   formatFatalError,
@@ -70,19 +70,19 @@ export { type FullStore, FullStores, probeWrite } from './stores/full-stores.ts'
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeHangsError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';
-export { traceFanOutJob, withinJob } from './telemetry/job-telemetry.ts';
+export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
-export { activeTraceparent, inSpan, tracedRequests } from './telemetry/spans.ts';
+export { activeTraceparent, inSpan, createTracingMiddleware } from './telemetry/spans.ts';
 export { startTelemetry, type Telemetry } from './telemetry/start-telemetry.ts';
-export { type Background, keepRunning, type Rounds, whileAllowed } from './workers/background-loop.ts';
+export { type Background, keepRunning, type Rounds, runWithCancellationCheck } from './workers/background-loop.ts';
 export { isStoreOutage, outageDeadline, outageError, type StoreOutageCode } from './workers/store-outage.ts';
 export {
   type ArrivedSnapshot,
   type CopyQueues,
   openCopyQueues,
   stagingLimits,
-  storeQueues,
+  openPerStoreQueues,
   type StoreQueues,
 } from './workers/store-queues.ts';
-export { QueueProcessor, runWorkers, watchWorker, startQueueWorker } from './workers/queue-processor.ts';
+export { QueueProcessor, runWorkers, monitorWorker, startQueueWorker } from './workers/queue-processor.ts';
 export { cronSchema, timeZoneSchema } from './config/definition-schema.ts';

@@ -3,17 +3,17 @@ import path from 'node:path';
 import {
   changeLogObjectName,
   listSegments,
-  newId,
+  newTimestampedId,
   putSegment,
   type Store,
   timeOfId,
 } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
-import { boundStorage, putSnapshot } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, putSnapshot } from '@etcd-kloset/pipeline/testing';
 import { makeCopiedStores, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyChangeLog } from './copy-change-log.ts';
-import { copyPlanned } from './copy-planned.ts';
+import { copyPlannedSnapshots } from './copy-planned.ts';
 import { planCopy, type CopyPlan } from './plan-copy.ts';
 
 const HOUR = 3_600_000;
@@ -48,7 +48,7 @@ describe('copying the change log', () => {
     const [first, second] = [await follow(9), await follow(8)];
     const dry = await copyChangeLog(stores.from, stores.to, which, { dryRun: true });
     expect([dry.objects, await idsIn(stores.to)]).toEqual([2, []]);
-    await copyPlanned(stores.from, stores.to, plan);
+    await copyPlannedSnapshots(stores.from, stores.to, plan);
     const carried: number[] = [];
     const done = await copyChangeLog(stores.from, stores.to, which, {
       onCopied: (size) => carried.push(size),
@@ -64,7 +64,7 @@ describe('copying the change log', () => {
   it('copies merged segments, and does not copy their parts again', async () => {
     const ids = [await follow(9), await follow(9), await follow(8)];
     await copyChangeLog(stores.from, stores.to, which);
-    await joinNow(stores.test.cluster);
+    await joinSegmentsNow(stores.test.cluster);
     const late = await follow(9);
     expect(await copyChangeLog(stores.from, stores.to, which)).toMatchObject({ objects: 2 });
     const there = async (): Promise<unknown> => [...new Set(await idsIn(stores.to))];
@@ -84,7 +84,7 @@ describe('copying the change log', () => {
         timeOfId(id),
         timeOfId(id),
       );
-    await copyChangeLog(stores.from, stores.to, { ...which, snapshots: [newId(ago(230)), newId(ago(200))] });
+    await copyChangeLog(stores.from, stores.to, { ...which, snapshots: [newTimestampedId(ago(230)), newTimestampedId(ago(200))] });
     expect(await idsIn(stores.to)).toEqual(ids.slice(1));
   });
 
@@ -103,7 +103,7 @@ describe('copying the change log', () => {
   it('warns once if the target rejects every segment', async () => {
     for (let each = 0; each < 20; each++) await follow(9 - each / 10);
     const put = (): Promise<never> => Promise.reject(new StorageError('storage.denied', 'nobody may'));
-    const to = { ...stores.to, storage: { ...boundStorage(stores.to.storage), put } };
+    const to = { ...stores.to, storage: { ...bindStorageMethods(stores.to.storage), put } };
     const warnings: string[] = [];
     await copyChangeLog(stores.from, to, which, { warn: (sentence) => warnings.push(sentence) });
     expect(warnings).toEqual(['the change log was not copied: nobody may']);

@@ -1,6 +1,6 @@
 import { putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
-import { copyPlanned } from './copy-planned.ts';
+import { copyPlannedSnapshots } from './copy-planned.ts';
 import { planCopy } from './plan-copy.ts';
 
 let stores: CopiedStores;
@@ -23,7 +23,7 @@ describe('copying several snapshots', () => {
     expect(planned).toMatchObject({ missing: ids(), present: [], failed: [] });
     const carried: number[] = [];
     const recorded: string[] = [];
-    const { copied } = await copyPlanned(stores.from, stores.to, planned, {
+    const { copied } = await copyPlannedSnapshots(stores.from, stores.to, planned, {
       onCopied: (bytes) => carried.push(bytes),
       onSnapshot: (snapshot) => recorded.push(snapshot),
     });
@@ -41,19 +41,19 @@ describe('copying several snapshots', () => {
   });
 
   it('copies a lost object of a snapshot that the target already has', async () => {
-    await copyPlanned(stores.from, stores.to, await plan());
+    await copyPlannedSnapshots(stores.from, stores.to, await plan());
     await stores.to.storage.delete(snapshots[1]!.names[0]!);
     const planned = await plan();
     expect(planned).toMatchObject({ missing: ids(), objects: 1 });
-    await copyPlanned(stores.from, stores.to, planned);
+    await copyPlannedSnapshots(stores.from, stores.to, planned);
     expect(await plan()).toMatchObject({ missing: [], objects: 0 });
   });
 
   it('copies an object that disappeared from the target after planning', async () => {
-    await copyPlanned(stores.from, stores.to, await plan(ids().slice(0, 1)));
+    await copyPlannedSnapshots(stores.from, stores.to, await plan(ids().slice(0, 1)));
     const planned = await plan();
     await stores.to.storage.delete(snapshots[0]!.names[0]!);
-    expect(await copyPlanned(stores.from, stores.to, planned)).toMatchObject({ copied: ids().slice(1) });
+    expect(await copyPlannedSnapshots(stores.from, stores.to, planned)).toMatchObject({ copied: ids().slice(1) });
     expect(await plan()).toMatchObject({ missing: [] });
   });
 
@@ -65,7 +65,7 @@ describe('copying several snapshots', () => {
     expect(planned.failed).toEqual([
       { snapshot: ids()[1], error: expect.objectContaining({ code: 'object.missing' }) as unknown },
     ]);
-    const { copied, failed } = await copyPlanned(stores.from, stores.to, planned);
+    const { copied, failed } = await copyPlannedSnapshots(stores.from, stores.to, planned);
     expect(copied).toEqual([ids()[0]]);
     expect(failed).toEqual([
       { snapshot: ids()[2], error: expect.objectContaining({ code: 'object.missing' }) as unknown },

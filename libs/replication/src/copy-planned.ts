@@ -38,7 +38,7 @@ interface CopiedSnapshots {
  *
  * @throws KlosetStoreError `store.incomplete`; StorageError; the signal's reason
  */
-export async function copyPlanned(
+export async function copyPlannedSnapshots(
   from: Store,
   to: Store,
   { cluster, missing, listing }: CopyPlan,
@@ -53,7 +53,7 @@ export async function copyPlanned(
     const needed = new Map<string, NeededObject>();
     const copied = new Map<string, Date>();
     const failed: FailedCopy[] = [];
-    const carried = (bytes: number): void => onCopied?.(bytes);
+    const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missing.length > 0) {
       await renewRootCopyIfDue(folder, listing);
       await copyConfigs(source, target, cluster, listing.configs, warn);
@@ -76,9 +76,9 @@ export async function copyPlanned(
         );
         look = spared;
         const { needed: needs, there, since } = spared;
-        const lost = await copyRequiredObjects(source, target, place, needs, lossMarkers, there, carried);
+        const lost = await copyRequiredObjects(source, target, place, needs, lossMarkers, there, reportCopiedBytes);
         await copyRecord(target, cluster, snapshot, record, recorded.has(snapshot));
-        if (!recorded.has(snapshot)) carried(record.bytes.length);
+        if (!recorded.has(snapshot)) reportCopiedBytes(record.bytes.length);
         for (const need of needs.needs) if (!lost.has(need)) needed.set(need.digest, need);
         copied.set(snapshot, since);
         onSnapshot?.(snapshot);

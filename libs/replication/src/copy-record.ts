@@ -8,7 +8,7 @@ import {
   type NeededObject,
   putObject,
   readObject,
-  readRecord,
+  parseSnapshotRecord,
   RECORD_BYTES,
   requireIntactConfig,
   snapshotName,
@@ -33,7 +33,7 @@ export async function readEncryptedRecord(
   const name = snapshotName(cluster, snapshot);
   return readObject(store, name, RECORD_BYTES, (bytes) => ({
     bytes,
-    needs: readRecord(bytes, name).needs,
+    needs: parseSnapshotRecord(bytes, name).needs,
   }));
 }
 
@@ -59,7 +59,7 @@ export async function copyRecord(
 
 function corruptRecordError(bytes: Uint8Array, name: string, to: Store): PipelineError | undefined {
   try {
-    readRecord(bytes, name);
+    parseSnapshotRecord(bytes, name);
     return undefined;
   } catch (error) {
     if (!isKlosetError(error)) throw error;

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import {
-  boundStorage,
+  bindStorageMethods,
   CONFIG,
   Crash,
   faultyStorage,
@@ -37,7 +37,7 @@ const copy = (snapshot: PutSnapshot, to: Store = stores.to, from: Store = stores
 const namesIn = async (store: Store) => [...(await readAllObjects(store.storage)).keys()];
 const over = (store: Store, changes: Partial<Storage>): Store => ({
   ...store,
-  storage: { ...boundStorage(store.storage), ...changes },
+  storage: { ...bindStorageMethods(store.storage), ...changes },
 });
 
 /** Replaces an object with modified bytes. */

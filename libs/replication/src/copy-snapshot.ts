@@ -68,13 +68,13 @@ export async function copySnapshot(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    return await copyTo(source, target, which, options);
+    return await copyObjectsAndRecord(source, target, which, options);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
 }
 
-async function copyTo(
+async function copyObjectsAndRecord(
   from: Store,
   to: Store,
   { cluster, snapshot }: SnapshotPlace,
@@ -102,16 +102,16 @@ async function copyTo(
   const recordBytes = isThere ? 0 : record.bytes.length;
   const expectedBytes = missing.reduce((sum, { size }) => sum + size, recordBytes);
   const done = { objects: 0, bytes: 0 };
-  const carried = (bytes: number): void => {
+  const reportCopiedBytes = (bytes: number): void => {
     done.objects++;
     done.bytes += bytes;
     progress?.({ ...done, expectedBytes });
   };
   if (missing.length > 0) await renewRootCopyIfDue(target, listing);
-  const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, there, carried);
+  const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, there, reportCopiedBytes);
   await copyConfigs(from, to, cluster, listing.configs, warn);
   await copyRecord(to, cluster, snapshot, record, isThere);
-  if (!isThere) carried(recordBytes);
+  if (!isThere) reportCopiedBytes(recordBytes);
   const carriedNeeds = needs.filter((need) => !lost.has(need));
   if (done.objects > 0) {
     await requireComplete(target, snapshot, carriedNeeds, { since, again: RETRY_ADVICE, ...waiting });
@@ -119,6 +119,6 @@ async function copyTo(
   }
   const present = carriedNeeds.length + 1 - done.objects;
   const ofCluster = { cluster, snapshots: [...listing.snapshots, snapshot] };
-  await copyChangeLog(from, to, ofCluster, { signal, warn, onCopied: carried });
+  await copyChangeLog(from, to, ofCluster, { signal, warn, onCopied: reportCopiedBytes });
   return { ...done, present };
 }

@@ -1,7 +1,7 @@
 export { copyChangeLog } from './copy-change-log.ts';
-export { copyPlanned } from './copy-planned.ts';
+export { copyPlannedSnapshots } from './copy-planned.ts';
 export { copySnapshot } from './copy-snapshot.ts';
-export { copyKeyFiles, createStoreLike, haveSameKeys, type StoreLike } from './key-files.ts';
+export { copyKeyFiles, createStoreWithCopiedKeys, haveSameKeys, type StoreLike } from './key-files.ts';
 export { type CopyPlan, type FailedCopy, planCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';
 export { reencryptChangeLog } from './reencrypt-change-log.ts';
 export { reencryptSnapshot } from './reencrypt-snapshot.ts';

@@ -10,9 +10,9 @@ import {
   STORE_FILE,
   wrapBundle,
 } from '@etcd-kloset/kloset';
-import { boundStorage, makeTestStore } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, makeTestStore } from '@etcd-kloset/pipeline/testing';
 import { type CopiedStores, makeCopiedStores, readAllObjects } from './spec-support/copied-stores.ts';
-import { copyKeyFiles, createStoreLike } from './key-files.ts';
+import { copyKeyFiles, createStoreWithCopiedKeys } from './key-files.ts';
 
 let stores: CopiedStores;
 beforeEach(async () => (stores = await makeCopiedStores()));
@@ -40,7 +40,7 @@ describe('a store that is created with the keys of another', () => {
     const empty = await makeTestStore();
     const like = async (warnings: string[]) => {
       for (const name of (await readAllObjects(empty.storage)).keys()) await empty.storage.delete(name);
-      return createStoreLike(empty.storage, stores.from, (sentence) => warnings.push(sentence));
+      return createStoreWithCopiedKeys(empty.storage, stores.from, (sentence) => warnings.push(sentence));
     };
     const warnings: string[] = [];
     expect((await like(warnings)).keyFiles).toEqual([expect.stringMatching(/^owner-/)]);
@@ -58,9 +58,9 @@ describe('a store that is created with the keys of another', () => {
     const { storage } = stores.to;
     for (const name of (await readAllObjects(storage)).keys()) await storage.delete(name);
     const like = (whenStoreFile: () => Promise<unknown>) =>
-      createStoreLike(
+      createStoreWithCopiedKeys(
         {
-          ...boundStorage(storage),
+          ...bindStorageMethods(storage),
           put: async (name, parts) => {
             if (name === STORE_FILE) await whenStoreFile();
             return storage.put(name, parts);

@@ -8,7 +8,7 @@ import {
   type KeyFile,
   KEYS_PREFIX,
   KlosetStoreError,
-  parseName,
+  parseObjectName,
   putObject,
   readObject,
   parseRemovalMarkerName,
@@ -48,18 +48,18 @@ export async function copyKeyFiles(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const isMeant = (name: string): boolean => which === 'all' || epochOfKeyFile(name) !== undefined;
-    const there = (await keyFileNames(target.storage)).filter(isMeant);
-    const ours = (await keyFileNames(source.storage)).filter(isMeant);
+    const shouldCopy = (name: string): boolean => which === 'all' || epochOfKeyFile(name) !== undefined;
+    const there = (await keyFileNames(target.storage)).filter(shouldCopy);
+    const ours = (await keyFileNames(source.storage)).filter(shouldCopy);
     const carried: string[] = [];
     const damaged: string[] = [];
     const marks = [...ours, ...there];
-    const isMark = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
-    const wanted = [...ours.filter(isMark), ...withoutRemovedKeyFiles(ours, marks)];
+    const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
+    const wanted = [...ours.filter(isRemovalMarker), ...withoutRemovedKeyFiles(ours, marks)];
     for (const name of wanted.filter((each) => !there.includes(each))) {
       try {
         await target.storage.put(KEYS_PREFIX + name, await readKeyFile(source, name));
-        if (isMark(name)) continue;
+        if (isRemovalMarker(name)) continue;
         await copyEpochAnnouncement(source, target, name);
         carried.push(name);
       } catch (error) {
@@ -69,7 +69,7 @@ export async function copyKeyFiles(
     }
     return {
       carried,
-      onlyThere: there.filter((each) => !isMark(each) && !ours.includes(each)),
+      onlyThere: there.filter((each) => !isRemovalMarker(each) && !ours.includes(each)),
       damaged,
     };
   } catch (error) {
@@ -105,7 +105,7 @@ export interface StoreLike {
  * @param warn receives a warning for each corrupt key file, which is skipped
  * @throws KlosetStoreError `store.exists`, and `key.unreadable` if no key file is intact; StorageError
  */
-export async function createStoreLike(
+export async function createStoreWithCopiedKeys(
   storage: Storage,
   like: Store,
   warn: (sentence: string) => void,
@@ -144,7 +144,7 @@ const MAX_KEY_FILE_BYTES = 1024 * 1024;
 async function keyFileNames(storage: Storage): Promise<string[]> {
   const names: string[] = [];
   for await (const { name } of storage.list(KEYS_PREFIX)) {
-    if (parseName(name).kind === 'key') names.push(name.slice(KEYS_PREFIX.length));
+    if (parseObjectName(name).kind === 'key') names.push(name.slice(KEYS_PREFIX.length));
   }
   return names;
 }

@@ -11,7 +11,7 @@ import { abortableStore, preferAbortReason, PipelineError } from '@etcd-kloset/p
 import { readEncryptedRecord } from './copy-record.ts';
 import { requireSameKeys } from './key-files.ts';
 import { findRequiredObjects, readLossMarkers } from './required-objects.ts';
-import { targetObjects } from './target-objects.ts';
+import { createTargetObjectIndex } from './target-objects.ts';
 
 /** How many records are read at once. Their sizes are not known in advance, so there is no byte limit. */
 const RECORDS = { atOnce: 8 };
@@ -59,13 +59,13 @@ export async function planCopy(
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
     const listing = await listCluster({ store: target, id: cluster });
-    return await planWith(source, target, cluster, snapshots, listing);
+    return await planCopyFromListing(source, target, cluster, snapshots, listing);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
 }
 
-async function planWith(
+async function planCopyFromListing(
   from: Store,
   to: Store,
   cluster: string,
@@ -74,7 +74,7 @@ async function planWith(
 ): Promise<CopyPlan> {
   const recorded = new Set(listing.snapshots);
   const lossMarkers = await readLossMarkers(from, cluster);
-  const there = targetObjects(to, cluster, listing, lossMarkers.replaced);
+  const there = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
   /** Each object is copied once, however many snapshots need it. */
   const toCopy = new Map<string, NeededObject>();
   const missing: string[] = [];
@@ -82,7 +82,7 @@ async function planWith(
   const failed: FailedCopy[] = [];
   let records = 0;
   let bytes = 0;
-  const look = async (snapshot: string): Promise<void> => {
+  const planSnapshot = async (snapshot: string): Promise<void> => {
     const record = await readEncryptedRecord(from, cluster, snapshot);
     const { needs: all } = await findRequiredObjects(
       from,
@@ -105,7 +105,7 @@ async function planWith(
   };
   await forEachConcurrently(snapshots, RECORDS, async (snapshot) => {
     try {
-      await look(snapshot);
+      await planSnapshot(snapshot);
     } catch (error) {
       rethrowUnlessSnapshotError(error);
       failed.push({ snapshot, error });

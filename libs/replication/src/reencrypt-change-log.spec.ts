@@ -2,16 +2,16 @@ import {
   chunkName,
   type Cluster,
   clusterByName,
-  credentialRing,
+  createCredentialRing,
   decodeRowsPayload,
   issueWriterCredential,
   listSegments,
-  newId,
+  newTimestampedId,
   openChunk,
   putSegment,
   readSegment,
 } from '@etcd-kloset/kloset';
-import { joinNow } from '@etcd-kloset/kloset/testing';
+import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { makeTestStore, encodeRow, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { reencryptChangeLog } from './reencrypt-change-log.ts';
 
@@ -55,11 +55,11 @@ describe('the change log in a store with other keys', () => {
       return putSegment(from!.cluster, stretch as Parameters<typeof putSegment>[1], rows, new Date());
     };
     const ids = [await follow(1), await follow(3)];
-    await joinNow(from!.cluster);
+    await joinSegmentsNow(from!.cluster);
     ids.push(await follow(5));
-    const writer = credentialRing(issueWriterCredential(to!.bundle));
+    const writer = createCredentialRing(issueWriterCredential(to!.bundle));
     const target = clusterByName(to!.cluster.store, writer, 'prod');
-    const snapshots = [newId(new Date())];
+    const snapshots = [newTimestampedId(new Date())];
     expect(await reencryptChangeLog(from!.cluster, target, snapshots, { dryRun: true })).toMatchObject({
       objects: 3,
     });

@@ -52,7 +52,7 @@ export async function reencryptChangeLog(
           warn?.(`part of the change log was not copied: ${head.id} is corrupt`);
           return;
         }
-        if (!dryRun) await putSegment(target, head, rawRows(source, head, chunk), timeOfId(head.id), head.id);
+        if (!dryRun) await putSegment(target, head, decryptSegmentRows(source, head, chunk), timeOfId(head.id), head.id);
         done.objects++;
         done.bytes += chunk.length;
         if (!dryRun) onCopied?.(chunk.length);
@@ -66,7 +66,7 @@ export async function reencryptChangeLog(
 }
 
 /** Decrypts a segment's chunk into the raw rows that `putSegment` takes. */
-function rawRows(
+function decryptSegmentRows(
   { ring, id: cluster }: Cluster,
   { digest }: StoredSegment,
   chunk: Uint8Array,

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { credentialRing, issueWriterCredential, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { createCredentialRing, issueWriterCredential, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
 import { openSnapshot, readAttachments, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
-  bboltFile,
-  etcdFile,
+  buildBboltFile,
+  buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
   Scratch,
@@ -27,7 +27,7 @@ let newer: SnapshotSummary;
 beforeAll(async () => {
   scratch = new Scratch();
   [here, there] = [await makeTestStore(), await makeTestStore()];
-  const attach = scratch.named('config.yaml', Buffer.from('encryption: none'));
+  const attach = scratch.writeNamedFile('config.yaml', Buffer.from('encryption: none'));
   older = await importWrites(writes(900), TIMES[0]!, [attach]);
   newer = await importWrites(writes(1000), TIMES[1]!);
 });
@@ -38,7 +38,7 @@ afterAll(async () => {
 });
 
 function importWrites(rows: readonly Write[], time: string, attach?: readonly string[]) {
-  return importBytes(etcdFile(rows), time, attach);
+  return importBytes(buildEtcdFile(rows), time, attach);
 }
 
 function importBytes(bytes: Buffer, time: string, attach?: readonly string[]): Promise<SnapshotSummary> {
@@ -46,7 +46,7 @@ function importBytes(bytes: Buffer, time: string, attach?: readonly string[]): P
     store: here.cluster.store,
     ring: here.ring,
     cluster: 'prod',
-    file: scratch.named(`${time}.db`, bytes),
+    file: scratch.writeNamedFile(`${time}.db`, bytes),
     time: new Date(time),
     labels: { team: 'blue' },
     skipHashCheck: true,
@@ -60,7 +60,7 @@ const reseal = (snapshot: OpenedSnapshot, options: Partial<ReencryptOptions> = {
   reencryptSnapshot({
     snapshot,
     to: there.cluster.store,
-    ring: credentialRing(issueWriterCredential(there.bundle)),
+    ring: createCredentialRing(issueWriterCredential(there.bundle)),
     ...options,
   });
 
@@ -101,7 +101,7 @@ describe('a snapshot that is re-encrypted for a store with other keys', () => {
 
   it('stays opaque if it was opaque', async () => {
     const odd = [[Buffer.from('no revision'), Buffer.from('x')]] as const;
-    const opaque = await importBytes(bboltFile({ ...OTHER_BUCKETS, key: odd }), '2026-05-01T02:00:00Z');
+    const opaque = await importBytes(buildBboltFile({ ...OTHER_BUCKETS, key: odd }), '2026-05-01T02:00:00Z');
     expect(opaque.encoding).toBe('opaque');
     const copy = await reseal(await open(opaque));
     expect(copy).toMatchObject({

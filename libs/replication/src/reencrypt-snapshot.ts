@@ -16,7 +16,7 @@ import {
   createBackupThreads,
   commitDraft,
   type Intake,
-  localSink,
+  createLocalSink,
   makeDraft,
   StreamIntake,
   type Verdict,
@@ -71,7 +71,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       ring.idKey(cluster.id, ring.epoch),
     );
     intake = taken;
-    const sink = localSink(cluster, threads);
+    const sink = createLocalSink(cluster, threads);
     const { draft, loadTable } = await makeDraft({
       ...options,
       warn,

@@ -1,8 +1,8 @@
 import { chunkName, markerName, putMarker, type Store } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
-import { boundStorage, putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
-import { copyPlanned } from './copy-planned.ts';
+import { copyPlannedSnapshots } from './copy-planned.ts';
 import { copySnapshot } from './copy-snapshot.ts';
 import { planCopy } from './plan-copy.ts';
 
@@ -128,7 +128,7 @@ describe('a copy to a repaired store', () => {
       await replace(stores.to);
       const planned = await plan();
       expect(planned).toMatchObject({ missing: [first.id, second.id], failed: [] });
-      expect(await copyPlanned(stores.from, stores.to, planned)).toMatchObject({ failed: [] });
+      expect(await copyPlannedSnapshots(stores.from, stores.to, planned)).toMatchObject({ failed: [] });
       expect(await isSame(lost)).toBe(true);
       expect(await plan()).toMatchObject({ missing: [], failed: [] });
     },
@@ -139,7 +139,7 @@ describe('a copy to a repaired store', () => {
     async (how) => {
       await change(stores.to, lost, how);
       await giveUp(stores.to);
-      await copyPlanned(stores.from, stores.to, await plan());
+      await copyPlannedSnapshots(stores.from, stores.to, await plan());
       expect(await isSame(lost)).toBe(true);
     },
   );
@@ -148,7 +148,7 @@ describe('a copy to a repaired store', () => {
     await change(stores.to, lost, 'cut off');
     await replace(stores.to);
     const remove = (name: string) => Promise.reject(new StorageError('storage.denied', `${name} stays`));
-    const to = { ...stores.to, storage: { ...boundStorage(stores.to.storage), delete: remove } };
+    const to = { ...stores.to, storage: { ...bindStorageMethods(stores.to.storage), delete: remove } };
     await copy(second, stores.from, to);
     expect([...(await readAllObjects(stores.to.storage)).keys()]).toContain(second.names.at(-1));
   });

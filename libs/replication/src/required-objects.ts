@@ -8,7 +8,7 @@ import {
   MAX_MARKER_BYTES,
   type NeededObject,
   applyReplacementsToNeeds,
-  parseName,
+  parseObjectName,
   putObject,
   readObject,
   readUnverifiedReplacements,
@@ -17,7 +17,7 @@ import {
   findStillLost,
   type Store,
 } from '@etcd-kloset/kloset';
-import { copyObjects, targetObjects, type TargetObjects } from './target-objects.ts';
+import { copyObjects, createTargetObjectIndex, type TargetObjects } from './target-objects.ts';
 
 /** The markers with which repairs recorded losses in the source store. */
 interface LossMarkers {
@@ -35,7 +35,7 @@ export async function readLossMarkers(
   const listMarkerIds = async (of: 'replaced' | 'incomplete'): Promise<string[]> => {
     const ids: string[] = [];
     for await (const { name } of from.storage.list(`${clusterPrefix(cluster)}${of}/`, { signal })) {
-      const { kind, id } = parseName(name);
+      const { kind, id } = parseObjectName(name);
       if (kind === of) ids.push(id);
     }
     return ids;
@@ -94,7 +94,7 @@ export async function findRequiredObjects(
     needs: absent,
     replaced: marks.replaced,
   });
-  const isAsGood = ({ digest }: NeededObject): boolean =>
+  const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
     replacements.has(digest) &&
     theirs.has(digest) &&
     replacementRows(theirs.get(digest)!) >= replacementRows(replacements.get(digest)!);
@@ -110,7 +110,7 @@ export async function findRequiredObjects(
           ),
         )
       : new Set();
-  const wanted = needs.filter((need) => there.has(need) || !(isAsGood(need) || gone.has(need.digest)));
+  const wanted = needs.filter((need) => there.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)));
   return {
     ...applyReplacementsToNeeds(wanted, replacements),
     isDispensable: ({ digest }) => isIncomplete || theirs.has(digest),
@@ -131,7 +131,7 @@ export async function listTarget(
   options: PruneWaitOptions,
 ): Promise<TargetListing> {
   const seen = await listReusableObjects({ store: to, id: cluster }, options);
-  return { ...seen, there: targetObjects(to, cluster, seen.listing, lossMarkers.replaced) };
+  return { ...seen, there: createTargetObjectIndex(to, cluster, seen.listing, lossMarkers.replaced) };
 }
 
 /**
@@ -151,7 +151,7 @@ export async function protectRequiredObjects(
   const target = { store: to, id: place.cluster };
   const seen = await protectFromPrune(target, look, [...needs, ...needed.needs], options);
   if (seen === look) return { ...look, needed };
-  const there = targetObjects(to, place.cluster, seen.listing, lossMarkers.replaced);
+  const there = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
   return { ...seen, there, needed: await findRequiredObjects(from, to, place, needs, lossMarkers, there) };
 }
 

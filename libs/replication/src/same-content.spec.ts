@@ -1,6 +1,6 @@
 import { type HashAnswer } from '@etcd-kloset/kloset';
 import { hashKV, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
-import { etcdFile, sampleSummary, scan, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, sampleSummary, scanInSlices, Scratch } from '@etcd-kloset/pipeline/testing';
 import { deriveCopyVerdict, requireSameContent } from './reencrypt-snapshot.ts';
 
 const REVISION = 29;
@@ -10,7 +10,7 @@ let hash: number;
 beforeAll(() => {
   scratch = new Scratch();
   const writes = Array.from({ length: 20 }, (_, i) => ({ main: 10 + i, key: `/k/${i % 5}`, value: `${i}` }));
-  const { analysis } = scan(scratch, etcdFile(writes));
+  const { analysis } = scanInSlices(scratch, buildEtcdFile(writes));
   if (!analysis.decoded) throw new Error(analysis.reason);
   rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
   [hash] = hashKV(rows, REVISION, [5]) as [number];

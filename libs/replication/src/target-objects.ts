@@ -36,7 +36,7 @@ export interface TargetObjects {
 const CHECK_LIMITS = { atOnce: 4 };
 
 /** @param doubtful the digests of objects that are marked as lost in the source */
-export function targetObjects(
+export function createTargetObjectIndex(
   to: Store,
   cluster: string,
   listing: ClusterListing,

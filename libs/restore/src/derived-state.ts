@@ -51,7 +51,7 @@ export async function computeDerivedState(
   let nameless = 0;
   await forEachKeyRow(snapshot, loadTable, (rows, row, chunk) => {
     const key = rows.userKey(row);
-    leases.take(key ?? NO_KEY, rows.lease(row));
+    leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // An empty row without a key comes from a revision bump, and does not count.
     if (key === undefined && rows.valueSize(row) > 0) nameless++;
     if (key === undefined || rows.main(row) > upTo) markLive(uses[chunk]!, row, 0);
@@ -65,6 +65,6 @@ export async function computeDerivedState(
   return {
     // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
     rowChunks: nameless === 0 ? uses.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
-    leases: leases.rows(below !== undefined),
+    leases: leases.buildLeaseRows(below !== undefined),
   };
 }

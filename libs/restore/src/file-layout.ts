@@ -1,6 +1,6 @@
 import { type BoltPlan, BoltPlanner } from '@etcd-kloset/bbolt';
 import {
-  liveRows,
+  iterateLiveRows,
   type LoadTable,
   type PlainBucket,
   type PlainBucketRow,
@@ -79,20 +79,20 @@ export async function planFileLayout(
     const { name } = bucket;
     let { rows } = bucket;
     planner.startBucket(name, bucket.sequence);
-    for (const status of [backedUp, written]) status.bucket(name);
+    for (const status of [backedUp, written]) status.addBucket(name);
     if (isKeyBucket(name)) {
       const planned = await totalKeyRows(map.rowChunks, loadTable, planner);
       const found = whole === undefined ? planned : await totalKeyRows(whole.map.rowChunks, loadTable);
       total = found.count;
-      backedUp.crc(found.crc, found.bytes);
-      written.crc(planned.crc, planned.bytes);
+      backedUp.addRowByCrc(found.crc, found.bytes);
+      written.addRowByCrc(planned.crc, planned.bytes);
       last = planned.lastMain;
       // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
       const end = below === undefined ? last : Math.max(last, summary.revision);
       if (bumpRevision !== 0) bumped = bumpedRevision(end, bumpRevision);
       if (bumped !== undefined || end > last) rows = [bumpedRow(bumped ?? end)];
     } else {
-      for (const { key, value } of rows) backedUp.row(key, value);
+      for (const { key, value } of rows) backedUp.addRow(key, value);
       // `bumped` is already set here, because the bucket `meta` sorts after `key`.
       const compacted = bumped ?? findLaterCompactRevision(snapshot);
       if (compacted !== undefined && isMetaBucket(name)) rows = withScheduledCompaction(rows, compacted);
@@ -100,8 +100,8 @@ export async function planFileLayout(
       if (below !== undefined && isAuthBucket(name)) rows = [];
     }
     for (const { key, value } of rows) {
-      planner.row(key.length, value.length);
-      written.row(key, value);
+      planner.addRow(key.length, value.length);
+      written.addRow(key, value);
     }
     buckets.push({ name, rows });
   }
@@ -143,13 +143,13 @@ async function totalKeyRows(
 ): Promise<RowTotals> {
   const rows = new StatusHash();
   const found = { count: 0, bytes: 0, lastMain: 0 };
-  for await (const { count, main, tombstone, length, crc } of liveRows(chunks, loadTable)) {
+  for await (const { count, main, tombstone, length, crc } of iterateLiveRows(chunks, loadTable)) {
     for (let i = 0; i < count; i++) {
       const keySize = tombstone[i] === 1 ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
       const size = length[i]!;
       if (size < keySize) throw rowMismatchError('of its rows', i);
-      planner?.row(keySize, size - keySize);
-      rows.crc(crc[i]!, size);
+      planner?.addRow(keySize, size - keySize);
+      rows.addRowByCrc(crc[i]!, size);
       found.bytes += size;
       found.count++;
       found.lastMain = main[i]!;

@@ -24,7 +24,7 @@ export {
   planDataDir,
   planFileRestore,
   requireCompatibleTool,
-  restoreChoices,
+  resolveRestoreOptions,
 } from './data-dir/plan-data-dir.ts';
 export {
   type DatabaseFile,
@@ -91,7 +91,7 @@ export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-
 export { planRestoredFile } from './restored-bytes.ts';
 export { restoredHashKV } from './restored-hash-kv.ts';
 export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './safe-bump.ts';
-export { spooledParts } from './spooled-parts.ts';
+export { streamThroughSpool } from './spooled-parts.ts';
 export { type SnapshotStream, streamOpened, type StreamOptions, streamSnapshot } from './stream-snapshot.ts';
 export {
   AWS_LIST,
@@ -115,4 +115,4 @@ export {
   type ThawPlan,
   type WantedChunks,
 } from './thaw/thaw-plan.ts';
-export { type AskedThaw, requireThawable, thaw, waitThawed } from './thaw/thaw.ts';
+export { type AskedThaw, requireThawable, thaw, waitUntilThawed } from './thaw/thaw.ts';

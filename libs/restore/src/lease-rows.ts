@@ -50,14 +50,14 @@ export class KeyLeases {
   }
 
   /** Must be called for each row, in revision order. */
-  take(key: Uint8Array, lease: bigint): void {
+  recordKeyLease(key: Uint8Array, lease: bigint): void {
     if (lease !== 0n) this.#used.add(lease);
     if (lease === 0n || this.#inSnapshot.has(lease)) this.#missing.delete(key);
     else this.#missing.set(key, [lease, Buffer.from(key).toString('latin1')]);
   }
 
   /** @param onlyUsed leaves out the snapshot's leases that none of these keys used */
-  rows(onlyUsed: boolean): LeaseRows {
+  buildLeaseRows(onlyUsed: boolean): LeaseRows {
     const rows = this.#snapshotRows.filter(({ key }) => !onlyUsed || this.#used.has(decodeLeaseId(key)));
     const missing = Map.groupBy(this.#missing.values(), ([lease]) => lease);
     const guessed: GuessedLease[] = [];
@@ -92,10 +92,10 @@ function decodeLeaseId(key: Uint8Array): bigint {
 
 /** leasepb.Lease: 1 ID, 2 TTL, both varints. */
 function leaseValue(lease: bigint, seconds: number): Buffer {
-  return Buffer.from([0x08, ...varint(lease), 0x10, ...varint(BigInt(seconds))]);
+  return Buffer.from([0x08, ...encodeVarint(lease), 0x10, ...encodeVarint(BigInt(seconds))]);
 }
 
-function varint(value: bigint): number[] {
+function encodeVarint(value: bigint): number[] {
   const bytes: number[] = [];
   let rest = value;
   for (; rest > 0x7fn; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);

@@ -4,13 +4,13 @@ import {
   findSnapshot,
   type KeyRing,
   KlosetStoreError,
-  liveRows,
+  iterateLiveRows,
   markLive,
   resolveSnapshot,
   readSummary,
   type SnapshotSummary,
   type Store,
-  tableReader,
+  createTableLoader,
   withLiveMap,
   readSegmentHeaders,
   readSegmentsAfter,
@@ -18,7 +18,7 @@ import {
   type StoredSegment,
   timeOfId,
 } from '@etcd-kloset/kloset';
-import { createYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
 import { collectLeaseTtls, replayChangeLog, verifyRestorePoint } from '@etcd-kloset/change-log';
 
 /**
@@ -177,10 +177,10 @@ export async function deriveSnapshotAtRevision(
   requireRevisionInSnapshot(summary, revision);
   if (revision === revisionRange(summary).to) return snapshot;
   const uses = createChunkUses(map.rowChunks);
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   let total = 0;
   let last = 0;
-  reading: for await (const block of liveRows(map.rowChunks, tableReader(cluster, map.tables))) {
+  reading: for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       if (block.main[i]! > revision) break reading;

@@ -35,12 +35,12 @@ export class PipelinedFileWriter {
   /** Waits until everything is on disk. */
   async finish(): Promise<void> {
     await this.#write();
-    await this.settle();
+    await this.waitForPendingIo();
     await this.#handle.sync();
   }
 
   /** Waits for the pending write and flush. @throws the first of their errors */
-  async settle(): Promise<void> {
+  async waitForPendingIo(): Promise<void> {
     const results = await Promise.allSettled([this.#writing, this.#flushing]);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

@@ -95,7 +95,7 @@ async function writeRestoredFile(
     const { sha256 } = step.value;
     return { file, size: writes.bytes, sha256, statusHash, revision, bumpRevision, leasesMade, verification };
   } catch (error) {
-    await writes?.settle().catch(() => undefined);
+    await writes?.waitForPendingIo().catch(() => undefined);
     await handle?.close().catch(() => undefined);
     await unlink(partial).catch(() => undefined);
     throw outputError(file, error);

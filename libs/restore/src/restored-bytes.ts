@@ -6,15 +6,15 @@ import {
   decodeBucketsPayload,
   type DecodedRows,
   decodeRowsPayload,
-  liveRows,
+  iterateLiveRows,
   type LoadTable,
   type PlainBucket,
   rowMismatchError,
-  tableReader,
+  createTableLoader,
 } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import {
-  chunkOpener,
+  createChunkOpener,
   type ChunkWork,
   type DigestedStream,
   type OpenedChunk,
@@ -82,7 +82,7 @@ export async function planRestoredFile(
       { advice: 'Choose another snapshot.', context: { snapshot: snapshot.summary.id } },
     );
   }
-  const loadTable = tableReader(snapshot.cluster, snapshot.map.tables);
+  const loadTable = createTableLoader(snapshot.cluster, snapshot.map.tables);
   return snapshot.summary.encoding === 'opaque'
     ? planOpaqueFile(snapshot, work, loadTable)
     : planFileFromRows(snapshot, work, loadTable, bumpRevision);
@@ -97,7 +97,7 @@ async function planFileFromRows(
   const { summary } = snapshot;
   // Start the hash now, so that its thread starts up while the layout is computed.
   const digest = work.startDigest(summary.stream.bytes);
-  const open = chunkOpener(snapshot, work);
+  const open = createChunkOpener(snapshot, work);
   const others: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
     const chunk = await open(digest);
@@ -113,31 +113,31 @@ async function planFileFromRows(
   const laidOut = await planFileLayout({ ...snapshot, map }, others, leases?.rows, loadTable, bumpRevision);
   const { plan, buckets, statusHash, revision } = laidOut;
 
-  async function* parts(): AsyncGenerator<Buffer, RestoredDigest> {
+  async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
     const output = new DigestedParts(digest);
-    const writer = new BoltWriter(plan, output.add, output.memory);
+    const writer = new BoltWriter(plan, output.add, output.nextBuffer);
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
       if (isKeyBucket(name)) {
         const chunks = new RowChunks(map.rowChunks, open, decodeChunk, releaseChunk, snapshot.held);
-        for await (const block of liveRows(map.rowChunks, loadTable)) {
+        for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
             const chunk = block.chunk[i]!;
-            const decoded = chunks.ready(chunk) ?? (await chunks.load(chunk));
-            if (!placeRow(writer, decoded, block.index[i]!, block.length[i]!, block.crc[i]!))
+            const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
+            if (!writeAndVerifyRow(writer, decoded, block.index[i]!, block.length[i]!, block.crc[i]!))
               throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
-            chunks.rowTaken(chunk);
-            if (output.isFull) yield* output.give();
+            chunks.markRowConsumed(chunk);
+            if (output.isFull) yield* output.drain();
           }
         }
       }
       for (const { key, value } of rows) {
-        writer.row(key, value);
-        if (output.isFull) yield* output.give();
+        writer.writeRow(key, value);
+        if (output.isFull) yield* output.drain();
       }
     }
     writer.finish();
-    yield* output.giveAll();
+    yield* output.drainAll();
     const { trailer, sha256 } = await digest.finish();
     yield Buffer.from(trailer);
     return { sha256 };
@@ -148,7 +148,7 @@ async function planFileFromRows(
     revision,
     leasesMade: leases?.made ?? 0,
     guessedLeases: leases?.guessed ?? [],
-    parts,
+    parts: generateFileParts,
   };
 }
 
@@ -184,11 +184,11 @@ function releaseChunk({ index, values }: OpenedChunk): void {
  *
  * @returns false if the row does not match the table
  */
-function placeRow(writer: BoltWriter, rows: DecodedRows, row: number, size: number, crc: number): boolean {
+function writeAndVerifyRow(writer: BoltWriter, rows: DecodedRows, row: number, size: number, crc: number): boolean {
   if (row >= rows.count || rows.size(row) !== size) return false;
   const keySize = rows.keySize(row);
   let isRight = false;
-  writer.place(keySize, size - keySize, (out, at) => {
+  writer.writeRowInPlace(keySize, size - keySize, (out, at) => {
     rows.write(row, out, at);
     isRight = crc32c(out.subarray(at, at + size)) === crc;
   });
@@ -197,17 +197,17 @@ function placeRow(writer: BoltWriter, rows: DecodedRows, row: number, size: numb
 
 function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: LoadTable): RestoredFile {
   const { summary, map } = snapshot;
-  async function* parts(): AsyncGenerator<Buffer, RestoredDigest> {
+  async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
     const digest = createHash('sha256');
-    const chunks = new RowChunks(map.rowChunks, chunkOpener(snapshot, work), ({ index, values }) =>
+    const chunks = new RowChunks(map.rowChunks, createChunkOpener(snapshot, work), ({ index, values }) =>
       decodeBlocksPayload(index, values),
     );
     let position = 0;
-    for await (const block of liveRows(map.rowChunks, loadTable)) {
+    for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
       for (let i = 0; i < block.count; i++) {
         const chunk = block.chunk[i]!;
         const row = block.index[i]!;
-        const decoded = chunks.ready(chunk) ?? (await chunks.load(chunk));
+        const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
         const found = decoded[row];
         if (found === undefined || found.number !== block.main[i] || found.number * BLOCK_SIZE !== position) {
           throw rowMismatchError(map.rowChunks[chunk]!.digest, row);
@@ -215,7 +215,7 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
         const bytes = Buffer.from(found.bytes);
         digest.update(bytes);
         position += bytes.length;
-        chunks.rowTaken(chunk);
+        chunks.markRowConsumed(chunk);
         yield bytes;
       }
     }
@@ -226,7 +226,7 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
     return yield* emitTrailer(digest);
   }
   const { statusHash, revision } = summary;
-  return { size: summary.stream.bytes + 32, statusHash, revision, leasesMade: 0, guessedLeases: [], parts };
+  return { size: summary.stream.bytes + 32, statusHash, revision, leasesMade: 0, guessedLeases: [], parts: generateFileParts };
 }
 
 /** Yields the trailer: the SHA-256 of all preceding bytes. */
@@ -250,7 +250,7 @@ class DigestedParts {
   }
 
   /** Returns a buffer for the next part. */
-  readonly memory = (): Uint8Array => new Uint8Array(this.#free.pop() ?? new ArrayBuffer(BATCH_BYTES));
+  readonly nextBuffer = (): Uint8Array => new Uint8Array(this.#free.pop() ?? new ArrayBuffer(BATCH_BYTES));
 
   /** Adds the next part, which must be in a buffer from `memory`. */
   readonly add = (bytes: Uint8Array): void => {
@@ -265,7 +265,7 @@ class DigestedParts {
     return this.#digesting.length > this.#digest.lag;
   }
 
-  async *give(most = this.#digest.lag): AsyncGenerator<Buffer> {
+  async *drain(most = this.#digest.lag): AsyncGenerator<Buffer> {
     while (this.#digesting.length > most) {
       const { buffer, byteOffset, length } = await this.#digesting.shift()!;
       yield Buffer.from(buffer, byteOffset, length);
@@ -274,7 +274,7 @@ class DigestedParts {
     }
   }
 
-  giveAll(): AsyncGenerator<Buffer> {
-    return this.give(0);
+  drainAll(): AsyncGenerator<Buffer> {
+    return this.drain(0);
   }
 }

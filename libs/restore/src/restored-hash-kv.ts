@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { tmpdir } from 'node:os';
-import { liveRows, rowMismatchError, tableReader } from '@etcd-kloset/kloset';
+import { iterateLiveRows, rowMismatchError, createTableLoader } from '@etcd-kloset/kloset';
 import {
   CRC,
   crc32c,
@@ -19,8 +19,8 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import {
-  createYielder,
-  chunkReader,
+  createEventLoopYielder,
+  createChunkReader,
   runWithYields,
   type OpenedSnapshot,
   PipelineError,
@@ -84,18 +84,18 @@ async function gatherRows(
   signal: AbortSignal | undefined,
 ): Promise<number> {
   const { cluster, map } = snapshot;
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   const hashes = new RowChunks(
     map.rowChunks,
-    chunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
+    createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
     (opened) => opened.hashes,
   );
   let lastMain = 0;
-  for await (const block of liveRows(map.rowChunks, tableReader(cluster, map.tables))) {
+  for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
-      const ofChunk = hashes.ready(chunk) ?? (await hashes.load(chunk));
+      const ofChunk = hashes.getIfDecoded(chunk) ?? (await hashes.load(chunk));
       if (block.index[i]! * 2 >= ofChunk.length)
         throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
       const { batch, index } = log.append();
@@ -107,7 +107,7 @@ async function gatherRows(
       batch.u32[u + FLAGS] = block.tombstone[i]!;
       batch.u32[u + KEY_LOW] = ofChunk[block.index[i]! * 2]!;
       batch.u32[u + KEY_HIGH] = ofChunk[block.index[i]! * 2 + 1]!;
-      hashes.rowTaken(chunk);
+      hashes.markRowConsumed(chunk);
     }
   }
   return lastMain;

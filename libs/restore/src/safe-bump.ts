@@ -1,5 +1,5 @@
 import { findHighestRevision } from '@etcd-kloset/kloset';
-import { isKubernetes, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { computeClusterId, parseInitialCluster } from './data-dir/initial-cluster.ts';
 
 /** etcd's own advice for restoring Kubernetes (etcd documentation, "Disaster recovery"). */
@@ -34,7 +34,7 @@ export async function findRevisionToExceed(
   { bumpRevision, markCompacted, initialCluster, initialClusterToken }: BumpChoices = {},
   signal?: AbortSignal,
 ): Promise<number> {
-  const isBumped = bumpRevision === undefined ? (markCompacted ?? isKubernetes(summary)) : bumpRevision > 0;
+  const isBumped = bumpRevision === undefined ? (markCompacted ?? isKubernetesSnapshot(summary)) : bumpRevision > 0;
   if (!isBumped) return 0;
   const members = initialCluster === undefined ? undefined : parseInitialCluster(initialCluster);
   const exceptEtcdCluster =
@@ -51,7 +51,7 @@ export function listBumpWarnings(
   highestRevision: number,
 ): string[] {
   if (bumpRevision === undefined) {
-    if (markCompacted !== undefined || isKubernetes(summary)) return [];
+    if (markCompacted !== undefined || isKubernetesSnapshot(summary)) return [];
     return [
       'the revision is not bumped, so clients that watch this etcd can miss changes without an error. Restart them after the restore, ' +
         `or use --bump-revision ${KUBERNETES_BUMP}, which makes them read everything again`,

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { mountSmallDisk, type SmallDisk } from '@etcd-kloset/testing';
-import { spooledParts } from './spooled-parts.ts';
+import { streamThroughSpool } from './spooled-parts.ts';
 
 const probe = mountSmallDisk(1);
 probe?.remove();
@@ -18,7 +18,7 @@ describeDisk(`spooling a snapshot to a disk that is too small${skipped}`, () => 
       for (const part of all) yield await Promise.resolve(part);
     }
     let spooled = 0;
-    const parts = spooledParts(
+    const parts = streamThroughSpool(
       { size: 4_000_000, parts: source() },
       {
         folder: disk.folder,

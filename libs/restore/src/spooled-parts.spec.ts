@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { spooledParts, type SpoolOptions } from './spooled-parts.ts';
+import { streamThroughSpool, type SpoolOptions } from './spooled-parts.ts';
 
 const PARTS = Array.from({ length: 10 }, () => randomBytes(100_000));
 const WHOLE = Buffer.concat(PARTS);
@@ -31,7 +31,7 @@ describe('spooling a snapshot for a slow receiver', () => {
     }
   }
   const open = (more: Partial<SpoolOptions> = {}, parts = source()): AsyncGenerator<Uint8Array> =>
-    spooledParts(
+    streamThroughSpool(
       { size: WHOLE.length, parts },
       {
         folder: path.join(folder, 'spool'),

@@ -42,7 +42,7 @@ type Next = () => Promise<Uint8Array | undefined>;
  *
  * @throws the errors of `SnapshotStream.parts`
  */
-export async function* spooledParts(
+export async function* streamThroughSpool(
   { size, parts }: Pick<SnapshotStream, 'size' | 'parts'>,
   { folder = tmpdir(), wanted, reserve, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
@@ -56,22 +56,22 @@ export async function* spooledParts(
   };
   let spooling: Promise<Spooled> | undefined;
   let free: (() => void) | undefined;
-  const begin = (): void => {
+  const startSpooling = (): void => {
     if (spooling !== undefined) return;
     free = reserve(size - made);
     if (free === undefined) return;
-    spooling = spool(folder, next, onSpooled);
+    spooling = spoolToFile(folder, next, onSpooled);
     // A failure is thrown later, when the receiver asks for the next part.
     spooling.catch(() => undefined);
   };
-  wanted.addEventListener('abort', begin);
+  wanted.addEventListener('abort', startSpooling);
   try {
     while (spooling === undefined) {
       const part = await next();
       if (part === undefined) return;
       // Try again, because space may have become free. Do so before yielding, since a slow receiver blocks
       // there.
-      if (wanted.aborted) begin();
+      if (wanted.aborted) startSpooling();
       yield part;
     }
     const { fd, bytes, after } = await spooling;
@@ -80,14 +80,14 @@ export async function* spooledParts(
     yield* after;
     for (let part = await next(); part !== undefined; part = await next()) yield part;
   } finally {
-    wanted.removeEventListener('abort', begin);
+    wanted.removeEventListener('abort', startSpooling);
     const fd = await spooling?.then((spooled) => spooled.fd).catch(() => undefined);
     if (fd !== undefined) await closeFile(fd);
     free?.();
   }
 }
 
-async function spool(folder: string, next: Next, onSpooled: () => void): Promise<Spooled> {
+async function spoolToFile(folder: string, next: Next, onSpooled: () => void): Promise<Spooled> {
   let fd: number;
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });

@@ -13,8 +13,8 @@ import {
   SshServer,
   VersityServer,
 } from '@etcd-kloset/testing';
-import { describeStorage } from './conformance.ts';
-import { localPlace } from './local/testing/local-place.ts';
+import { defineConformanceSuite } from './conformance.ts';
+import { createLocalTestFolder } from './local/testing/local-place.ts';
 import { openStorage } from './open-storage.ts';
 import { withRetry } from './storage-wrappers.ts';
 
@@ -25,7 +25,7 @@ import { withRetry } from './storage-wrappers.ts';
 const kills = 10;
 let places = 0;
 
-describeStorage('a folder on this machine', async () => ({ ...(await localPlace(DISK_TMPDIR)), kills }), {
+defineConformanceSuite('a folder on this machine', async () => ({ ...(await createLocalTestFolder(DISK_TMPDIR)), kills }), {
   durableFolders: true,
   exclusivePut: true,
   readOnlyObjects: true,
@@ -36,7 +36,7 @@ await describeWith(requireSshd(), 'on OpenSSH', (program) => {
   beforeAll(async () => (server = await SshServer.start(program)));
   afterAll(() => server.stop());
 
-  describeStorage(
+  defineConformanceSuite(
     'a storage on a server',
     () => {
       const name = `place-${places++}`;
@@ -91,7 +91,7 @@ for (const { tool, title, start } of [
     });
     afterAll(() => server.stop());
 
-    describeStorage(
+    defineConformanceSuite(
       'a storage on a server',
       () => {
         const url = server.url('places', `place-${places++}`);

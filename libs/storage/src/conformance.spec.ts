@@ -3,7 +3,7 @@ import { claimed } from './conformance/testing/fault.ts';
 import { listFaults } from './conformance/testing/list-faults.ts';
 import { putFaults } from './conformance/testing/put-faults.ts';
 import { readFaults } from './conformance/testing/read-faults.ts';
-import { type LocalPlace, localPlace } from './local/testing/local-place.ts';
+import { type LocalPlace, createLocalTestFolder } from './local/testing/local-place.ts';
 
 /**
  * Tests the conformance suite itself against storages that each have one fault. A check that no fault can
@@ -30,14 +30,14 @@ describe('the conformance suite', () => {
 
   it('passes a correct storage', async () => {
     for (const title of new Set(faults.map(({ foundBy }) => foundBy))) {
-      await runCheck(checkTitled(title), () => localPlace(), claimed);
+      await runCheck(checkTitled(title), () => createLocalTestFolder(), claimed);
     }
   });
 
   it.each(faults)('fails a storage that $does', async ({ foundBy, broken }) => {
     const check = checkTitled(foundBy);
     const factory = async (): Promise<LocalPlace> => {
-      const place = await localPlace();
+      const place = await createLocalTestFolder();
       return { ...place, open: async () => broken(await place.open(), place) };
     };
     await expect(runCheck(check, factory, claimed)).rejects.toThrow();

@@ -38,7 +38,7 @@ interface SuiteOptions {
  * @param factory creates a new, empty location for each check
  * @param capabilities the capabilities that the backend must report and provide
  */
-export function describeStorage(
+export function defineConformanceSuite(
   name: string,
   factory: PlaceFactory,
   capabilities: StorageCapabilities,

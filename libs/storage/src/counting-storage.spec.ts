@@ -1,10 +1,10 @@
 import { listInfos } from './conformance/check.ts';
 import { countingStorage } from './counting-storage.ts';
-import { localPlace } from './local/testing/local-place.ts';
+import { createLocalTestFolder } from './local/testing/local-place.ts';
 
 describe('countingStorage', () => {
   it('counts requests by kind, listed objects, and bytes both ways', async () => {
-    const place = await localPlace();
+    const place = await createLocalTestFolder();
     try {
       const storage = countingStorage(await place.open());
       await storage.put('a/1', [Buffer.from('one'), Buffer.from('two')]);

@@ -14,7 +14,7 @@ const SFTP_ADVICE = 'An SFTP address looks like sftp://user@host/srv/backups.';
 const S3_ADVICE = 'An S3 address looks like s3://bucket/prefix?endpoint=https://s3.example.com.';
 
 /** Recognises the notations of scp, borg and restic. Returns undefined for any other address. */
-export function recogniseForeignAddress(address: string): ForeignAddress | undefined {
+export function recogniseOtherToolAddress(address: string): ForeignAddress | undefined {
   const [, scheme = '', rest = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
   const isUrl = rest.startsWith('//');
   const restic = "is written in restic's notation";

@@ -26,11 +26,11 @@ export {
 } from './storage.ts';
 export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
 export { openStorage } from './open-storage.ts';
-export { recogniseForeignAddress } from './foreign-addresses.ts';
+export { recogniseOtherToolAddress } from './foreign-addresses.ts';
 export { homeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {
-  createRetrying,
+  createRetryRunner,
   type RetriedFailure,
   type RetryPolicy,
   wrapStorage,

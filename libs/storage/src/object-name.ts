@@ -26,7 +26,7 @@ export function isNameSegment(text: string): boolean {
 export function assertObjectName(name: string): void {
   const fault = findNameProblem(name);
   if (fault !== undefined) {
-    throw new StorageError('storage.bad-name', `${quote(name)} cannot be the name of an object: ${fault}.`);
+    throw new StorageError('storage.bad-name', `${quoteForMessage(name)} cannot be the name of an object: ${fault}.`);
   }
 }
 
@@ -37,7 +37,7 @@ export function assertPrefix(prefix: string): void {
   if (fault !== undefined) {
     throw new StorageError(
       'storage.bad-name',
-      `${quote(prefix)} cannot be the prefix of a listing: ${fault}.`,
+      `${quoteForMessage(prefix)} cannot be the prefix of a listing: ${fault}.`,
     );
   }
 }
@@ -48,12 +48,12 @@ function findNameProblem(name: string): string | undefined {
   for (const segment of name.split('/')) {
     if (segment === '') return 'it has an empty segment';
     if (segment.length > maxSegmentLength) return `a segment is longer than ${maxSegmentLength} characters`;
-    if (!segmentPattern.test(segment)) return `the segment ${quote(segment)} is not allowed`;
+    if (!segmentPattern.test(segment)) return `the segment ${quoteForMessage(segment)} is not allowed`;
   }
   return undefined;
 }
 
 /** Escapes and truncates a name, so that it is safe for terminals and logs. */
-function quote(name: string): string {
+function quoteForMessage(name: string): string {
   return JSON.stringify(name.length > 80 ? `${name.slice(0, 80)}…` : name);
 }

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { openFileUrl, openLocal } from './local/open-local.ts';
 import { redactUrl } from './addresses.ts';
-import { recogniseForeignAddress } from './foreign-addresses.ts';
+import { recogniseOtherToolAddress } from './foreign-addresses.ts';
 import { type OpenOptions, type Storage } from './storage.ts';
 import { StorageError } from './storage-error.ts';
 
@@ -46,7 +46,7 @@ export async function openStorage(url: string, options: OpenOptions = {}): Promi
   }
   const scheme = schemePattern.exec(url)?.[1]?.toLowerCase();
   const backend = scheme !== undefined && Object.hasOwn(backends, scheme) ? backends[scheme] : undefined;
-  const foreign = recogniseForeignAddress(url);
+  const foreign = recogniseOtherToolAddress(url);
   if (foreign !== undefined) {
     const code = scheme !== undefined && backend === undefined ? 'storage.unknown-scheme' : 'storage.bad-url';
     const advice = foreign.equivalent === undefined ? foreign.advice : `Use ${foreign.equivalent} instead.`;

@@ -88,12 +88,12 @@ export function operationError(
   });
 }
 
-export function isRange({ offset, length }: ByteRange): boolean {
+export function isValidRange({ offset, length }: ByteRange): boolean {
   return [offset, length].every((value) => Number.isSafeInteger(value) && value >= 0);
 }
 
 /** @param size the size of the object, if known */
-export function badRange(
+export function badRangeError(
   name: string,
   { offset, length }: ByteRange,
   size: number | undefined,
@@ -106,7 +106,7 @@ export function badRange(
   );
 }
 
-export function tooLarge(name: string, length: number, maxBytes: number): StorageError {
+export function tooLargeError(name: string, length: number, maxBytes: number): StorageError {
   return new StorageError(
     'storage.too-large',
     `${name} would take ${length} bytes of memory; at most ${maxBytes} are expected.`,

@@ -121,7 +121,7 @@ function wrapVersions({ removed }: ObjectVersions, around: Interceptor): ObjectV
  * resumes after the last object it yielded.
  */
 export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
-  const retrying = createRetrying(policy);
+  const retrying = createRetryRunner(policy);
 
   return wrapStorage(
     () => storage,
@@ -234,7 +234,7 @@ type Retrying = <T>(
   request: (options: RequestOptions, tries: number) => Promise<T>,
 ) => Promise<T>;
 
-export function createRetrying({
+export function createRetryRunner({
   firstPauseMs = 200,
   longestPauseMs = 30_000,
   giveUpAfterMs = 300_000,
@@ -256,14 +256,14 @@ export function createRetrying({
         const pauseMs = random() * Math.min(longestPauseMs, firstPauseMs * 2 ** (tries - 1));
         if (clock() - began + pauseMs > giveUpAfterMs) throw retriesExhaustedError(error, tries);
         onRetry?.({ operation, error, tries, pauseMs });
-        await pause(sleep, pauseMs, signal);
+        await abortableSleep(sleep, pauseMs, signal);
       }
     }
   };
 }
 
 /** Sleeps, and on abort throws the signal's reason instead of the timer's own AbortError. */
-async function pause(
+async function abortableSleep(
   sleep: NonNullable<RetryPolicy['sleep']>,
   ms: number,
   signal: AbortSignal | undefined,
@@ -296,19 +296,19 @@ function combineSignals(
 
 /** Wraps a storage so that aborting `signal` rejects every request with the signal's reason. */
 export function withSignal(storage: Storage, signal: AbortSignal): Storage {
-  const withBoth = <T extends RequestOptions>(options: T): T => ({
+  const withCombinedSignal = <T extends RequestOptions>(options: T): T => ({
     ...options,
     signal: combineSignals(signal, options.signal),
   });
   return wrapStorage(
     () => storage,
     (operation, options, send) => {
-      const sent = send(storage, withBoth(options));
+      const sent = send(storage, withCombinedSignal(options));
       // `now` takes no signal, so stop waiting for it instead.
       return operation === 'now' ? unlessAborted(sent, signal) : sent;
     },
     {
-      list: (prefix, options = {}) => storage.list(prefix, withBoth(options)),
+      list: (prefix, options = {}) => storage.list(prefix, withCombinedSignal(options)),
       close: () => storage.close(),
     },
   );

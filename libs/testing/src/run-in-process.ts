@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 
 /** The exports of `run.js`, which runs the CLI without starting a process. */
 interface BuiltProgram {
-  run(
+  runCommandLine(
     words: readonly string[],
     host: {
       readonly stdout: Writable;
@@ -57,7 +57,7 @@ async function runExclusively(
     process.chdir(cwd);
     setEnvironment(environment);
     const { signal } = new AbortController();
-    const code = await program.run(words, { stdout, stderr, environment: process.env, signal });
+    const code = await program.runCommandLine(words, { stdout, stderr, environment: process.env, signal });
     return { code, stdout: stdout.text, stderr: stderr.text };
   } finally {
     setEnvironment(before.environment);

@@ -64,7 +64,7 @@ export async function forEachConcurrently<Item>(
   const running = new Set<Promise<void>>();
   const failures: unknown[] = [];
   const [slots, memory] = [new Semaphore(atOnce), new Semaphore(bytes)];
-  const begin = async (item: Item): Promise<void> => {
+  const runAndCollectFailure = async (item: Item): Promise<void> => {
     try {
       await work(item);
     } catch (error) {
@@ -75,7 +75,7 @@ export async function forEachConcurrently<Item>(
     for await (const item of items) {
       const releases = [await slots.acquire(), await memory.acquire({ weight: sizeOf(item) })];
       if (failures.length > 0) break;
-      const task = begin(item).finally(() => {
+      const task = runAndCollectFailure(item).finally(() => {
         running.delete(task);
         for (const release of releases) release();
       });

@@ -36,7 +36,7 @@ export class Semaphore {
     this.#admitWaiters();
   }
 
-  get waiting(): number {
+  get waitingCount(): number {
     return this.#waiters.size;
   }
 
@@ -53,18 +53,18 @@ export class Semaphore {
     signal?.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<Release>();
     const waiter = { weight, admit: resolve };
-    const leave = (): void => {
+    const cancelWaiting = (): void => {
       if (!this.#waiters.delete(waiter)) return;
       reject(signal!.reason);
       this.#admitWaiters();
     };
-    signal?.addEventListener('abort', leave);
+    signal?.addEventListener('abort', cancelWaiting);
     this.#waiters.add(waiter);
     this.#admitWaiters();
     try {
       return await promise;
     } finally {
-      signal?.removeEventListener('abort', leave);
+      signal?.removeEventListener('abort', cancelWaiting);
     }
   }
 

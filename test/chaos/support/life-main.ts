@@ -11,7 +11,7 @@ import {
   acceptHistory,
   checkStore,
   clusterByName,
-  forget,
+  applyForgetPlan,
   listCluster,
   openOwnerKeys,
   openStore,
@@ -84,7 +84,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
       const cluster = clusterByName(store, ring, 'prod');
       const plan = await planForget(cluster, { rules: { last: 4 } });
       if (plan.stopped !== undefined) await acceptHistory(cluster, plan.current!, new Date());
-      await forget({ ...plan, stopped: undefined });
+      await applyForgetPlan({ ...plan, stopped: undefined });
       for (const { stopped, freed } of (await prune(store, ring)).clusters) {
         if (freed.objects > 0) console.log(`freed ${freed.objects}`);
         if (stopped !== undefined) throw stopped;

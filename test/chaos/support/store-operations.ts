@@ -2,8 +2,8 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   acceptHistory,
   checkStore,
-  forget,
-  forgetOne,
+  applyForgetPlan,
+  forgetSnapshot,
   listCluster,
   openOwnerKeys,
   ownerRing,
@@ -19,7 +19,7 @@ import {
   unpinSnapshot,
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
-import { copyKeyFiles, copyPlanned, planCopy } from '@etcd-kloset/replication';
+import { copyKeyFiles, copyPlannedSnapshots, planCopy } from '@etcd-kloset/replication';
 import { type Random } from '../../e2e/support/random.ts';
 import { must, nameOf, type Operation, otherOf, type Place, type TwoStores } from './two-stores.ts';
 
@@ -58,7 +58,7 @@ export function copy(two: TwoStores, to: Place, only?: string): Operation {
         warnings.push(sentence);
         if (sentence.startsWith('a prune is running')) onWait();
       };
-      const { copied, failed } = await copyPlanned(stores[from], stores[to], plan, { warn });
+      const { copied, failed } = await copyPlannedSnapshots(stores[from], stores[to], plan, { warn });
       for (const { snapshot, error } of isAlone && target.isMended ? [...plan.failed, ...failed] : [])
         must(
           !source.whole.has(snapshot),
@@ -91,7 +91,7 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
       const cluster = two.cluster(stores[at]);
       const plan = await planForget(cluster, { rules });
       if (plan.stopped !== undefined) await acceptHistory(cluster, plan.current!, two.clock.now);
-      for (const id of await forget({ ...plan, stopped: undefined }, two.clock.now)) {
+      for (const id of await applyForgetPlan({ ...plan, stopped: undefined }, two.clock.now)) {
         const known = two.sides[at].snapshots.get(id)!;
         must(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
         known.isForgotten = true;
@@ -105,7 +105,7 @@ export function forgetById(two: TwoStores, at: Place, id: string): Operation {
     ...{ what: 'forget', text: `forget ${id} in ${'AB'[at]!}`, at },
     run: async (stores) => {
       try {
-        await forgetOne(two.cluster(stores[at]), id, two.clock.now);
+        await forgetSnapshot(two.cluster(stores[at]), id, two.clock.now);
         two.sides[at].snapshots.get(id)!.isForgotten = true;
       } catch (error) {
         if (!isKlosetError(error) || error.code !== 'snapshot.stays') throw error;

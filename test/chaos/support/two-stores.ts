@@ -14,9 +14,9 @@ import {
   type Store,
   tableName,
 } from '@etcd-kloset/kloset';
-import { clockedStorage, newStore, type TestClock } from '@etcd-kloset/kloset/testing';
+import { withTestClock, newStore, type TestClock } from '@etcd-kloset/kloset/testing';
 import { viewFile } from '@etcd-kloset/inspect';
-import { createStoreLike } from '@etcd-kloset/replication';
+import { createStoreWithCopiedKeys } from '@etcd-kloset/replication';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
 import { openStorage } from '@etcd-kloset/storage';
 import { type KeyValue } from '@etcd-kloset/testing';
@@ -112,9 +112,9 @@ export class TwoStores {
   static async make(folder: string): Promise<TwoStores> {
     const clock = { now: new Date() };
     const open = async (name: string) =>
-      clockedStorage(await openStorage(path.join(folder, name), { create: true }), clock);
+      withTestClock(await openStorage(path.join(folder, name), { create: true }), clock);
     const { store, ring } = await newStore(await open('a'));
-    const { store: copy } = await createStoreLike(await open('b'), store, () => undefined);
+    const { store: copy } = await createStoreWithCopiedKeys(await open('b'), store, () => undefined);
     return new TwoStores(folder, [store, copy], ring, clock);
   }
 

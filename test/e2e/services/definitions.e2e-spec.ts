@@ -21,7 +21,7 @@ import {
   readDefinition,
   writeDefinition,
 } from '@etcd-kloset/kloset';
-import { newDefinitionKeys, sealDefinition, parseSigningKey } from '@etcd-kloset/platform/definitions';
+import { newDefinitionKeys, buildSignedEnvelope, parseSigningKey } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { clientOf } from '../support/services/api-calls.ts';
@@ -130,7 +130,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     await inStore(async (cluster) => {
       const { definition: found } = (await readDefinition(cluster))!;
       const forged = { name: CLUSTER, ...definition(foreign) };
-      const sealed = { ...(found as object), ...sealDefinition(cluster.ring, CLUSTER, forged) };
+      const sealed = { ...(found as object), ...buildSignedEnvelope(cluster.ring, CLUSTER, forged) };
       await writeDefinition(cluster, CLUSTER, { definition: sealed }, new Date());
       await system.redis.client.hset(registry(), `main/${CLUSTER}`, JSON.stringify({ version: 9, sealed }));
     });
@@ -147,7 +147,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
       await writeDefinition(
         cluster,
         CLUSTER,
-        (number) => sealDefinition(cluster.ring, CLUSTER, linked, { secretsFolder: 'red' }, { key, number }),
+        (number) => buildSignedEnvelope(cluster.ring, CLUSTER, linked, { secretsFolder: 'red' }, { key, number }),
         new Date(),
       );
     });

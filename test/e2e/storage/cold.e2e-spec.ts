@@ -10,7 +10,7 @@ import {
   openOwnerKeys,
   openStore,
   ownerRing,
-  parseName,
+  parseObjectName,
   readOwnerSecrets,
   readPlainRecord,
   type KeyRing,
@@ -133,9 +133,9 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const objects = await listed();
     const cold = objects.filter(({ storageClass }) => storageClass !== undefined);
     expect(new Set(cold.map(({ storageClass }) => storageClass))).toEqual(new Set(classes));
-    expect(cold.every(({ name }) => parseName(name).kind === 'chunk')).toBe(true);
+    expect(cold.every(({ name }) => parseObjectName(name).kind === 'chunk')).toBe(true);
     const kinds = new Set(
-      objects.filter((each) => !cold.includes(each)).map(({ name }) => parseName(name).kind),
+      objects.filter((each) => !cold.includes(each)).map(({ name }) => parseObjectName(name).kind),
     );
     expect([...kinds].sort()).toEqual(['chunk', 'config', 'key', 'roots', 'snapshot', 'store', 'table']);
   });
@@ -202,14 +202,14 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const { cluster, map } = await newestSnapshot();
     const { cold } = storage;
     const byClass = Map.groupBy(
-      (await listed()).filter(({ name }) => parseName(name).kind === 'chunk'),
+      (await listed()).filter(({ name }) => parseObjectName(name).kind === 'chunk'),
       ({ storageClass = 'STANDARD' }) => storageClass,
     );
     const needed = chunksOfRecord(await readPlainRecord(cluster, newest));
     expect([...needed.keys()].sort()).toEqual(
       [...map.rowChunks, ...map.bucketChunks].map(({ digest }) => digest).sort(),
     );
-    const isNeeded = ({ name }: ObjectInfo): boolean => needed.has(parseName(name).id);
+    const isNeeded = ({ name }: ObjectInfo): boolean => needed.has(parseObjectName(name).id);
     const glacier = byClass.get('GLACIER')!.filter(isNeeded);
     const deep = byClass.get('DEEP_ARCHIVE')!.filter(isNeeded);
     expect(glacier.length).toBeGreaterThanOrEqual(2);
@@ -311,7 +311,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
       frozen: { objects: number; bytes: number; snapshots: number };
     }>('check', '--store', url(), '--read-data');
     const isFrozen = new Set(
-      plan.cold.flatMap(({ name, state }) => (state === 'frozen' ? [parseName(name).id] : [])),
+      plan.cold.flatMap(({ name, state }) => (state === 'frozen' ? [parseObjectName(name).id] : [])),
     );
     let touched = 0;
     for (const id of (await listCluster(cluster)).snapshots) {

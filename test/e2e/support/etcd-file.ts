@@ -56,13 +56,13 @@ export async function writeEtcdFile(
   const planner = new BoltPlanner({ pageSize: 4096 });
   for (const { name, rows } of buckets) {
     planner.startBucket(name, 0n);
-    for (const [key, value] of rows) planner.row(key.length, value.length);
+    for (const [key, value] of rows) planner.addRow(key.length, value.length);
   }
   const parts: Uint8Array[] = [];
   const writer = new BoltWriter(planner.finish(), (bytes) => parts.push(Uint8Array.from(bytes)));
   for (const { name, rows } of buckets) {
     writer.startBucket(name);
-    for (const [key, value] of rows) writer.row(key, value);
+    for (const [key, value] of rows) writer.writeRow(key, value);
   }
   writer.finish();
   const bytes = Buffer.concat(parts);

@@ -26,7 +26,7 @@ export function writeLargeFile(
   const row = Buffer.alloc(valueBytes + 128);
   const planner = new BoltPlanner({ pageSize: 4096 });
   planner.startBucket(Buffer.from('key'), 0n);
-  for (let i = 0; i < rows; i++) planner.row(REVISION_KEY_SIZE, rowOf(i).length);
+  for (let i = 0; i < rows; i++) planner.addRow(REVISION_KEY_SIZE, rowOf(i).length);
   planner.startBucket(Buffer.from('meta'), 0n);
   const fd = openSync(file, 'w');
   const digest = createHash('sha256');
@@ -37,7 +37,7 @@ export function writeLargeFile(
   writer.startBucket(Buffer.from('key'));
   for (let i = 0; i < rows; i++) {
     writeRevisionKey(key, 0, i + 2, 0, false);
-    writer.row(key, rowAt(i));
+    writer.writeRow(key, rowAt(i));
   }
   writer.startBucket(Buffer.from('meta'));
   writer.finish();

@@ -3,7 +3,7 @@ import path from 'node:path';
 import {
   clusterByName,
   encryptRecord,
-  newId,
+  newTimestampedId,
   openCredentialFile,
   openStore,
   putMarker,
@@ -71,7 +71,7 @@ async function storeAgain(
       name,
     );
     const { record, summary, map } = await readSnapshot(cluster, id);
-    const copy = { ...summary, id: newId(time), time: time.toISOString(), parent: id };
+    const copy = { ...summary, id: newTimestampedId(time), time: time.toISOString(), parent: id };
     const object = snapshotName(cluster.id, copy.id);
     await storage.put(object, encryptRecord(cluster.ring, cluster.id, copy, map, record.needs));
     await utimes(path.join(folder, object), time, time);

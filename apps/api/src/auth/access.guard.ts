@@ -20,10 +20,10 @@ export class AccessGuard implements CanActivate {
     const context = getRequestContext(request);
     context.route = route;
     if (route.role === 'public') {
-      if (route.uncounted !== true) await this.rateLimits.takeAddress(request);
+      if (route.uncounted !== true) await this.rateLimits.chargeAddress(request);
     } else {
       context.principal = await this.auth.requireCaller(request);
-      await this.rateLimits.takeKey(context.principal, http.getResponse<Response>());
+      await this.rateLimits.chargeCaller(context.principal, http.getResponse<Response>());
       requireAccess(context.principal, route.role, route);
     }
     return true;
@@ -44,7 +44,7 @@ function requireAccess(principal: Principal, role: Exclude<Route['role'], 'publi
 }
 
 /** Express middleware that restricts a page, and everything below it, to administrators. */
-export function guardBrowser({ config }: Boot, auth: AuthService, rateLimits: RateLimitService) {
+export function createAdminPageGuard({ config }: Boot, auth: AuthService, rateLimits: RateLimitService) {
   return async (request: Request, response: Response, next: NextFunction): Promise<void> => {
     const context = getRequestContext(request);
     try {
@@ -53,7 +53,7 @@ export function guardBrowser({ config }: Boot, auth: AuthService, rateLimits: Ra
       response.setHeader('WWW-Authenticate', 'Basic realm="etcd-kloset", charset="UTF-8"');
       throw error;
     }
-    await rateLimits.takeKey(context.principal, response);
+    await rateLimits.chargeCaller(context.principal, response);
     authorize(context.principal, 'admin');
     if (context.principal.clusters !== undefined) {
       throw new ApiError(

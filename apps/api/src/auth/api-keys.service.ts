@@ -3,7 +3,7 @@ import {
   BOOT,
   type Boot,
   type Principal,
-  apiKeys,
+  createApiKeyAuthenticator,
   rebuildOnChange,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -14,14 +14,14 @@ export class ApiKeysService {
   readonly #current: () => ApiKeys;
 
   constructor(@Inject(BOOT) { config }: Boot) {
-    this.#current = rebuildOnChange(() => config.api.keys, apiKeys);
+    this.#current = rebuildOnChange(() => config.api.keys, createApiKeyAuthenticator);
   }
 
   authenticate(token: string): Principal | undefined {
     return this.#current().authenticate(token);
   }
 
-  withHash(hash: string): Principal | undefined {
+  findPrincipalByHash(hash: string): Principal | undefined {
     return this.#current().withHash(hash);
   }
 }

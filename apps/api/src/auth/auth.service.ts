@@ -3,7 +3,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type CookieOptions, type Response } from 'express';
 import { ApiError } from '../api-error.ts';
 import { ApiKeysService } from './api-keys.service.ts';
-import { type OpenId, createOpenId } from './openid.ts';
+import { type OpenId, createOpenIdSignIn } from './openid.ts';
 import { RateLimitService } from './rate-limit.service.ts';
 import { type Session, SessionsService } from './sessions.service.ts';
 
@@ -27,7 +27,7 @@ export class AuthService {
 
   constructor(@Inject(BOOT) boot: Boot) {
     this.#publicUrl = boot.config.api.publicUrl;
-    this.openid = createOpenId(boot);
+    this.openid = createOpenIdSignIn(boot);
   }
 
   /**
@@ -36,10 +36,10 @@ export class AuthService {
    * @returns undefined if the request has neither
    * @throws PlatformError `auth.unauthenticated` for an unknown key; ApiError `auth.other-site`
    */
-  async identify(request: Request): Promise<Caller | undefined> {
+  async identifyCaller(request: Request): Promise<Caller | undefined> {
     const { authorization } = request.headers;
     if (authorization === undefined) {
-      const session = await this.sessions.of(request);
+      const session = await this.sessions.findSession(request);
       if (session !== undefined) requireSameOrigin(request, this.#publicUrl);
       return session;
     }
@@ -52,7 +52,7 @@ export class AuthService {
   /** For pages that a browser opens: the key may also be the password of HTTP basic authentication. */
   async identifyBrowser(request: Request): Promise<Caller | undefined> {
     const basic = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(request.headers.authorization ?? '')?.[1];
-    if (basic === undefined) return this.identify(request);
+    if (basic === undefined) return this.identifyCaller(request);
     const text = Buffer.from(basic, 'base64').toString('utf8');
     const password = text.slice(text.indexOf(':') + 1);
     const principal = text.includes(':') ? this.apiKeys.authenticate(password) : undefined;
@@ -63,11 +63,11 @@ export class AuthService {
   /** Unauthenticated requests are rate-limited by address, so that they never use up the limit of a valid key. */
   async requireCaller(request: Request, { allowBasic = false } = {}): Promise<Principal> {
     try {
-      const caller = await (allowBasic ? this.identifyBrowser(request) : this.identify(request));
+      const caller = await (allowBasic ? this.identifyBrowser(request) : this.identifyCaller(request));
       if (caller === undefined) throw unauthenticatedError();
       return caller.principal;
     } catch (error) {
-      await this.rateLimits.takeAddress(request);
+      await this.rateLimits.chargeAddress(request);
       throw error;
     }
   }
@@ -82,12 +82,12 @@ export class AuthService {
     requireSameOrigin(request, this.#publicUrl);
     const key = given.trim();
     if (this.apiKeys.authenticate(key) === undefined) {
-      await this.rateLimits.takeAddress(request);
+      await this.rateLimits.chargeAddress(request);
       throw new PlatformError('auth.unauthenticated', 'Unknown API key.', {
         advice: 'Check that you copied the whole key. It starts with ek_.',
       });
     }
-    return this.sessions.begin({ hash: hashApiKey(key) }, response, cookie);
+    return this.sessions.startSession({ hash: hashApiKey(key) }, response, cookie);
   }
 }
 

@@ -2,7 +2,7 @@ import { type Principal, listRoles } from '@etcd-kloset/platform';
 import type * as z from 'zod';
 import { type callerSchema } from '../contract/routes/service.ts';
 
-export function callerView({
+export function toCallerView({
   name,
   role,
   clusters,

@@ -28,7 +28,7 @@ export function hasGroupOverage(claims: Claims, groupsClaim: string): boolean {
  *
  * @throws ApiError `auth.no-group`
  */
-export function chooseGroups(claims: Claims, { groups, groupsClaim }: Provider): [string, ...string[]] {
+export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Provider): [string, ...string[]] {
   if (groupsClaim === 'email' && claims['email_verified'] !== true) {
     throw new ApiError('auth.no-group', 'The provider has not verified your e-mail address.', {
       advice:

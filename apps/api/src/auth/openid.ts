@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { type ApiConfig, type Boot, readSecretSync } from '@etcd-kloset/platform';
 import { type ClientAuth, type Configuration, type IDToken } from 'openid-client';
 import { ApiError } from '../api-error.ts';
-import { chooseGroups, hasGroupOverage, readClaim } from './claims.ts';
+import { listMatchingGroups, hasGroupOverage, readClaim } from './claims.ts';
 import { createTokens } from './tokens.ts';
 
 type Provider = NonNullable<ApiConfig['openid']>;
@@ -49,7 +49,7 @@ export const SIGN_IN_MS = 15 * 60_000;
 const ANSWER_SECONDS = 10;
 
 /** @throws PlatformError `secret.unreadable` */
-export function createOpenId({ config, definitionKeys, log }: Boot): OpenId | undefined {
+export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenId | undefined {
   const { openid: provider, publicUrl } = config.api;
   if (provider === undefined || publicUrl === undefined) return undefined;
   const { issuer, scopes } = provider;
@@ -61,7 +61,7 @@ export function createOpenId({ config, definitionKeys, log }: Boot): OpenId | un
   return {
     name: provider.name ?? new URL(issuer).host,
     async begin(back) {
-      const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } = await load();
+      const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } = await importOpenIdClient();
       const [state, nonce, verifier] = [randomState(), randomNonce(), randomPKCECodeVerifier()];
       const url = buildAuthorizationUrl(await discoverProvider(provider), {
         redirect_uri: callback,
@@ -78,9 +78,9 @@ export function createOpenId({ config, definitionKeys, log }: Boot): OpenId | un
       const kept = await tokens.open(begun);
       if (kept === undefined) throw signInExpiredError(publicUrl);
       const { state, nonce, verifier, back } = kept as Record<string, string>;
-      const { authorizationCodeGrant, buildEndSessionUrl } = await load();
+      const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
       try {
-        const [client, answer] = await withClient(provider, (each) =>
+        const [client, answer] = await callTokenEndpoint(provider, (each) =>
           authorizationCodeGrant(each, new URL(`${callback}${search}`), {
             expectedState: state!,
             expectedNonce: nonce!,
@@ -89,7 +89,7 @@ export function createOpenId({ config, definitionKeys, log }: Boot): OpenId | un
           }),
         );
         const claims = await collectClaims(client, answer.claims()!, answer.access_token, provider);
-        const [group, ...otherGroups] = chooseGroups(claims, config.api.openid!);
+        const [group, ...otherGroups] = listMatchingGroups(claims, config.api.openid!);
         const person = { issuer, name: chooseUserName(claims), group, otherGroups };
         log.info('A user signed in.', { ...person, subject: claims.sub });
         const signOutUrl =
@@ -106,7 +106,7 @@ export function createOpenId({ config, definitionKeys, log }: Boot): OpenId | un
 }
 
 /** Loaded lazily, because the package slows down startup. */
-const load = () => import('openid-client');
+const importOpenIdClient = () => import('openid-client');
 
 function readClientSecret({ clientSecretFile }: Provider): string | undefined {
   return clientSecretFile === undefined
@@ -120,7 +120,7 @@ type Method = NonNullable<Provider['clientAuthentication']>;
  * Makes a request to the token endpoint. Google rejects the encoding that the standard prescribes for Basic authentication, so
  * the secret is posted first. Other providers accept only the method that the client was registered with.
  */
-async function withClient<Result>(
+async function callTokenEndpoint<Result>(
   provider: Provider,
   request: (client: Configuration) => Promise<Result>,
 ): Promise<[Configuration, Result]> {
@@ -140,10 +140,10 @@ async function withClient<Result>(
 /** Reads the provider's metadata. People sign in rarely, so it is not cached. */
 async function discoverProvider(provider: Provider, method?: Method): Promise<Configuration> {
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- it is so marked to be seen
-  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, discovery, None } = await load();
+  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, discovery, None } = await importOpenIdClient();
   const { issuer, clientId } = provider;
   const secret = readClientSecret(provider);
-  const withSecret: ClientAuth = (server, ...rest) => {
+  const authenticateWithSecret: ClientAuth = (server, ...rest) => {
     const offersPost = server.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true;
     const isPosted = method === undefined ? offersPost : method === 'client_secret_post';
     (isPosted ? ClientSecretPost(secret) : ClientSecretBasic(secret))(server, ...rest);
@@ -151,7 +151,7 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
   // The configuration allows an http: issuer only on loopback.
   const execute = issuer.startsWith('http:') ? [allowInsecureRequests] : [];
   try {
-    return await discovery(new URL(issuer), clientId, {}, secret === undefined ? None() : withSecret, {
+    return await discovery(new URL(issuer), clientId, {}, secret === undefined ? None() : authenticateWithSecret, {
       timeout: ANSWER_SECONDS,
       execute,
     });
@@ -171,7 +171,7 @@ async function collectClaims(
   if (isAnswered || client.serverMetadata().userinfo_endpoint === undefined) {
     return claims;
   }
-  const { fetchUserInfo } = await load();
+  const { fetchUserInfo } = await importOpenIdClient();
   return { ...claims, ...(await fetchUserInfo(client, accessToken, claims.sub)) };
 }
 

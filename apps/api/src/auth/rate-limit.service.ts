@@ -30,14 +30,14 @@ export class RateLimitService {
   }
 
   /** Counts an unauthenticated request against its address. @throws ApiError `http.too-many` */
-  async takeAddress(request: Request): Promise<void> {
+  async chargeAddress(request: Request): Promise<void> {
     await this.#byAddress(request.ip ?? 'unknown');
   }
 
   /**
    * Counts a request against its caller, and sets the `RateLimit-*` headers. @throws ApiError `http.too-many`
    */
-  async takeKey({ name }: Principal, response: Response): Promise<void> {
+  async chargeCaller({ name }: Principal, response: Response): Promise<void> {
     const { remainingPoints, msBeforeNext } = await this.#byKey(name);
     response.set({
       'RateLimit-Limit': String(this.#requestsPerMinute),

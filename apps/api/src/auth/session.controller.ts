@@ -6,7 +6,7 @@ import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/session.ts';
 import { type Answer, getRequestContext, Input, noContent, ok, Operation } from '../http/operation.ts';
 import { type Caller, parseOrigin, requireSameOrigin, AuthService } from './auth.service.ts';
-import { callerView } from './caller-view.ts';
+import { toCallerView } from './caller-view.ts';
 import { readCookie, cookieOptions } from './cookies.ts';
 import { type OpenId, SIGN_IN_MS } from './openid.ts';
 import { RateLimitService } from './rate-limit.service.ts';
@@ -24,35 +24,35 @@ export class SessionController {
   @Inject(AuthService) private readonly auth!: AuthService;
 
   @Operation(routes.readSession)
-  async read(
+  async readSession(
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.SessionView | routes.SignInView>> {
     const { openid } = this.auth;
-    const caller = await this.auth.identify(request);
-    if (caller !== undefined) return ok(await this.#view(caller, request, response));
-    await this.rateLimits.takeAddress(request);
+    const caller = await this.auth.identifyCaller(request);
+    if (caller !== undefined) return ok(await this.#buildSessionView(caller, request, response));
+    await this.rateLimits.chargeAddress(request);
     return ok({ signIn: { key: true, ...(openid === undefined ? {} : { openid: { name: openid.name } }) } });
   }
 
   @Operation(routes.beginSession)
-  async begin(
+  async signIn(
     @Input() { body }: InputOf<typeof routes.beginSession>,
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.SessionView>> {
-    const session = await this.auth.signInWithKey(body.key, request, response, this.#cookie(request));
-    return ok(await this.#view(session, request, response));
+    const session = await this.auth.signInWithKey(body.key, request, response, this.#cookieOptions(request));
+    return ok(await this.#buildSessionView(session, request, response));
   }
 
   @Operation(routes.endSession)
-  async end(
+  async signOut(
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
     requireSameOrigin(request, this.boot.config.api.publicUrl);
-    await this.rateLimits.takeAddress(request);
-    const url = await this.sessions.end(request, response, this.#cookie(request));
+    await this.rateLimits.chargeAddress(request);
+    const url = await this.sessions.endSession(request, response, this.#cookieOptions(request));
     return { ...noContent(), headers: url === undefined ? {} : { 'X-Kloset-Sign-Out': url } };
   }
 
@@ -63,9 +63,9 @@ export class SessionController {
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
     const back = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
-    const { url, begun } = await this.#openid().begin(back);
-    response.cookie(BEGUN, begun, { ...this.#publicCookie(request), sameSite: 'lax', maxAge: SIGN_IN_MS });
-    return seeOther(url);
+    const { url, begun } = await this.#requireOpenId().begin(back);
+    response.cookie(BEGUN, begun, { ...this.#publicCookieOptions(request), sameSite: 'lax', maxAge: SIGN_IN_MS });
+    return seeOtherRedirect(url);
   }
 
   @Operation(routes.finishOpenId)
@@ -73,20 +73,20 @@ export class SessionController {
     @Req() request: Request,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
-    const cookie = this.#publicCookie(request);
+    const cookie = this.#publicCookieOptions(request);
     response.clearCookie(BEGUN, cookie);
     const { search } = new URL(request.originalUrl, 'http://here');
-    const { person, back, signOutUrl } = await this.#openid().finish(
+    const { person, back, signOutUrl } = await this.#requireOpenId().finish(
       readCookie(request, BEGUN) ?? '',
       search,
     );
-    await this.sessions.begin(person, response, cookie, signOutUrl);
+    await this.sessions.startSession(person, response, cookie, signOutUrl);
     // A relative URL from /v1/session/openid/callback to the console also works behind a proxy with a path
     // prefix.
-    return seeOther(`../../../${back}`);
+    return seeOtherRedirect(`../../../${back}`);
   }
 
-  #openid(): OpenId {
+  #requireOpenId(): OpenId {
     const { openid } = this.auth;
     if (openid !== undefined) return openid;
     throw new ApiError('openid.none', 'OpenID Connect is not configured.', {
@@ -94,30 +94,30 @@ export class SessionController {
     });
   }
 
-  #cookie(request: Request, origin?: string): CookieOptions {
+  #cookieOptions(request: Request, origin?: string): CookieOptions {
     return cookieOptions(request, this.boot.config.api.publicUrl, origin);
   }
 
   /** The redirect from the provider goes to the public URL and has no Origin header. */
-  #publicCookie(request: Request): CookieOptions {
-    return this.#cookie(request, parseOrigin(this.boot.config.api.publicUrl));
+  #publicCookieOptions(request: Request): CookieOptions {
+    return this.#cookieOptions(request, parseOrigin(this.boot.config.api.publicUrl));
   }
 
-  async #view(
+  async #buildSessionView(
     { principal, endsAt }: Caller,
     request: Request,
     response: Response,
   ): Promise<routes.SessionView> {
     getRequestContext(request).principal = principal;
-    await this.rateLimits.takeKey(principal, response);
+    await this.rateLimits.chargeCaller(principal, response);
     return {
-      key: callerView(principal),
+      key: toCallerView(principal),
       endsAt: endsAt === undefined ? undefined : new Date(endsAt).toISOString(),
       owner: this.boot.stores.names.filter((store) => this.boot.stores.can(store, 'decrypt')),
     };
   }
 }
 
-function seeOther(location: string): Answer<undefined> {
+function seeOtherRedirect(location: string): Answer<undefined> {
   return { status: 303, headers: { Location: location }, body: undefined };
 }

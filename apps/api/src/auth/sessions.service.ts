@@ -59,13 +59,13 @@ export class SessionsService {
   }
 
   /** Signs the browser in. @param signOutUrl returned by `end` */
-  async begin(
+  async startSession(
     holder: Holder,
     response: Response,
     cookie: CookieOptions,
     signOutUrl?: string,
   ): Promise<Session> {
-    const principal = this.#principalOf(holder);
+    const principal = this.#findPrincipal(holder);
     if (principal === undefined) throw new Error('Cannot start a session for an unknown key or group.');
     const { sessionLifetime } = this.#boot.config.api;
     const endsAt = Date.now() + sessionLifetime;
@@ -86,9 +86,9 @@ export class SessionsService {
    * The session in the request's cookie. Undefined if it has ended, or if its key or group is no longer
    * configured.
    */
-  async of(request: Pick<Request, 'headers'>): Promise<Session | undefined> {
-    const content = await this.#open(request);
-    const principal = content === undefined ? undefined : this.#principalOf(content.holder);
+  async findSession(request: Pick<Request, 'headers'>): Promise<Session | undefined> {
+    const content = await this.#readSessionCookie(request);
+    const principal = content === undefined ? undefined : this.#findPrincipal(content.holder);
     if (content === undefined || principal === undefined || (await this.#hasEnded(content.jti)))
       return undefined;
     return { principal, endsAt: content.exp * 1000 };
@@ -98,9 +98,9 @@ export class SessionsService {
    * Signs the browser out and revokes copies of its cookie. @returns the provider's sign-out URL, if there is
    * one
    */
-  async end(request: Request, response: Response, cookie: CookieOptions): Promise<string | undefined> {
+  async endSession(request: Request, response: Response, cookie: CookieOptions): Promise<string | undefined> {
     response.clearCookie(COOKIE, cookie);
-    const content = await this.#open(request);
+    const content = await this.#readSessionCookie(request);
     if (content === undefined) return undefined;
     this.#ended.set(content.jti, true);
     const name = names.endedSession(this.#redis.prefix, content.jti);
@@ -114,8 +114,8 @@ export class SessionsService {
     return kept?.jti === content.jti ? (kept['signOutUrl'] as string) : undefined;
   }
 
-  #principalOf(holder: Holder): Principal | undefined {
-    if ('hash' in holder) return this.#apiKeys.withHash(holder.hash);
+  #findPrincipal(holder: Holder): Principal | undefined {
+    if ('hash' in holder) return this.#apiKeys.findPrincipalByHash(holder.hash);
     const { openid } = this.#boot.config.api;
     if (holder.issuer !== openid?.issuer) return undefined;
     const own = [holder.group, ...(holder.otherGroups ?? [])];
@@ -126,7 +126,7 @@ export class SessionsService {
       : undefined;
   }
 
-  async #open(request: Pick<Request, 'headers'>) {
+  async #readSessionCookie(request: Pick<Request, 'headers'>) {
     const token = readCookie(request, COOKIE);
     const content = token === undefined ? undefined : await this.#tokens.open(token);
     return content as { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;

@@ -54,10 +54,10 @@ export class BackupLine {
    * @param delayMs the jitter of a schedule; a request without a delay also ends the delay of the backup that it joins
    * @throws ApiError `job.too-many`
    */
-  async enter(request: RequestJob, delayMs: number): Promise<{ backup: string; joined: boolean }> {
+  async enqueueOrJoin(request: RequestJob, delayMs: number): Promise<{ backup: string; joined: boolean }> {
     const backup = await this.#withLock(async () => {
       if ((await this.#queue.getJob(request.request)) !== undefined) return request.request;
-      const unfinished = await this.#unfinished();
+      const unfinished = await this.#listUnfinished();
       for (const job of unfinished) {
         const merged = mergeRequest(job.data, request, delayMs);
         if (merged !== undefined && (await this.#updateUnlessTaken(job, merged))) return job.data.backup;
@@ -68,23 +68,23 @@ export class BackupLine {
       await this.#append(request, delayMs, unfinished.at(-1));
       return request.request;
     });
-    await this.advance();
+    await this.startNextIfReady();
     return { backup, joined: backup !== request.request };
   }
 
   /** Returns the backup that is running or runs next. If there is none, returns the last (ended or cancelled) backup. */
-  async current(): Promise<QueuedJob | undefined> {
-    const last = await this.#lastId();
+  async findCurrent(): Promise<QueuedJob | undefined> {
+    const last = await this.#readLastBackupId();
     if (last === undefined) return undefined;
-    const [first] = await this.#unfinishedUpTo(last);
+    const [first] = await this.#listUnfinishedUpTo(last);
     return first ?? this.#queue.getJob(last);
   }
 
   /** Starts the next backup if all earlier ones have ended. Safe to call at any time. */
-  async advance(): Promise<void> {
-    const last = await this.#lastId();
+  async startNextIfReady(): Promise<void> {
+    const last = await this.#readLastBackupId();
     if (last === undefined) return;
-    const [first, ...behind] = await this.#unfinishedUpTo(last);
+    const [first, ...behind] = await this.#listUnfinishedUpTo(last);
     if (first !== undefined) return releaseFirstBackup(first, behind.length > 0);
     const found = await jobWithState(this.#queue, last);
     if (found !== undefined && isFinished(found.state))
@@ -96,7 +96,7 @@ export class BackupLine {
    * follows the `after` links back from the last job, and that chain breaks when a job is removed by hand.
    */
   async releaseIfFirst(job: QueuedJob): Promise<void> {
-    const [first] = await this.#unfinishedUpTo(job.data.backup);
+    const [first] = await this.#listUnfinishedUpTo(job.data.backup);
     if (first?.id === job.id) await releaseFirstBackup(job, false);
   }
 
@@ -114,7 +114,7 @@ export class BackupLine {
     await claimRunning(this.#redis, { ...this.#place, backup, isAlive: () => Promise.resolve(false) });
   }
 
-  async #lastId(): Promise<string | undefined> {
+  async #readLastBackupId(): Promise<string | undefined> {
     const { client, prefix } = this.#redis;
     const claim = await orRedisError(
       client.get(keys.running(prefix, this.#place.store, this.#place.cluster)),
@@ -122,13 +122,13 @@ export class BackupLine {
     return claim?.split(' ')[0];
   }
 
-  async #unfinished(): Promise<QueuedJob[]> {
-    const last = await this.#lastId();
-    return last === undefined ? [] : this.#unfinishedUpTo(last);
+  async #listUnfinished(): Promise<QueuedJob[]> {
+    const last = await this.#readLastBackupId();
+    return last === undefined ? [] : this.#listUnfinishedUpTo(last);
   }
 
   /** Oldest first, without cancelled backups. */
-  async #unfinishedUpTo(last: string): Promise<QueuedJob[]> {
+  async #listUnfinishedUpTo(last: string): Promise<QueuedJob[]> {
     const jobs: QueuedJob[] = [];
     const seen = new Set<string>();
     for (let id: string | undefined = last; id !== undefined && !seen.has(id);) {

@@ -27,7 +27,7 @@ export class BackupsController {
   }
 
   @Operation(routes.listBackups)
-  async listOfCluster(
+  async listForCluster(
     @Input() { params, query }: InputOf<typeof routes.listBackups>,
     @Caller() caller: Principal,
   ): Promise<Answer<Page<JobView>>> {

@@ -14,7 +14,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type AcceptedBackup, requestBackup } from './dispatch.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
-import { type FoundJob, verifyResultsAgainstIndex, findJob, noSuchJob, describeJob } from './job-view.ts';
+import { type FoundJob, verifyResultsAgainstIndex, findJob, noSuchJobError, describeJob } from './job-view.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
@@ -34,8 +34,8 @@ export class BackupsService {
     labels: BackupJob['labels'],
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
-    const cluster = await this.clusterAccess.require(caller, name);
-    return this.redisMonitor.run(() =>
+    const cluster = await this.clusterAccess.requireCluster(caller, name);
+    return this.redisMonitor.runIfAvailable(() =>
       this.idempotency.runOnce(caller, idempotencyKey, ['backup', cluster.name, labels], () =>
         requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels }),
       ),
@@ -47,64 +47,64 @@ export class BackupsService {
     clusterName: string,
     query: InputOf<typeof routes.listBackups>['query'],
   ): Promise<Page<JobView>> {
-    const { name } = await this.clusterAccess.require(caller, clusterName);
+    const { name } = await this.clusterAccess.requireCluster(caller, clusterName);
     const filter = { states: query.state, isWanted: ({ cluster }: { cluster: string }) => cluster === name };
-    return this.#page(filter, query);
+    return this.#readJobPage(filter, query);
   }
 
   async list(caller: Principal, query: InputOf<typeof routes.listJobs>['query']): Promise<Page<JobView>> {
-    if (caller.clusters !== undefined) await this.clusterAccess.all();
+    if (caller.clusters !== undefined) await this.clusterAccess.listAll();
     const isWanted = ({ cluster }: { cluster: string }): boolean =>
       (query.cluster === undefined || cluster === query.cluster) &&
       this.clusterAccess.maySee(caller, cluster);
-    return this.#page({ states: query.state, isWanted }, query);
+    return this.#readJobPage({ states: query.state, isWanted }, query);
   }
 
   async read(caller: Principal, id: string): Promise<JobView> {
-    return this.#view(await this.#find(caller, id));
+    return this.#describeJob(await this.#findVisibleJob(caller, id));
   }
 
   async cancel(caller: Principal, id: string): Promise<JobView> {
-    const found = await this.#find(caller, id);
-    await this.redisMonitor.run(() => cancelBackup(this.redis, this.queues, found));
-    return this.#view(found);
+    const found = await this.#findVisibleJob(caller, id);
+    await this.redisMonitor.runIfAvailable(() => cancelBackup(this.redis, this.queues, found));
+    return this.#describeJob(found);
   }
 
   /** Queues a new backup with the labels of a failed one. @throws ApiError `job.not-failed` */
   async retry(caller: Principal, id: string): Promise<AcceptedBackup> {
-    const { job } = await this.#find(caller, id);
-    if (!(await this.redisMonitor.run(() => job.isFailed()))) {
+    const { job } = await this.#findVisibleJob(caller, id);
+    if (!(await this.redisMonitor.runIfAvailable(() => job.isFailed()))) {
       throw new ApiError('job.not-failed', `The job ${job.data.backup} has not failed.`, {
         advice: 'To start a new backup of the cluster, use POST /v1/clusters/{cluster}/backups.',
       });
     }
-    const cluster = await this.clusterAccess.require(caller, job.data.cluster);
+    const cluster = await this.clusterAccess.requireCluster(caller, job.data.cluster);
     const { labels, backup: retryOf } = job.data;
-    return this.redisMonitor.run(() =>
+    return this.redisMonitor.runIfAvailable(() =>
       requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'retry', labels, retryOf }),
     );
   }
 
   /** Finds a job that the caller may see. @throws ApiError `job.not-found` */
-  async #find(caller: Principal, id: string): Promise<FoundJob> {
-    const found = await this.redisMonitor.run(() => findJob(this.redis, this.queues, id));
-    if (caller.clusters !== undefined) await this.clusterAccess.all();
-    if (!this.clusterAccess.maySee(caller, found.job.data.cluster)) throw noSuchJob(id);
+  async #findVisibleJob(caller: Principal, id: string): Promise<FoundJob> {
+    const found = await this.redisMonitor.runIfAvailable(() => findJob(this.redis, this.queues, id));
+    if (caller.clusters !== undefined) await this.clusterAccess.listAll();
+    if (!this.clusterAccess.maySee(caller, found.job.data.cluster)) throw noSuchJobError(id);
     return found;
   }
 
-  async #view(found: FoundJob): Promise<JobView> {
-    const view = await this.redisMonitor.run(() => describeJob(this.redis, found));
-    if (view === undefined) throw noSuchJob(found.job.data.backup);
+  async #describeJob(found: FoundJob): Promise<JobView> {
+    const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, found));
+    if (view === undefined) throw noSuchJobError(found.job.data.backup);
     const [told] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
     return told!;
   }
 
-  async #page(
+  async #readJobPage(
     filter: Parameters<typeof listJobs>[2],
     query: { readonly limit: number; readonly cursor?: string | undefined },
   ): Promise<Page<JobView>> {
-    const page = await this.redisMonitor.run(() => listJobs(this.redis, this.queues, filter, query));
+    const page = await this.redisMonitor.runIfAvailable(() => listJobs(this.redis, this.queues, filter, query));
     return {
       ...page,
       items: await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, page.items),

@@ -19,7 +19,7 @@ export class BackupTasks extends BackgroundService implements OnApplicationShutd
       finalizeBackups(
         this.backgroundQueues,
         { redis, staging: this.staging, metrics, log },
-        (store, cluster) => this.indexRefresh.addReported({ store, cluster }),
+        (store, cluster) => this.indexRefresh.indexReportedSnapshots({ store, cluster }),
       ),
       sweepStagingPeriodically(this.boot, this.staging, this.backgroundQueues),
     ];

@@ -12,7 +12,7 @@ import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import { BackupLine, MAX_UNFINISHED_BACKUPS, releaseWaitingBackups } from './backup-line.ts';
-import { dispatch, type Dispatched } from './dispatch.ts';
+import { assignRequestToBackup, type Dispatched } from './dispatch.ts';
 import { describeJob } from './job-view.ts';
 
 const CLUSTER = { name: 'a', store: 'main' };
@@ -40,12 +40,12 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
 
   const ask = (more: Partial<RequestJob> = {}, delayMs = 0): Promise<Dispatched> => {
     const request = { version: 1, request: randomUUID(), cluster: 'a', trigger: 'api', ...more } as const;
-    return dispatch(redis, queue, CLUSTER, request, { delayMs });
+    return assignRequestToBackup(redis, queue, CLUSTER, request, { delayMs });
   };
   const take = (): Promise<Job<BackupJob> | undefined> => worker.getNextJob(TOKEN, { block: false });
   const finish = async (job: Job | undefined): Promise<void> => {
     await job!.moveToCompleted({}, TOKEN, false);
-    await line.advance();
+    await line.startNextIfReady();
   };
   const view = async ({ backup }: Dispatched): Promise<JobView | undefined> =>
     describeJob(redis, { job: (await queue.getJob(backup))!, queue });
@@ -58,13 +58,13 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
     expect(await view(second)).toMatchObject({ state: 'queued', after: first.backup, dueAt: undefined });
     expect(await ask()).toMatchObject({ backup: second.backup, joined: true });
     expect(await take()).toBeUndefined();
-    expect((await line.current())?.id).toBe(first.backup);
+    expect((await line.findCurrent())?.id).toBe(first.backup);
 
     await finish(running);
     const next = await take();
     expect(next?.id).toBe(second.backup);
     await finish(next);
-    expect(await line.current()).toBeUndefined();
+    expect(await line.findCurrent()).toBeUndefined();
   });
 
   it('adds its labels and requester to a scheduled backup, and ends the jitter', async () => {

@@ -33,7 +33,7 @@ export interface Dispatched {
  * @param options.delayMs the jitter of a schedule
  * @throws ApiError `job.too-many`
  */
-export async function dispatch(
+export async function assignRequestToBackup(
   redis: RedisHandle,
   queue: BackupsQueue,
   cluster: Pick<ClusterDefinition, 'name' | 'store'>,
@@ -44,7 +44,7 @@ export async function dispatch(
   if (decided?.state === 'accepted') return decided;
 
   const { name, store } = cluster;
-  const { backup, joined } = await new BackupLine(redis, queue, { store, cluster: name }).enter(
+  const { backup, joined } = await new BackupLine(redis, queue, { store, cluster: name }).enqueueOrJoin(
     request,
     delayMs,
   );
@@ -90,8 +90,8 @@ export async function requestBackup(
   wish: BackupOptions,
 ): Promise<AcceptedBackup> {
   const queue = queues.backups.get(cluster.store);
-  if (queue === undefined) throw noSuchStore(cluster);
-  const { backup, joined } = await dispatch(redis, queue, cluster, {
+  if (queue === undefined) throw noSuchStoreError(cluster);
+  const { backup, joined } = await assignRequestToBackup(redis, queue, cluster, {
     version: 1,
     request: randomUUID(),
     cluster: cluster.name,
@@ -113,7 +113,7 @@ function jobLostError({ name }: RegisteredCluster): ApiError {
   );
 }
 
-function noSuchStore({ name, store }: RegisteredCluster): PlatformError {
+function noSuchStoreError({ name, store }: RegisteredCluster): PlatformError {
   return new PlatformError(
     'store.unknown',
     `The store ${store} of the cluster ${JSON.stringify(name)} is not in the configuration of this service.`,

@@ -59,7 +59,7 @@ export function finalizeBackups(
       for (const [store, queue] of queues.backups) {
         signal.throwIfAborted();
         await releaseWaitingBackups(redis, queue);
-        await reconcile(redis, store, queue, context);
+        await finalizeMissedBackups(redis, store, queue, context);
       }
     },
   );
@@ -90,7 +90,7 @@ async function finalizeById(queue: BackupsQueue, id: string, context: FinalizeCo
  * Finalizes every job that finished since the last reconciliation by any replica. A Redis key holds that
  * time.
  */
-async function reconcile(
+async function finalizeMissedBackups(
   redis: RedisHandle,
   store: string,
   queue: BackupsQueue,
@@ -152,7 +152,7 @@ export async function finalizeBackup(
       }
     }
   }
-  await new BackupLine(redis, queue, job.data).advance();
+  await new BackupLine(redis, queue, job.data).startNextIfReady();
   if (attempt !== undefined) await staging.endAttempt(backup, attempt);
 }
 

@@ -33,8 +33,8 @@ export class IdempotencyService {
   ): Promise<Result> {
     if (key === undefined) return work();
     const { client, prefix } = this.redis;
-    const name = keys.idempotency(prefix, digest([principal.name, key]));
-    const same = digest(request);
+    const name = keys.idempotency(prefix, hashJson([principal.name, key]));
+    const same = hashJson(request);
     const mine = JSON.stringify({ request: same });
     const isFirst = await orRedisError(client.set(name, mine, 'PX', CLAIM_MS, 'NX'));
     if (isFirst !== 'OK') return readStoredResponse(await orRedisError(client.get(name)), same) as Result;
@@ -74,6 +74,6 @@ function readStoredResponse(found: string | null, request: string): unknown {
   return first.answer;
 }
 
-function digest(value: unknown): string {
+function hashJson(value: unknown): string {
   return hash('sha256', JSON.stringify(value), 'hex');
 }

@@ -48,10 +48,10 @@ async function* iterateAllJobs(
   filter: JobFilter,
   after: Position | undefined,
 ): AsyncGenerator<readonly [Found, JobView]> {
-  const wants = (state: JobView['state']): boolean => filter.states?.includes(state) ?? true;
+  const isStateWanted = (state: JobView['state']): boolean => filter.states?.includes(state) ?? true;
   const parts = [
     ...(after?.part === 'ended' ? [] : [iterateUnfinishedJobs(queues, after)]),
-    ...((['committed', 'failed', 'cancelled'] as const).some(wants)
+    ...((['committed', 'failed', 'cancelled'] as const).some(isStateWanted)
       ? [
           iterateFinishedJobs(
             redis,
@@ -66,7 +66,7 @@ async function* iterateAllJobs(
     for await (const batch of part) {
       const views = await Promise.all(batch.map((found) => describeIfWanted(redis, found, filter)));
       for (const [at, view] of views.entries()) {
-        if (view !== undefined && wants(view.state)) yield [batch[at]!, view];
+        if (view !== undefined && isStateWanted(view.state)) yield [batch[at]!, view];
       }
     }
   }
@@ -99,7 +99,7 @@ async function* iterateUnfinishedJobs(
   );
   // A job that changed its state between the queries appears twice.
   const byId = new Map(found.flat().map((each) => [each.id, each]));
-  yield [...byId.values()].sort(newestFirst).filter((each) => isAfter(each, after));
+  yield [...byId.values()].sort(compareNewestFirst).filter((each) => isAfterCursor(each, after));
 }
 
 function toListPosition({ at, id, state }: Found): Position {
@@ -150,8 +150,8 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
     );
     const batch = found
       .flat()
-      .sort(newestFirst)
-      .filter((each) => isAfter(each, from))
+      .sort(compareNewestFirst)
+      .filter((each) => isAfterCursor(each, from))
       .slice(0, BATCH);
     from = batch.at(-1);
     if (from === undefined) return;
@@ -163,10 +163,10 @@ function toScorePairs(flat: readonly string[]): [string, number][] {
   return Array.from({ length: flat.length / 2 }, (_, at) => [flat[2 * at]!, Number(flat[2 * at + 1])]);
 }
 
-function newestFirst(a: JobPosition, b: JobPosition): number {
+function compareNewestFirst(a: JobPosition, b: JobPosition): number {
   return b.at - a.at || (a.id < b.id ? 1 : -1);
 }
 
-function isAfter({ at, id }: JobPosition, position: JobPosition | undefined): boolean {
+function isAfterCursor({ at, id }: JobPosition, position: JobPosition | undefined): boolean {
   return position === undefined || at < position.at || (at === position.at && id < position.id);
 }

@@ -135,7 +135,7 @@ export async function findJob(redis: RedisHandle, { backups }: Queues, id: strin
     const job = await queue.getJob(accepted?.backup ?? id);
     if (job !== undefined) return { job, queue };
   }
-  throw noSuchJob(id);
+  throw noSuchJobError(id);
 }
 
 /** The backup of a cluster that is running or runs next. It may have just ended. */
@@ -145,10 +145,10 @@ export function findCurrentBackup(
   store: string,
   cluster: string,
 ): Promise<FoundJob['job'] | undefined> {
-  return new BackupLine(redis, queue, { store, cluster }).current();
+  return new BackupLine(redis, queue, { store, cluster }).findCurrent();
 }
 
-export function noSuchJob(id: string): ApiError {
+export function noSuchJobError(id: string): ApiError {
   return new ApiError('job.not-found', `There is no job ${id}.`, {
     advice:
       'GET /v1/jobs lists the last 10,000 jobs for 30 days. GET /v1/snapshots lists the stored snapshots.',
@@ -169,7 +169,7 @@ export async function verifyResultsAgainstIndex(
   const missing = jobs.filter((job) => findContradictingProof(storeIndex, job) === 'missing');
   // A snapshot that was just committed may not be indexed yet.
   const stores = new Set(missing.map(({ store }) => store));
-  await Promise.all(Array.from(stores, (store) => indexRefresh.addReported({ store })));
+  await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
   return jobs.map((job) => {
     const stored = findContradictingProof(storeIndex, job);
     return stored === undefined ? job : { ...job, result: { ...job.result!, ...toProofFields(job, stored) } };

@@ -13,7 +13,7 @@ describe('ClusterAccessService', () => {
   } as unknown as ClusterRegistry;
   const redisMonitor = {
     isAvailable: () => beats,
-    run: (work: () => unknown) => work(),
+    runIfAvailable: (work: () => unknown) => work(),
   } as unknown as RedisMonitor;
   const key = { name: 'reds', role: 'viewer', clusters: { team: 'red' } } as const;
 

@@ -31,9 +31,9 @@ export class ClusterAccessService {
   }
 
   /** All clusters, sorted by name. */
-  async all(): Promise<readonly RegisteredCluster[]> {
+  async listAll(): Promise<readonly RegisteredCluster[]> {
     try {
-      this.#remember(await this.#redisMonitor.run(() => withRedisTimeout(this.#boot.registry.list())));
+      this.#cacheClusters(await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())));
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#wasRead) throw error;
     }
@@ -41,8 +41,8 @@ export class ClusterAccessService {
   }
 
   /** The clusters that the caller may see, sorted by name. */
-  async visible(principal: Principal): Promise<readonly RegisteredCluster[]> {
-    return (await this.all()).filter((cluster) => maySeeCluster(principal, cluster.labels));
+  async listVisible(principal: Principal): Promise<readonly RegisteredCluster[]> {
+    return (await this.listAll()).filter((cluster) => maySeeCluster(principal, cluster.labels));
   }
 
   /**
@@ -50,7 +50,7 @@ export class ClusterAccessService {
    *
    * @throws PlatformError `cluster.unknown`; JobsError `redis.unreachable`
    */
-  async require(principal: Principal, name: string): Promise<RegisteredCluster> {
+  async requireCluster(principal: Principal, name: string): Promise<RegisteredCluster> {
     return requireVisible(principal, name, await this.#find(name));
   }
 
@@ -60,13 +60,13 @@ export class ClusterAccessService {
    *
    * @throws what `require` throws; StorageError, KlosetStoreError
    */
-  async confirm(principal: Principal, name: string): Promise<RegisteredCluster> {
+  async requireFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
     // Check access first, so that an unauthorized caller causes no store request.
-    await this.require(principal, name);
+    await this.requireCluster(principal, name);
     return requireVisible(
       principal,
       name,
-      await this.#redisMonitor.run(() => this.#boot.registry.confirm(name)),
+      await this.#redisMonitor.runIfAvailable(() => this.#boot.registry.getFromStore(name)),
     );
   }
 
@@ -76,7 +76,7 @@ export class ClusterAccessService {
    */
   async requireCached(principal: Principal, name: string): Promise<RegisteredCluster> {
     try {
-      return await this.require(principal, name);
+      return await this.requireCluster(principal, name);
     } catch (error) {
       if (!(error instanceof JobsError) || !this.#wasRead) throw error;
       return requireVisible(
@@ -88,7 +88,7 @@ export class ClusterAccessService {
   }
 
   /** The last known list, without any I/O. */
-  known(): readonly RegisteredCluster[] {
+  listLastKnown(): readonly RegisteredCluster[] {
     return this.#known;
   }
 
@@ -100,7 +100,7 @@ export class ClusterAccessService {
   }
 
   /** Whether `maySee` knows the labels of a cluster of this name. */
-  knows(cluster: string): boolean {
+  knowsLabels(cluster: string): boolean {
     return this.#boot.registry.formerLabels(cluster) !== undefined || this.#labels.has(cluster);
   }
 
@@ -120,7 +120,7 @@ export class ClusterAccessService {
       throw redisUnavailableError();
   }
 
-  #remember(clusters: readonly RegisteredCluster[]): void {
+  #cacheClusters(clusters: readonly RegisteredCluster[]): void {
     this.#known = clusters;
     this.#wasRead = true;
     for (const cluster of clusters) {
@@ -136,7 +136,7 @@ export class ClusterAccessService {
 
   /** Reads a cluster from the registry, and remembers its labels in case it is removed soon afterwards. */
   async #find(name: string): Promise<RegisteredCluster | undefined> {
-    const cluster = await this.#redisMonitor.run(() => withRedisTimeout(this.#boot.registry.get(name)));
+    const cluster = await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.get(name)));
     if (cluster !== undefined) this.#labels.set(name, cluster.labels);
     return cluster;
   }
@@ -148,11 +148,11 @@ function requireVisible(
   cluster: RegisteredCluster | undefined,
 ): RegisteredCluster {
   if (cluster !== undefined && maySeeCluster(principal, cluster.labels)) return cluster;
-  throw noSuchCluster(name);
+  throw noSuchClusterError(name);
 }
 
 /** The same error is used for a missing and for a hidden cluster, so that callers cannot tell them apart. */
-export function noSuchCluster(name: string): PlatformError {
+export function noSuchClusterError(name: string): PlatformError {
   return new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)}.`, {
     advice: 'See GET /v1/clusters for the clusters that your API key can access; names are case-sensitive.',
   });

@@ -7,7 +7,7 @@ import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds } from '../schedules/continuous-backup-lag.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewest } from '../store-index/store-state.ts';
-import { settleWithin } from '../store-index/index-refresh.service.ts';
+import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 
 /** A store that hangs must not block a registration. */
 const SCAN_TIMEOUT_MS = 5000;
@@ -58,7 +58,7 @@ export class ClusterHealthService {
   /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */
   async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
     const { client } = this.redis;
-    await settleWithin([this.storeIndex.scanCluster(store, name)], SCAN_TIMEOUT_MS);
+    await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], SCAN_TIMEOUT_MS);
     const { newest } = findNewest(this.storeIndex.get(store), name);
     // A snapshot that is dated in the future would sort after all of the new cluster's own.
     const isUsable = newest !== undefined && Date.parse(newest.time) <= Date.now();

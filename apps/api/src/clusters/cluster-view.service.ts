@@ -40,7 +40,7 @@ export class ClusterViewService {
       endpoints: [...endpoints],
       onlyEndpoints,
       ...describeConnection(cluster, principal),
-      ...describeAccess(cluster, hasRole(principal, 'admin')),
+      ...describeCredentials(cluster, hasRole(principal, 'admin')),
       schedule,
       objectiveSeconds: cluster.objectiveSeconds,
       followSeconds: cluster.followSeconds,
@@ -65,10 +65,10 @@ export class ClusterViewService {
       verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
       newest: describeNewestSnapshot(newest, now),
       newestProven: describeNewestSnapshot(newestProven, now),
-      objective: await this.#judgeObjective(cluster, { newestProven, snapshots }, now),
+      objective: await this.#assessRpo(cluster, { newestProven, snapshots }, now),
       ...describeRpoDeadline(cluster, state, newestProven, now),
       drill: await this.#readLastDrill(cluster),
-      followed: await this.#readFollowed(cluster, now),
+      followed: await this.#readChangeLogStatus(cluster, now),
       failed,
       massDeletion: await this.#readMassDeletion(cluster, now),
       recentHours:
@@ -81,7 +81,7 @@ export class ClusterViewService {
     return { health: await this.health.assess(registered, status, now), ...status };
   }
 
-  async #judgeObjective(
+  async #assessRpo(
     { name, objectiveSeconds }: RegisteredCluster,
     { newestProven, snapshots }: Pick<Newest, 'newestProven' | 'snapshots'>,
     now: Date,
@@ -107,7 +107,7 @@ export class ClusterViewService {
     };
   }
 
-  async #readFollowed(
+  async #readChangeLogStatus(
     { name, store, followSeconds }: RegisteredCluster,
     now: Date,
   ): Promise<ClusterView['status']['followed']> {
@@ -156,7 +156,7 @@ export class ClusterViewService {
 }
 
 /** File paths reveal how a machine is set up, so only administrators see them. */
-function describeAccess(
+function describeCredentials(
   { tls, auth, attach }: RegisteredCluster,
   showFiles: boolean,
 ): Pick<ClusterView, 'tls' | 'auth' | 'attach'> {

@@ -5,7 +5,7 @@ import * as routes from '../contract/routes/clusters.ts';
 import { type ClusterView, type ProbeView } from '../contract/routes/clusters.ts';
 import { type Answer, Caller, created, Input, noContent, ok, Operation } from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
-import { ClustersService, requireName } from './clusters.service.ts';
+import { ClustersService, withNameFromPath } from './clusters.service.ts';
 import { ProbeService } from './probe.service.ts';
 
 @Controller()
@@ -46,7 +46,7 @@ export class ClustersController {
   ): Promise<Answer<ClusterView>> {
     const { cluster: name } = params;
     const expected = headers['if-none-match'] === '*' ? 'new' : parseEtag(headers['if-match']);
-    const { view, isNew } = await this.clusters.save(caller, requireName(name, body), expected);
+    const { view, isNew } = await this.clusters.save(caller, withNameFromPath(name, body), expected);
     const etag = { ETag: formatEtag(view) };
     return isNew ? created(view, { Location: clusterPath(name), ...etag }) : ok(view, etag);
   }
@@ -78,7 +78,7 @@ export class ClustersController {
   }
 
   @Operation(routes.testConnection)
-  async test(
+  async probeUnsaved(
     @Input() { body }: InputOf<typeof routes.testConnection>,
     @Caller() caller: Principal,
   ): Promise<Answer<ProbeView>> {

@@ -9,12 +9,12 @@ import {
   PlatformError,
   type Principal,
   type RegisteredCluster,
-  definitionInput,
+  toEditableDefinition,
   maySeeCluster,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
-import { ClusterAccessService, noSuchCluster } from '../cluster-access/cluster-access.service.ts';
+import { ClusterAccessService, noSuchClusterError } from '../cluster-access/cluster-access.service.ts';
 import { parseLabelFilter } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/clusters.ts';
@@ -29,7 +29,7 @@ import {
   IndexRefreshService,
   findUnscannedStores,
   unscannedStoreError,
-  settleWithin,
+  waitForAllWithTimeout,
 } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewest } from '../store-index/store-state.ts';
@@ -55,13 +55,13 @@ export class ClustersService {
     query: InputOf<typeof routes.listClusters>['query'],
   ): Promise<Page<ClusterView>> {
     const wanted = parseLabelFilter(query.label);
-    const clusters = (await this.clusterAccess.visible(caller)).filter(
+    const clusters = (await this.clusterAccess.listVisible(caller)).filter(
       ({ store, labels }) =>
         (query.store === undefined || store === query.store) &&
         wanted.every(([name, value]) => Object.hasOwn(labels, name) && labels[name] === value),
     );
     const page = paginate(clusters, ({ name }) => name, query);
-    await this.indexRefresh.addReported({ store: query.store });
+    await this.indexRefresh.indexReportedSnapshots({ store: query.store });
     const now = new Date();
     const items = await Promise.all(
       page.items.map((cluster) => this.clusterViews.describe(caller, cluster, now)),
@@ -90,12 +90,12 @@ export class ClustersService {
     expected: Expected,
   ): Promise<{ readonly view: ClusterView; readonly isNew: boolean }> {
     const { name, store } = definition;
-    requireOwnLabels(principal, definition);
-    requireAddressable(name);
-    if (!this.boot.stores.names.includes(store)) throw noSuchStore();
-    const before = await this.redisMonitor.run(() => this.boot.registry.get(name));
+    requireVisibleLabels(principal, definition);
+    requireUrlSafeName(name);
+    if (!this.boot.stores.names.includes(store)) throw noSuchStoreError();
+    const before = await this.redisMonitor.runIfAvailable(() => this.boot.registry.get(name));
     if (before !== undefined && expected !== 'new' && !maySeeCluster(principal, before.labels))
-      throw noSuchCluster(name);
+      throw noSuchClusterError(name);
     if (before === undefined && typeof expected === 'number') {
       throw new ApiError(
         'http.precondition-failed',
@@ -107,7 +107,7 @@ export class ClustersService {
     }
     const isNew = before === undefined;
     if (isNew) {
-      await requireOwnBackups(this.storeIndex, principal, name);
+      await requireAccessToExistingBackups(this.storeIndex, principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
       await resetSchedule(this.redis, name);
       await markFirstSeen(this.redis, name);
@@ -115,7 +115,7 @@ export class ClustersService {
     }
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;
-    const cluster = await this.redisMonitor.run(() =>
+    const cluster = await this.redisMonitor.runIfAvailable(() =>
       this.boot.registry.save(definition, expected ?? before?.version ?? 'new', { secretsFolder }),
     );
     await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
@@ -129,18 +129,18 @@ export class ClustersService {
     body: InputOf<typeof routes.patchCluster>['body'],
     expected: number | undefined,
   ): Promise<ClusterView> {
-    const before = await this.clusterAccess.confirm(caller, name);
+    const before = await this.clusterAccess.requireFromStore(caller, name);
     // In `credentials`, null removes a stored value, so the registry must see it.
     const { credentials, ...patch } = body;
-    const merged = { ...(applyMergePatch(definitionInput(before), patch) as object), credentials };
-    const definition = requireName(before.name, merged as ClusterRequest);
+    const merged = { ...(applyMergePatch(toEditableDefinition(before), patch) as object), credentials };
+    const definition = withNameFromPath(before.name, merged as ClusterRequest);
     return (await this.save(caller, definition, expected ?? before.version)).view;
   }
 
   /** Unregisters a cluster. Its backups are kept. */
   async remove(principal: Principal, name: string, expected: number | undefined): Promise<void> {
-    const cluster = await this.clusterAccess.require(principal, name);
-    await this.redisMonitor.run(() => this.boot.registry.remove(name, expected));
+    const cluster = await this.clusterAccess.requireCluster(principal, name);
+    await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expected));
     await this.#emitChange('cluster.removed', cluster);
   }
 
@@ -149,7 +149,7 @@ export class ClustersService {
     query: PageRequest & { readonly cluster?: string | undefined },
   ): Promise<Page<ScheduleView>> {
     const now = new Date();
-    const clusters = await this.clusterAccess.visible(caller);
+    const clusters = await this.clusterAccess.listVisible(caller);
     const scheduled = clusters.filter(
       ({ name, schedule }) => schedule !== undefined && name === (query.cluster ?? name),
     );
@@ -162,7 +162,7 @@ export class ClustersService {
    * Redis.
    */
   async setSchedulePaused(principal: Principal, name: string, paused: boolean): Promise<ScheduleView> {
-    const cluster = await this.clusterAccess.confirm(principal, name);
+    const cluster = await this.clusterAccess.requireFromStore(principal, name);
     const { schedule } = cluster;
     if (schedule === undefined) {
       throw new ApiError('schedule.none', `The cluster ${JSON.stringify(name)} has no schedule.`, {
@@ -173,11 +173,11 @@ export class ClustersService {
       });
     }
     if (schedule.paused === paused) return describeSchedule(cluster, new Date())!;
-    const changed = await this.redisMonitor.run(() =>
+    const changed = await this.redisMonitor.runIfAvailable(() =>
       // Keep the secrets folder of the original author, because this caller has not reviewed the rest of the
       // definition.
       this.boot.registry.save(
-        definitionInput({ ...cluster, schedule: { ...schedule, paused } }),
+        toEditableDefinition({ ...cluster, schedule: { ...schedule, paused } }),
         cluster.version,
         cluster,
       ),
@@ -187,7 +187,7 @@ export class ClustersService {
   }
 
   /** Emits the events for the clusters that a reload of the configuration added, changed or removed. */
-  async announceReload(before: Configuration['clusters'], after: Configuration['clusters']): Promise<void> {
+  async emitReloadEvents(before: Configuration['clusters'], after: Configuration['clusters']): Promise<void> {
     for (const [name, cluster] of Object.entries({ ...before, ...after })) {
       if (after[name] === undefined) await this.#emitChange('cluster.removed', cluster);
       else if (before[name] === undefined) await this.#emitChange('cluster.registered', cluster);
@@ -224,7 +224,7 @@ export class ClustersService {
 }
 
 /** The definition in a body, with the name from the path. */
-export function requireName(
+export function withNameFromPath(
   name: string,
   body: Omit<ClusterRequest, 'name'> & { readonly name?: string | undefined },
 ): ClusterRequest {
@@ -233,7 +233,7 @@ export function requireName(
   throw new PlatformError('cluster.invalid', 'A cluster cannot be renamed.', { problems });
 }
 
-function requireOwnLabels({ clusters, ...principal }: Principal, { labels = {} }: ClusterRequest): void {
+function requireVisibleLabels({ clusters, ...principal }: Principal, { labels = {} }: ClusterRequest): void {
   if (maySeeCluster({ clusters, ...principal }, labels)) return;
   const wanted = Object.entries(clusters ?? {}).map(([name, value]) => `${name}=${value}`);
   throw new ApiError(
@@ -246,12 +246,12 @@ function requireOwnLabels({ clusters, ...principal }: Principal, { labels = {} }
 }
 
 /** Clients and proxies treat these names as path segments, however they are encoded. */
-function requireAddressable(name: string): void {
+function requireUrlSafeName(name: string): void {
   if (name !== '.' && name !== '..') return;
   throw invalidDefinitionError('name', 'cannot be "." or "..", because these cannot appear in a URL path');
 }
 
-function noSuchStore(): PlatformError {
+function noSuchStoreError(): PlatformError {
   return invalidDefinitionError('store', 'is not a configured store; see GET /v1/stores');
 }
 
@@ -270,7 +270,7 @@ const LIMIT_MS = 5000;
  *
  * @throws ApiError `auth.limited`; KlosetError if a store has never been scanned
  */
-async function requireOwnBackups(
+async function requireAccessToExistingBackups(
   storeIndex: StoreIndexService,
   principal: Principal,
   cluster: string,
@@ -279,7 +279,7 @@ async function requireOwnBackups(
   const [unseen] = await findUnscannedStores(storeIndex, () => true);
   if (unseen !== undefined) throw unscannedStoreError(unseen);
   // A snapshot may have been written since the last scan.
-  await settleWithin(
+  await waitForAllWithTimeout(
     storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),
     LIMIT_MS,
   );

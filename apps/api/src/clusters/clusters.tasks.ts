@@ -10,7 +10,7 @@ export class ClusterTasks extends BackgroundService {
   protected start(): BackgroundTask[] {
     return [
       this.boot.live.onChange(
-        (before, after) => void this.clusters.announceReload(before.clusters, after.clusters),
+        (before, after) => void this.clusters.emitReloadEvents(before.clusters, after.clusters),
       ),
     ];
   }

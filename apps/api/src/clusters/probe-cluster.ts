@@ -94,9 +94,9 @@ function firstLine(error: KlosetError): string {
 
 /** Without a quorum, or without an answer from each voter, a backup is stored but cannot be fully verified. */
 function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined {
-  const warn = (failure: Failure): Diagnosis => ({ severity: 'warning', ...failure, field: 'endpoints' });
+  const toWarning = (failure: Failure): Diagnosis => ({ severity: 'warning', ...failure, field: 'endpoints' });
   if (quorum === false) {
-    return warn({
+    return toWarning({
       code: 'etcd.no-leader',
       message: 'The cluster has no quorum, so its backups cannot be verified.',
       advice: 'Check that a majority of the members is running.',
@@ -104,7 +104,7 @@ function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined 
   }
   const silent = members.find(({ learner, error }) => !learner && error !== undefined);
   if (silent?.error === undefined) return undefined;
-  return warn({
+  return toWarning({
     code: silent.error.code,
     message: `The member ${silent.name || silent.id} cannot take part in verifying backups: ${silent.error.message}`,
     advice: 'Check that the member is running, and add an address that reaches it to the endpoints.',

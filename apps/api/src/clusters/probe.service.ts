@@ -28,9 +28,9 @@ export class ProbeService {
 
   /** Tests the connection to a registered cluster. */
   async probe(caller: Principal, clusterName: string): Promise<ProbeView> {
-    const { name, store } = await this.clusterAccess.require(caller, clusterName);
+    const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     // The store is asked, not Redis, because the definition decides where the password is sent.
-    const connect = async () => connectRegistered(this.boot, await this.clusterAccess.confirm(caller, name));
+    const connect = async () => loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
     return probeAndDiagnose(() =>
       withTimeout(connect(), STORE_TIMEOUT_MS, () => storeHangsError(store, STORE_TIMEOUT_MS)),
     );
@@ -43,8 +43,8 @@ export class ProbeService {
   ): Promise<ProbeView> {
     const { credentialsFrom, ...request } = body;
     const saved =
-      credentialsFrom === undefined ? undefined : await this.clusterAccess.confirm(caller, credentialsFrom);
-    return probeAndDiagnose(await prepareUnsaved(this.boot, caller, request, saved));
+      credentialsFrom === undefined ? undefined : await this.clusterAccess.requireFromStore(caller, credentialsFrom);
+    return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, saved));
   }
 }
 
@@ -52,7 +52,7 @@ type Dependencies = Pick<Boot, 'config' | 'registry'>;
 type Connection = ReturnType<typeof resolveConnection>;
 
 /** The connection settings that a backup of a registered cluster would use. */
-async function connectRegistered({ config, registry }: Dependencies, cluster: RegisteredCluster): Connection {
+async function loadRegisteredConnection({ config, registry }: Dependencies, cluster: RegisteredCluster): Connection {
   const { credentials } = await registry.readSecrets(cluster);
   const connection = await resolveConnection(cluster, config.secrets.folder, { credentials });
   // A backup does not start without them. Those of the configuration file exist only on the snapshot worker.
@@ -67,7 +67,7 @@ async function connectRegistered({ config, registry }: Dependencies, cluster: Re
  * @returns a function that yields the connection settings
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
-async function prepareUnsaved(
+async function prepareUnsavedConnection(
   { config, registry }: Dependencies,
   { secretsFolder }: Principal,
   request: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,

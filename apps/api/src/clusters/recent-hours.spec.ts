@@ -1,10 +1,10 @@
-import { newId } from '@etcd-kloset/kloset';
+import { newTimestampedId } from '@etcd-kloset/kloset';
 import { summarizeRecentHours } from './recent-hours.ts';
 
 it('summarizeRecentHours gives each of the last 24 hours its worst result, oldest first', () => {
   const now = new Date('2026-12-21T12:30:00Z');
   const ago = (hours: number): Date => new Date(+now - hours * 3_600_000);
-  const ids = [30, 23.5, 3.6, 3.2, 1.5].map((hours) => newId(ago(hours)));
+  const ids = [30, 23.5, 3.6, 3.2, 1.5].map((hours) => newTimestampedId(ago(hours)));
   const proofs = (['unproven', 'proven', 'proven'] as const).map(
     (proof, at) => [ids[at + 2]!, { proof }] as const,
   );

@@ -21,13 +21,13 @@ export function summarizeRecentHours(
   now: Date,
 ): HourState[] {
   const hours = Array.from({ length: HOURS }, (): HourState => 'none');
-  const mark = (time: Date, state: HourState): boolean => {
+  const setHourState = (time: Date, state: HourState): boolean => {
     const index = HOURS - 1 - Math.floor(Math.max(0, +now - +time) / HOUR_MS);
     if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hours[index]!)) hours[index] = state;
     return index >= 0;
   };
   // The index has the verification result of only the newest snapshots.
-  snapshots?.ids.findLast((id) => !mark(timeOfId(id), snapshots.newest.get(id)?.proof ?? 'stored'));
-  if (failedAt !== undefined) mark(new Date(failedAt), 'failed');
+  snapshots?.ids.findLast((id) => !setHourState(timeOfId(id), snapshots.newest.get(id)?.proof ?? 'stored'));
+  if (failedAt !== undefined) setHourState(new Date(failedAt), 'failed');
   return hours;
 }

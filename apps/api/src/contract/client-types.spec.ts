@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { CLIENT_TYPES, clientTypes } from '../../client-types.ts';
+import { CLIENT_TYPES, generateClientTypes } from '../../client-types.ts';
 
 describe('the generated client types', () => {
   it('match the route table (to regenerate: npx node apps/api/client-types.ts)', async () => {
-    expect(readFileSync(CLIENT_TYPES, 'utf8')).toBe(await clientTypes());
+    expect(readFileSync(CLIENT_TYPES, 'utf8')).toBe(await generateClientTypes());
   });
 });

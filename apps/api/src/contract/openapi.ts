@@ -49,7 +49,7 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
     operationId,
     tags: [tag],
     summary,
-    description: [route.description, roleText(route)].filter((text) => text !== undefined).join('\n\n'),
+    description: [route.description, describeRequiredRole(route)].filter((text) => text !== undefined).join('\n\n'),
     ...(role === 'public' ? { security: [] } : {}),
     requestParams: {
       ...(route.params === undefined ? {} : { path: route.params }),
@@ -68,7 +68,7 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
   };
 }
 
-function roleText({ role, unlimited }: Route): string | undefined {
+function describeRequiredRole({ role, unlimited }: Route): string | undefined {
   if (role === 'public') return undefined;
   const least = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
   return unlimited === true ? `${least} Not for keys that are limited to some clusters.` : least;

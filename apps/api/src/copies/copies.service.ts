@@ -18,7 +18,7 @@ import { hasSnapshot } from '../store-index/store-state.ts';
 import { type CopyState, readCopyState, finishedSinceLastScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
 import { isInStore, listReplicationTargets } from './replications.ts';
-import { type IsWorthCopying, createRetentionTest } from './target-retention.ts';
+import { type IsWorthCopying, createWorthCopyingCheck } from './target-retention.ts';
 
 /** Reports the replication state of snapshots, and retries failed copies. */
 @Injectable()
@@ -40,11 +40,11 @@ export class CopiesService {
   ) {
     this.#boot = boot;
     this.#storeIndex = storeIndex;
-    this.isWorthCopying = createRetentionTest(boot.config, clusterAccess, storeIndex);
+    this.isWorthCopying = createWorthCopyingCheck(boot.config, clusterAccess, storeIndex);
   }
 
   /** Adds the state of the snapshot's copy in each replication target. */
-  async withCopies<View extends FoundSnapshot>(view: View): Promise<View & { copies: CopyView[] }> {
+  async addCopyStates<View extends FoundSnapshot>(view: View): Promise<View & { copies: CopyView[] }> {
     const copies = await Promise.all(
       listReplicationTargets(this.#boot.config, view.store).map(async (store) => ({
         store,
@@ -72,7 +72,7 @@ export class CopiesService {
       throw notWaitingError(found, to, before.state);
     const folder = this.#findFolder(source)!;
     const { cluster, id: snapshot, store: from } = source;
-    return this.redisMonitor.run(async () => {
+    return this.redisMonitor.runIfAvailable(async () => {
       const isSettled = (job: { finishedOn?: number }, state: string): boolean =>
         state === 'completed' && finishedSinceLastScan(job, this.#storeIndex.get(to));
       const isNew = await addCopy(queue, { version: 1, from, to, cluster, folder, snapshot }, isSettled);
@@ -96,7 +96,7 @@ export class CopiesService {
     }
     if (!this.isWorthCopying({ from: view.store, to }, snapshot)) return { state: 'skipped' };
     try {
-      return await this.redisMonitor.run(async () => {
+      return await this.redisMonitor.runIfAvailable(async () => {
         const state = await readCopyState(queue, target, snapshot);
         const isForgotten = (await findForgottenSnapshots(this.redis, to, folder, [view.id])).has(view.id);
         return state.state === 'waiting' && isForgotten ? { state: 'skipped' } : state;

@@ -67,7 +67,7 @@ function toIsoTime(ms: number | undefined): string | undefined {
  * Returns a test for whether a snapshot was replicated into a store: a source store has it, or a copy job
  * exists for it.
  */
-export function createReplicaTest(
+export function createIsReplicaCheck(
   config: Pick<Configuration, 'stores'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
   queues: Pick<Queues, 'copies'>,

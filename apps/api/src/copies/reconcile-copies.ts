@@ -33,7 +33,7 @@ export function reconcileCopies(
   redis: RedisHandle,
   queues: Pick<Queues, 'copies'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
-  indexRefresh: Pick<IndexRefreshService, 'addReported'>,
+  indexRefresh: Pick<IndexRefreshService, 'indexReportedSnapshots'>,
   isWorthCopying: IsWorthCopying,
   /** Receives the result of each comparison. */
   looks: Map<string, StoreComparison>,
@@ -43,7 +43,7 @@ export function reconcileCopies(
   const away = new Set<string>();
   const rounds = keepRunning({ name: 'copies', log, everyMs: config.api.storeScan }, async (signal) => {
     const isBack = listReplicationStores(replications).filter((store) =>
-      hasRecovered(storeIndex, away, store),
+      trackStoreRecovery(storeIndex, away, store),
     );
     for (const replication of replications) {
       signal.throwIfAborted();
@@ -67,16 +67,16 @@ export function reconcileCopies(
     }
   });
   /** Indexes a finished copy without waiting for the next scan. */
-  const seeCopied = async (store: string, queue: CopyJobQueue, copy: string): Promise<void> => {
+  const indexFinishedCopy = async (store: string, queue: CopyJobQueue, copy: string): Promise<void> => {
     const job = await queue.getJob(copy);
     if (job === undefined) return;
-    await indexRefresh.addReported({ store, cluster: job.data.cluster });
+    await indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster });
     rounds.wake();
   };
   const listeners = [...queues.copies].map(([store, queue]) =>
     listenForFinishedJobs(redis, queue, log, {}, (copy, state) => {
       if (state === 'failed') return;
-      seeCopied(store, queue, copy).catch((error: unknown) => {
+      indexFinishedCopy(store, queue, copy).catch((error: unknown) => {
         log.debug('Could not index a new copy. The next scan of its store will find it.', { copy, error });
       });
     }),
@@ -94,7 +94,7 @@ function listReplicationStores(
   return [...new Set(replications.flatMap(({ from, to }) => [from, to]))];
 }
 
-function hasRecovered(storeIndex: Pick<StoreIndexService, 'get'>, away: Set<string>, store: string): boolean {
+function trackStoreRecovery(storeIndex: Pick<StoreIndexService, 'get'>, away: Set<string>, store: string): boolean {
   if (storeIndex.get(store)?.error === undefined) return away.delete(store);
   away.add(store);
   return false;
@@ -140,7 +140,7 @@ async function queueMissingCopies(
   const states = await mapConcurrently(unseen, ASKED_AT_ONCE, async (snapshot) => {
     signal.throwIfAborted();
     // An unscanned target may already have the snapshot.
-    if (isTargetKnown) await addCopy(queue, toCopyJob(replication, snapshot), isSettled(source, target));
+    if (isTargetKnown) await addCopy(queue, toCopyJob(replication, snapshot), createSettledCopyCheck(source, target));
     const state = await readCopyState(queue, target, snapshot);
     if (state.state === 'failed') await emitCopyFailed(redis, replication, snapshot, state);
     return state;
@@ -165,7 +165,7 @@ function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: Sou
   return { version: 1, from, to, cluster, folder, snapshot };
 }
 
-function isSettled(source: StoreState, target: StoreState): IsSettledCopy {
+function createSettledCopyCheck(source: StoreState, target: StoreState): IsSettledCopy {
   return (job, state) => {
     if (state === 'completed') return finishedSinceLastScan(job, target);
     const isWorthIt = source.error === undefined && target.error === undefined;

@@ -1,5 +1,5 @@
 import { configurationFrom } from '@etcd-kloset/platform';
-import { isOriginalOf, listReplicationTargets } from './replications.ts';
+import { holdsOriginal, listReplicationTargets } from './replications.ts';
 
 describe('with replicated stores', () => {
   const storesOf = (replications: Readonly<Record<string, readonly string[]>>) =>
@@ -17,8 +17,8 @@ describe('with replicated stores', () => {
     expect(listReplicationTargets(config, 'first')).toEqual(['middle', 'last']);
     expect(listReplicationTargets(config, 'last')).toEqual([]);
     const home = undefined;
-    expect(isOriginalOf(config, { store: 'first', other: 'last', home })).toBe(true);
-    expect(isOriginalOf(config, { store: 'last', other: 'first', home })).toBe(false);
+    expect(holdsOriginal(config, { store: 'first', other: 'last', home })).toBe(true);
+    expect(holdsOriginal(config, { store: 'last', other: 'first', home })).toBe(false);
   });
 
   it('exactly one store of a cycle holds the original', () => {
@@ -26,15 +26,15 @@ describe('with replicated stores', () => {
     expect(listReplicationTargets(config, 'b')).toEqual(['c', 'a']);
     const stores = ['a', 'b', 'c'];
     const originals = (home: string | undefined): string[] =>
-      stores.filter((other) => !stores.some((store) => isOriginalOf(config, { store, other, home })));
+      stores.filter((other) => !stores.some((store) => holdsOriginal(config, { store, other, home })));
     expect([originals(undefined), originals('b'), originals('c')]).toEqual([['a'], ['b'], ['c']]);
   });
 
   it('two targets of the same source list a snapshot once', () => {
     const config = storesOf({ main: ['offsite', 'archive'], offsite: [], archive: [], other: [] });
     const home = 'main';
-    expect(isOriginalOf(config, { store: 'offsite', other: 'archive', home })).toBe(true);
-    expect(isOriginalOf(config, { store: 'archive', other: 'offsite', home })).toBe(false);
-    expect(isOriginalOf(config, { store: 'archive', other: 'other', home })).toBe(false);
+    expect(holdsOriginal(config, { store: 'offsite', other: 'archive', home })).toBe(true);
+    expect(holdsOriginal(config, { store: 'archive', other: 'offsite', home })).toBe(false);
+    expect(holdsOriginal(config, { store: 'archive', other: 'other', home })).toBe(false);
   });
 });

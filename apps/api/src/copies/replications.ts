@@ -41,7 +41,7 @@ export function listReplicationTargets(
  * replicate to each other, or are both targets of a third store, the cluster's own store wins, and then the
  * first in the configuration.
  */
-export function isOriginalOf(
+export function holdsOriginal(
   config: Pick<Configuration, 'stores'>,
   {
     store,

@@ -1,5 +1,5 @@
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Candidate, chooseKept, type RetentionRules, timeOfId } from '@etcd-kloset/kloset';
+import { type Candidate, chooseSnapshotsToKeep, type RetentionRules, timeOfId } from '@etcd-kloset/kloset';
 import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
@@ -18,9 +18,9 @@ interface Chosen {
   readonly kept: ReadonlySet<string>;
 }
 
-export function createRetentionTest(
+export function createWorthCopyingCheck(
   config: Pick<Configuration, 'stores'>,
-  clusterAccess: Pick<ClusterAccessService, 'known'>,
+  clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
 ): IsWorthCopying {
   // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
@@ -31,7 +31,7 @@ export function createRetentionTest(
     const rules = selectRetentionRules(
       config,
       to,
-      clusterAccess.known().find(({ name }) => name === held.cluster),
+      clusterAccess.listLastKnown().find(({ name }) => name === held.cluster),
     );
     if (rules === undefined) return true;
     const target = storeIndex.get(to)?.contents.get(folder);
@@ -60,7 +60,7 @@ function chooseRetainedIds(
     return { id, time, arrived: time, worth: proof === 'proven' ? 2 : 1 };
   });
   const always = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter((id) => id !== undefined);
-  return new Set([...chooseKept(candidates, rules).keys(), ...always]);
+  return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...always]);
 }
 
 /** Drops the snapshots that the target's retention has already removed. */

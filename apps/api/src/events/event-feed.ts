@@ -58,7 +58,7 @@ export function openEventFeed(
   const live = new LiveEvents(isWanted, onTooSlow);
   let last: string | undefined;
 
-  async function* items(): AsyncGenerator<FeedItem, void, undefined> {
+  async function* iterateItems(): AsyncGenerator<FeedItem, void, undefined> {
     // Subscribe before the replay, so that events that arrive during it are buffered.
     const stopListening = hub.listen(
       (streamed) => live.add(streamed),
@@ -68,11 +68,11 @@ export function openEventFeed(
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop, { once: true });
     try {
-      const end = await unlessFeedEnded(signal, () => hub.begun.then(() => lastEventId(redis)));
+      const end = await runUnlessFeedEnded(signal, () => hub.begun.then(() => lastEventId(redis)));
       if (end === undefined) return;
       last = after ?? end;
       yield { is: 'position', id: last };
-      for await (const item of pastEvents(redis, last, end, signal)) {
+      for await (const item of replayStoredEvents(redis, last, end, signal)) {
         if (item.is === 'gap' || (await isWanted(item.streamed.event))) yield item;
         if (item.is === 'event') last = item.streamed.id;
       }
@@ -88,7 +88,7 @@ export function openEventFeed(
   }
 
   return {
-    items: items(),
+    items: iterateItems(),
     position: () => {
       const { seen } = live;
       return last === undefined || seen === undefined || compareStreamIds(seen, last) < 0 ? last : seen;
@@ -96,7 +96,7 @@ export function openEventFeed(
   };
 }
 
-async function unlessFeedEnded<Result>(
+async function runUnlessFeedEnded<Result>(
   signal: AbortSignal,
   work: () => Promise<Result>,
 ): Promise<Result | undefined> {
@@ -109,7 +109,7 @@ async function unlessFeedEnded<Result>(
 }
 
 /** Replays the stored events after `after`, up to and including `end`. */
-async function* pastEvents(
+async function* replayStoredEvents(
   redis: RedisHandle,
   after: string,
   end: string,

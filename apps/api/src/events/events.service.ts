@@ -35,10 +35,10 @@ export class EventsService {
     response: Response,
   ): Promise<void> {
     // The filter needs the labels of all clusters before the first event.
-    await this.redisMonitor.run(() => this.clusterAccess.all());
+    await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
     const free = this.#readers.take(tooManyStreamsError);
     const gone = abortOnClose(response);
-    const revoked = watchForRevocation(caller, () => this.auth.identify(request), gone);
+    const revoked = watchForRevocation(caller, () => this.auth.identifyCaller(request), gone);
     const signal = AbortSignal.any([gone, this.boot.stop.asked, revoked]);
     try {
       response.status(200).set({
@@ -113,7 +113,7 @@ export function createEventFilter(
 ): EventFilter {
   const learning = new Map<string, Promise<void>>();
 
-  function learn(about: string): void {
+  function refreshClusterLabels(about: string): void {
     // If the lookup fails, the last known labels apply.
     const begun = clusterAccess
       .refreshLabels(about)
@@ -130,7 +130,7 @@ export function createEventFilter(
     if (cluster !== undefined && about !== cluster) return false;
     if (its === FOR_ADMINISTRATORS && !hasRole(principal, 'admin')) return false;
     if (about === undefined || principal.clusters === undefined) return principal.clusters === undefined;
-    if (CHANGES.includes(its) || !clusterAccess.knows(about)) learn(about);
+    if (CHANGES.includes(its) || !clusterAccess.knowsLabels(about)) refreshClusterLabels(about);
     // Events that follow a change also wait for the new labels.
     const learnt = learning.get(about);
     return learnt === undefined
@@ -153,7 +153,7 @@ export async function sendEvents(
 ): Promise<void> {
   const heartbeat = setInterval(() => {
     // Skip the heartbeat while the client has not read the previous output.
-    if (!response.writableNeedDrain) response.write(`: still here\n${idLine(feed.position())}\n`);
+    if (!response.writableNeedDrain) response.write(`: still here\n${formatIdLine(feed.position())}\n`);
   }, HEARTBEAT_MS);
   try {
     response.write('retry: 3000\n\n');
@@ -170,13 +170,13 @@ export async function sendEvents(
  * An `id` line without data is not an event, but clients remember it. They can then resume from a recent
  * position even if all events were filtered out.
  */
-function idLine(id: string | undefined): string {
+function formatIdLine(id: string | undefined): string {
   return id === undefined ? '' : `id: ${id}\n`;
 }
 
 /** Serialized JSON contains no line breaks, so each field fits on one line. */
 function formatServerSentEvent(item: FeedItem): string {
-  if (item.is === 'position') return `${idLine(item.id)}\n`;
+  if (item.is === 'position') return `${formatIdLine(item.id)}\n`;
   if (item.is === 'gap') return `event: gap\ndata: ${JSON.stringify(item.gap)}\n\n`;
   const { id, event } = item.streamed;
   return `id: ${id}\nevent: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`;

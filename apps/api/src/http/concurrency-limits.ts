@@ -45,7 +45,7 @@ export function createSlotPool(most: number, timeoutMs = TIMEOUT_MS): SlotPool {
   const places = new Semaphore(most);
   const held = new Set<AbortController>();
 
-  async function waitForPlace(full: () => ApiError, gone: AbortSignal | undefined): Promise<Release> {
+  async function waitForSlot(full: () => ApiError, gone: AbortSignal | undefined): Promise<Release> {
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(full()), timeoutMs);
     const acquiring = places.acquire({ signal: AbortSignal.any(gone ? [gone, late.signal] : [late.signal]) });
@@ -60,10 +60,10 @@ export function createSlotPool(most: number, timeoutMs = TIMEOUT_MS): SlotPool {
   return {
     async take(full, gone) {
       gone?.throwIfAborted();
-      const release = places.tryAcquire() ?? (await waitForPlace(full, gone));
+      const release = places.tryAcquire() ?? (await waitForSlot(full, gone));
       const wanted = new AbortController();
       held.add(wanted);
-      if (places.waiting > 0) wanted.abort();
+      if (places.waitingCount > 0) wanted.abort();
       return {
         wanted: wanted.signal,
         free: () => {

@@ -15,18 +15,18 @@ const REQUEST_MS = 60_000;
 const KEEP_ALIVE_MS = 65_000;
 
 /** Sets the server's timeouts and header limits, and closes its connections at shutdown. */
-export function limitConnections(server: Server, stop: Pick<Stop, 'asked' | 'now'>): void {
+export function applyConnectionLimits(server: Server, stop: Pick<Stop, 'asked' | 'now'>): void {
   server.headersTimeout = HEADERS_MS;
   server.requestTimeout = REQUEST_MS;
   server.keepAliveTimeout = KEEP_ALIVE_MS;
   server.maxHeadersCount = 100;
-  server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuse(error, socket));
+  server.on('clientError', (error: NodeJS.ErrnoException, socket) => answerMalformedHttp(error, socket));
   // Node would reject a missing Host header without a body. `requireSoundRequest` sends a problem response
   // instead.
   Object.assign(server, { requireHostHeader: false });
   // Ignore any expectation other than `100-continue`, as RFC 9110, 10.1.1 allows.
   server.on('checkExpectation', (request, response) => server.emit('request', request, response));
-  closeIdleWhen(server, stop.asked);
+  closeIdleConnectionsOnStop(server, stop.asked);
   stop.now.addEventListener('abort', () => server.closeAllConnections());
 }
 
@@ -34,7 +34,7 @@ export function limitConnections(server: Server, stop: Pick<Stop, 'asked' | 'now
  * Closes each connection as soon as it is idle during shutdown. Unlike `closeIdleConnections`, this includes
  * connections that never sent a request.
  */
-function closeIdleWhen(server: Server, asked: AbortSignal): void {
+function closeIdleConnectionsOnStop(server: Server, asked: AbortSignal): void {
   const answering = new Map<Socket, number>();
   server.on('connection', (socket) => {
     answering.set(socket, 0);
@@ -54,7 +54,7 @@ function closeIdleWhen(server: Server, asked: AbortSignal): void {
 }
 
 /** Answers bytes that cannot be parsed as HTTP with a problem response. */
-function refuse(error: NodeJS.ErrnoException, socket: Duplex): void {
+function answerMalformedHttp(error: NodeJS.ErrnoException, socket: Duplex): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
     return;

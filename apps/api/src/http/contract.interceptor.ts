@@ -49,19 +49,19 @@ export class ContractInterceptor implements NestInterceptor {
 /** Parses and validates all parts of a request. Unknown query parameters and body fields are rejected. */
 async function readInput(route: Route, request: Request, limits: BodyLimits): Promise<InputOf<Route>> {
   const issues: ValidationIssue[] = [];
-  const check = (where: string, schema: z.ZodObject | undefined, value: () => unknown): unknown => {
+  const validatePart = (where: string, schema: z.ZodObject | undefined, value: () => unknown): unknown => {
     if (schema === undefined) return undefined;
     const parsed = schema.safeParse(value());
     if (parsed.success) return parsed.data;
     issues.push(...toValidationIssues(where, parsed.error));
     return undefined;
   };
-  const params = check('path', route.params, () => request.params);
+  const params = validatePart('path', route.params, () => request.params);
   // A route without query parameters rejects them instead of silently ignoring them.
-  const query = check('query', route.query ?? NO_QUERY, () =>
+  const query = validatePart('query', route.query ?? NO_QUERY, () =>
     parseQuery(request, route.query ?? NO_QUERY, issues),
   );
-  const headers = check('header', route.headers, () => request.headers);
+  const headers = validatePart('header', route.headers, () => request.headers);
   if (issues.length > 0) {
     throw new ApiError('http.bad-parameter', summarizeIssues('Invalid parameter', issues), {
       advice: 'See /docs for the parameters of this route.',
@@ -81,15 +81,15 @@ function parseQuery(request: Request, schema: z.ZodObject, issues: ValidationIss
   return Object.fromEntries(
     [...new Set(given.keys())].map((name) => {
       const values = given.getAll(name);
-      if (isList(schema.shape[name])) return [name, values];
+      if (isArraySchema(schema.shape[name])) return [name, values];
       if (values.length > 1) issues.push({ at: `query.${name}`, message: 'is given more than once' });
       return [name, values[0]];
     }),
   );
 }
 
-function isList(schema: unknown): boolean {
-  return schema instanceof z.ZodOptional ? isList(schema.unwrap()) : schema instanceof z.ZodArray;
+function isArraySchema(schema: unknown): boolean {
+  return schema instanceof z.ZodOptional ? isArraySchema(schema.unwrap()) : schema instanceof z.ZodArray;
 }
 
 async function readValidatedBody(

@@ -1,4 +1,4 @@
-import { BOOT, type Boot, createFileNames } from '@etcd-kloset/platform';
+import { BOOT, type Boot, createSecretPathRedactor } from '@etcd-kloset/platform';
 import { Global, Module } from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR } from '@nestjs/core';
 import { BODY_LIMITS, ContractInterceptor } from './contract.interceptor.ts';
@@ -11,7 +11,7 @@ const BODY_TIMEOUT_MS = 20_000;
 @Global()
 @Module({
   providers: [
-    { provide: FILE_NAMES, useFactory: ({ config }: Boot) => createFileNames(config), inject: [BOOT] },
+    { provide: FILE_NAMES, useFactory: ({ config }: Boot) => createSecretPathRedactor(config), inject: [BOOT] },
     {
       provide: BODY_LIMITS,
       useFactory: ({ config }: Boot) => ({ bytes: config.api.bodyLimit, ms: BODY_TIMEOUT_MS }),

@@ -53,7 +53,7 @@ const ROUTE = Symbol('route');
 /** Binds a handler to an entry of the route table, which defines its path, required role and validation. */
 export function Operation(route: Route): MethodDecorator {
   return applyDecorators(
-    RequestMapping({ path: routerPath(route), method: METHODS[route.method] }),
+    RequestMapping({ path: toRouterPath(route), method: METHODS[route.method] }),
     SetMetadata(ROUTE, route),
   );
 }
@@ -67,7 +67,7 @@ export function getRoute(context: ExecutionContext): Route {
 }
 
 /** `/v1/jobs/{job}` is `/v1/jobs/:job` to the router. */
-function routerPath({ path }: Route): string {
+function toRouterPath({ path }: Route): string {
   return path.replaceAll(/\{(\w+)\}/g, ':$1');
 }
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { byKey, paginate } from './pagination.ts';
+import { compareByKey, paginate } from './pagination.ts';
 
 const keyOf = (item: string): string => item;
 
@@ -11,7 +11,7 @@ describe('pages', () => {
         fc.integer({ min: 1, max: 7 }),
         fc.boolean(),
         (names, limit, descending) => {
-          const sorted = names.toSorted(byKey(keyOf));
+          const sorted = names.toSorted(compareByKey(keyOf));
           if (descending) sorted.reverse();
           const seen: string[] = [];
           let cursor: string | undefined;

@@ -24,8 +24,8 @@ export function paginate<Item>(
   { descending = false } = {},
 ): Page<Item> {
   const after = decodeCursor(cursor, z.string().max(600));
-  const isLater = (key: string): boolean => after === undefined || (descending ? key < after : key > after);
-  const rest = sorted.filter((item) => isLater(keyOf(item)));
+  const isAfterCursor = (key: string): boolean => after === undefined || (descending ? key < after : key > after);
+  const rest = sorted.filter((item) => isAfterCursor(keyOf(item)));
   const items = rest.slice(0, limit);
   const last = items.at(-1);
   return rest.length > items.length && last !== undefined
@@ -34,7 +34,7 @@ export function paginate<Item>(
 }
 
 /** Compares as the cursors do: by UTF-16 code units, not by language. */
-export function byKey<Item>(keyOf: (item: Item) => string): (a: Item, b: Item) => number {
+export function compareByKey<Item>(keyOf: (item: Item) => string): (a: Item, b: Item) => number {
   return (a, b) => {
     const [one, other] = [keyOf(a), keyOf(b)];
     return one < other ? -1 : one > other ? 1 : 0;
@@ -52,7 +52,7 @@ export function decodeCursor<Schema extends z.ZodType>(
   schema: Schema,
 ): z.output<Schema> | undefined {
   if (cursor === undefined) return undefined;
-  const parsed = schema.safeParse(parse(cursor));
+  const parsed = schema.safeParse(parseCursorJson(cursor));
   if (parsed.success) return parsed.data;
   throw new ApiError('http.bad-parameter', 'The cursor does not belong to this list.', {
     advice: 'Omit the cursor to start at the beginning, or pass the `next` value of the previous page.',
@@ -60,7 +60,7 @@ export function decodeCursor<Schema extends z.ZodType>(
   });
 }
 
-function parse(cursor: string): unknown {
+function parseCursorJson(cursor: string): unknown {
   try {
     return JSON.parse(Buffer.from(cursor, 'base64url').toString('utf8'));
   } catch {

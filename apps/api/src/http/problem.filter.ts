@@ -21,7 +21,7 @@ export class ProblemFilter implements ExceptionFilter {
     const http = host.switchToHttp();
     const request = http.getRequest<Request>();
     // Only Nest's router throws NotFoundException.
-    const error = thrown instanceof NotFoundException ? noSuchRoute(request) : thrown;
+    const error = thrown instanceof NotFoundException ? noSuchRouteError(request) : thrown;
     sendProblem(error, request, http.getResponse<Response>(), this.boot.log, this.fileNames);
   }
 }
@@ -127,9 +127,9 @@ function toKlosetError(thrown: unknown): KlosetError {
   const error = toRedisError(thrown) ?? thrown;
   if (isKlosetError(error)) {
     if (error.code === 'key.wrong-cluster') return withWiderKeyAdvice(error);
-    return isHidden(error) ? unknownClusterError() : error;
+    return isHiddenClusterError(error) ? unknownClusterError() : error;
   }
-  const status = clientStatus(error);
+  const status = findClientErrorStatus(error);
   if (status === undefined) {
     return new ApiError('service.failed', 'Internal server error.', {
       advice: 'Search the API log for the request id of this problem.',
@@ -143,13 +143,13 @@ function toKlosetError(thrown: unknown): KlosetError {
 }
 
 /** The 4xx status of an error that Express or one of its parsers threw. */
-function clientStatus(error: unknown): number | undefined {
+function findClientErrorStatus(error: unknown): number | undefined {
   const status = (error as { readonly status?: unknown } | null | undefined)?.status;
   return typeof status === 'number' && status >= 400 && status < 500 ? status : undefined;
 }
 
 /** A cluster that the caller may not see is reported as not existing. */
-function isHidden({ code }: KlosetError): boolean {
+function isHiddenClusterError({ code }: KlosetError): boolean {
   return code === 'auth.not-visible';
 }
 
@@ -193,7 +193,7 @@ const PATTERNS = ROUTES.map(({ path, method }) => ({
 }));
 
 /** A 404 for an unknown path, or a 405 for a known path with the wrong method. */
-function noSuchRoute(request: Request): ApiError {
+function noSuchRouteError(request: Request): ApiError {
   const [path = '/'] = request.originalUrl.split('?');
   const methods = PATTERNS.filter(({ pattern }) => pattern.test(path)).map(({ method }) => method);
   if (methods.length === 0) {

@@ -23,8 +23,8 @@ export async function readBody(
   const announced = request.headers['content-length'];
   if (request.headers['transfer-encoding'] === undefined && (announced ?? '0') === '0') return undefined;
   requireJson(request);
-  if (Number(announced ?? 0) > limits.bytes) throw tooLarge(limits.bytes);
-  return { value: parse(await readBodyWithTimeout(request, limits)) };
+  if (Number(announced ?? 0) > limits.bytes) throw bodyTooLargeError(limits.bytes);
+  return { value: parseJsonBody(await readBodyWithTimeout(request, limits)) };
 }
 
 function requireJson({ headers, method }: Request): void {
@@ -32,50 +32,50 @@ function requireJson({ headers, method }: Request): void {
   const charset = type?.slice(1).find((part) => /^\s*charset=/i.test(part));
   const allowed = ['application/json', ...(method === 'PATCH' ? ['application/merge-patch+json'] : [])];
   if (!allowed.includes(type?.[0]?.trim().toLowerCase() ?? '')) {
-    throw wrongType(
+    throw wrongContentTypeError(
       `The body must be application/json${type === undefined ? ', but Content-Type is missing' : ''}.`,
     );
   }
   if (charset !== undefined && !/^\s*charset="?utf-?8"?\s*$/i.test(charset)) {
-    throw wrongType('The body must be UTF-8.');
+    throw wrongContentTypeError('The body must be UTF-8.');
   }
   if ((headers['content-encoding'] ?? 'identity').toLowerCase() !== 'identity') {
-    throw wrongType('Compressed bodies are not supported.');
+    throw wrongContentTypeError('Compressed bodies are not supported.');
   }
 }
 
 async function readBodyWithTimeout(request: Request, { bytes, ms }: BodyLimits): Promise<Buffer> {
   // After a timeout the read is abandoned, and the error response closes the connection.
   return withTimeout(
-    readAll(request, bytes),
+    readBytesUpTo(request, bytes),
     ms,
     () => new ApiError('http.too-slow', `The body was not received within ${ms / 1000} s.`),
   );
 }
 
-async function readAll(request: Request, most: number): Promise<Buffer> {
+async function readBytesUpTo(request: Request, most: number): Promise<Buffer> {
   const parts: Buffer[] = [];
   let size = 0;
   // Keep the socket open after an early exit, so that the error response can be sent.
   for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     size += part.length;
-    if (size > most) throw tooLarge(most);
+    if (size > most) throw bodyTooLargeError(most);
     parts.push(part);
   }
   return Buffer.concat(parts);
 }
 
-function parse(bytes: Buffer): unknown {
+function parseJsonBody(bytes: Buffer): unknown {
   let text: string;
   try {
     text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
-    throw malformed('The body is not UTF-8.');
+    throw malformedBodyError('The body is not UTF-8.');
   }
-  if (jsonDepth(text) > MAX_DEPTH) throw malformed(`The body is nested deeper than ${MAX_DEPTH} levels.`);
+  if (jsonDepth(text) > MAX_DEPTH) throw malformedBodyError(`The body is nested deeper than ${MAX_DEPTH} levels.`);
   const value = parseJson(text);
   if (findDuplicateKey(text) !== undefined)
-    throw malformed('The body contains an object with a duplicate key.');
+    throw malformedBodyError('The body contains an object with a duplicate key.');
   return value;
 }
 
@@ -84,19 +84,19 @@ function parseJson(text: string): unknown {
     return JSON.parse(text);
   } catch {
     // The parser's message would echo part of the body.
-    throw malformed('The body is not JSON.');
+    throw malformedBodyError('The body is not JSON.');
   }
 }
 
-function malformed(message: string): ApiError {
+function malformedBodyError(message: string): ApiError {
   return new ApiError('http.malformed', message, { advice: 'Send JSON as described in /docs.' });
 }
 
-function wrongType(message: string): ApiError {
+function wrongContentTypeError(message: string): ApiError {
   return new ApiError('http.wrong-type', message, { advice: 'Send Content-Type: application/json.' });
 }
 
-function tooLarge(most: number): ApiError {
+function bodyTooLargeError(most: number): ApiError {
   return new ApiError('http.too-large', `The body is larger than ${most} bytes.`, {
     advice: 'Send a smaller body, or raise api.bodyLimit in the configuration.',
   });

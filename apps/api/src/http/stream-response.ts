@@ -48,11 +48,11 @@ export async function waitForDrain(
   if (response.destroyed) return;
   const timer = setTimeout(() => response.destroy(), timeoutMs);
   await new Promise<void>((resolve) => {
-    const done = (): void => {
-      response.off('drain', done).off('close', done);
+    const finishWaiting = (): void => {
+      response.off('drain', finishWaiting).off('close', finishWaiting);
       resolve();
     };
-    response.on('drain', done).on('close', done);
+    response.on('drain', finishWaiting).on('close', finishWaiting);
   });
   clearTimeout(timer);
 }

@@ -12,7 +12,7 @@ export class IncidentsController {
   @Inject(IncidentsService) private readonly incidents!: IncidentsService;
 
   @Operation(routes.readTimeline)
-  async timeline(
+  async readTimeline(
     @Input() { params, query }: InputOf<typeof routes.readTimeline>,
     @Caller() caller: Principal,
   ): Promise<Answer<routes.TimelineView>> {
@@ -20,17 +20,17 @@ export class IncidentsController {
   }
 
   @Operation(routes.resolveRestorePoint)
-  async restorePoint(
+  async resolveRestorePoint(
     @Input() { params, query }: InputOf<typeof routes.resolveRestorePoint>,
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.RestorePointView>> {
-    return ok(await this.incidents.resolvePoint(caller, params.cluster, query, abortOnClose(response)));
+    return ok(await this.incidents.resolveRestorePoint(caller, params.cluster, query, abortOnClose(response)));
   }
 
   /** The response is sent directly, because the filter that hides secret file names must not change etcd keys. */
   @Operation(routes.searchDeleted)
-  async deleted(
+  async listDeleted(
     @Input() { params, query }: InputOf<typeof routes.searchDeleted>,
     @Caller() caller: Principal,
     @Res() response: Response,

@@ -37,7 +37,7 @@ export class IncidentsService {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
     const catalog = await this.restorePoints.readCatalog({ cluster, store });
     const now = new Date();
-    const since = new Date(Math.min(+(toDate(query.since) ?? +now - DAY_MS), +now - 60_000));
+    const since = new Date(Math.min(+(resolveNowKeyword(query.since) ?? +now - DAY_MS), +now - 60_000));
     const policy = this.boot.stores.config(store).massDeletion;
     const { massDeletions, ...summary } = summarizeTimeline(catalog, since, now, policy);
     return {
@@ -47,7 +47,7 @@ export class IncidentsService {
   }
 
   /** @throws PipelineError `moment.none` for a revision that cannot be restored; what `RestorePointsService.find` throws */
-  async resolvePoint(
+  async resolveRestorePoint(
     caller: Principal,
     cluster: string,
     { snapshot: reference = LATEST, ...query }: InputOf<typeof routes.resolveRestorePoint>['query'],
@@ -97,7 +97,7 @@ export class IncidentsService {
     const { items, truncated, newestWriteAt } = await listDeletedKeys(
       await this.restorePoints.readCatalog({ cluster, store }),
       {
-        ...{ since: toDate(query.since) ?? new Date(Date.now() - DAY_MS), until: toDate(query.until) },
+        ...{ since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS), until: resolveNowKeyword(query.until) },
         ...{ routine: query.routine, limit: MAX_DELETED },
         // The key of a Node has `minions` in it, so the resource name is searched too.
         matches: (key, prefixes) =>
@@ -132,6 +132,6 @@ export class IncidentsService {
   }
 }
 
-function toDate(time: TargetTime | undefined): Date | undefined {
+function resolveNowKeyword(time: TargetTime | undefined): Date | undefined {
   return time === 'now' ? new Date() : time;
 }

@@ -147,10 +147,10 @@ export function renderManifest(
     ...object.unknownFields.map((field) => `without the unknown field ${field}`),
     ...remarks,
   ];
-  return asComments(comments) + toYaml(manifest);
+  return formatYamlComments(comments) + toYaml(manifest);
 }
 
 /** Formats remarks as YAML comments, one per line. */
-export function asComments(remarks: readonly string[]): string {
+export function formatYamlComments(remarks: readonly string[]): string {
   return remarks.map((remark) => `# ${printable(remark.replaceAll(/\s+/g, ' '))}\n`).join('');
 }

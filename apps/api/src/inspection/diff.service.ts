@@ -26,7 +26,7 @@ import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed, SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { decodeValue, type DecodedValue, valueDocument } from './decode-value.ts';
-import { sendGenerated } from './send-generated.ts';
+import { sendSpooledResponse } from './send-generated.ts';
 import {
   type OpenedView,
   requireSecretAccess,
@@ -59,7 +59,7 @@ export class DiffService {
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
 
   /** Resolves both sides of the comparison to restore points, and streams the differences. */
-  async compare(
+  async streamDiff(
     caller: Principal,
     snapshot: string,
     query: InputOf<typeof routes.diffSnapshots>['query'],
@@ -89,24 +89,24 @@ export class DiffService {
     requireSecretAccess(caller, showSecrets);
     const signal = abortOnClose(response);
 
-    const compare = async (old: OpenedView, now: OpenedView): Promise<void> => {
+    const streamDiff = async (old: OpenedView, now: OpenedView): Promise<void> => {
       const place = await this.readLimits.exports.take(tooManyReadsError, signal);
       try {
         for (const { found } of [old, now]) await requireThawed(this.boot, found);
         const prefixes = [...new Set([...old.view.kubernetes, ...now.view.kubernetes])];
-        const opener = combineOpeners(await old.held.opener(), await now.held.opener());
+        const opener = combineDecryptors(await old.held.opener(), await now.held.opener());
         const leftOut = { keys: 0, objects: 0 };
-        const documentOf = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
+        const toChangeDocument = ({ change, key, place, before: was, after, lookAfter }: Change): Json => {
           const { group = null, resource = null, name = null } = place ?? {};
-          const shown = (value: ChangedValue | undefined): Json => {
+          const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
             const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
             const read = decodeValue(entry, value.bytes, opener, prefixes);
-            return valueDocument(noise || as === 'object' ? read : withoutNoiseIn(read), { as, showSecrets });
+            return valueDocument(noise || as === 'object' ? read : withoutNoisyFields(read), { as, showSecrets });
           };
           const inside = place?.namespace ?? null;
           const said = { change, ...bytesField('key', key), group, resource, namespace: inside, name };
-          const values: JsonObject = keysOnly ? {} : { before: shown(was), after: shown(after) };
+          const values: JsonObject = keysOnly ? {} : { before: toValueDocument(was), after: toValueDocument(after) };
           return { ...said, ...values, lookAfter: lookAfter ?? null };
         };
         let text = '';
@@ -127,11 +127,11 @@ export class DiffService {
             leftOut[`${what}s`]++;
           },
         };
-        await sendGenerated(this.readLimits, place, response, async (write) => {
+        await sendSpooledResponse(this.readLimits, place, response, async (write) => {
           for await (const change of changesBetween(old.view, now.view, options)) {
             differ++;
             changes.push(change);
-            text += `${toJson(documentOf(change))}\n`;
+            text += `${toJson(toChangeDocument(change))}\n`;
             if (text.length >= PART_CHARACTERS) await flush(write);
           }
           text += `${toJson({ change: null, differ, leftOut })}\n`;
@@ -146,7 +146,7 @@ export class DiffService {
       .withSnapshot(caller, which, (now) => {
         const { from } = revisionRange(now.held.snapshot.summary);
         const first = before ?? { ...which, snapshot: now.found.id, revision: from };
-        return this.reader.withSnapshot(caller, first, (old) => compare(old, now));
+        return this.reader.withSnapshot(caller, first, (old) => streamDiff(old, now));
       })
       .catch((error: unknown) => {
         // The client has disconnected.
@@ -155,7 +155,7 @@ export class DiffService {
   }
 }
 
-function withoutNoiseIn(read: DecodedValue): DecodedValue {
+function withoutNoisyFields(read: DecodedValue): DecodedValue {
   const { object } = read;
   return object === undefined
     ? read
@@ -163,7 +163,7 @@ function withoutNoiseIn(read: DecodedValue): DecodedValue {
 }
 
 /** Decrypts with the encryption keys of either snapshot. */
-function combineOpeners(one: ValueDecryptor, other: ValueDecryptor): ValueDecryptor {
+function combineDecryptors(one: ValueDecryptor, other: ValueDecryptor): ValueDecryptor {
   return {
     decrypt(key, value) {
       try {

@@ -9,7 +9,7 @@ import {
   formatKey,
   type KeyView,
   latin1,
-  requireOneCluster,
+  requireOneKubernetesCluster,
   readKnownTypes,
 } from '@etcd-kloset/inspect';
 import { writeTar } from '@etcd-kloset/pipeline';
@@ -23,7 +23,7 @@ import { abortOnClose } from '../http/stream-response.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
 import { withoutSecrets } from './decode-value.ts';
-import { sendGenerated } from './send-generated.ts';
+import { sendSpooledResponse } from './send-generated.ts';
 import { requireSecretAccess, type ViewQuery, SnapshotReaderService } from './snapshot-reader.service.ts';
 
 interface ExportQuery extends ViewQuery {
@@ -46,7 +46,7 @@ export class ExportService {
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
 
   /** Sends a tar archive of all objects below a prefix. @throws ApiError `look.no-such-key` when there are none */
-  async send(
+  async sendArchive(
     caller: Principal,
     { prefix, base64, namespace, all, showSecrets, ...which }: ExportQuery,
     response: Response,
@@ -65,10 +65,10 @@ export class ExportService {
           const below = decodeQueryBytes(prefix, base64);
           const isWanted =
             namespace === undefined ? undefined : namespaceKeyFilter(namespace, view.kubernetes);
-          const isMeant = (key: string): boolean => isInKeyRange({ prefix: below, isWanted }, key);
-          await requireOneCluster(view, { prefix: below, isWanted });
+          const isSelected = (key: string): boolean => isInKeyRange({ prefix: below, isWanted }, key);
+          await requireOneKubernetesCluster(view, { prefix: below, isWanted });
           const before =
-            namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isMeant, namespace);
+            namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace);
           if (before !== undefined)
             notes.add(
               `Objects of the namespace were deleted. Use revision=${before.revision} to export them.`,
@@ -97,9 +97,9 @@ export class ExportService {
               notes.addResult(result);
             }
             if (!isAny) throw emptyExportError(latin1(below), namespace, before?.revision);
-            await add({ name: 'NOTES.txt', bytes: notes.bytes(), ...attributes });
+            await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...attributes });
           };
-          await sendGenerated(this.readLimits, place, response, (write) => writeTar(write, addFiles));
+          await sendSpooledResponse(this.readLimits, place, response, (write) => writeTar(write, addFiles));
         } finally {
           place.free();
         }
@@ -154,7 +154,7 @@ class Notes {
     for (const field of unknownFields) this.#unknownFields.add(field);
   }
 
-  bytes(): Buffer {
+  toFileContent(): Buffer {
     const madeAgain = [...this.#madeAgain].map(([kind, count]) => `${count} ${kind}`);
     const lines = [
       ...(this.secrets > 0

@@ -26,44 +26,44 @@ export class InspectionController {
   @Inject(DiffService) private readonly diffs!: DiffService;
 
   @Operation(routes.listSnapshotLevels)
-  async levels(
+  async listKeys(
     @Input() { params, query }: InputOf<typeof routes.listSnapshotLevels>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    send(response, await this.keys.list(caller, params.snapshot, query, response));
+    sendJson(response, await this.keys.list(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.listKeyVersions)
-  async versions(
+  async listVersions(
     @Input() { params, query }: InputOf<typeof routes.listKeyVersions>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    send(response, await this.keys.listVersions(caller, params.snapshot, query));
+    sendJson(response, await this.keys.listVersions(caller, params.snapshot, query));
   }
 
   @Operation(routes.readKeyHistory)
-  async history(
+  async readHistory(
     @Input() { params, query }: InputOf<typeof routes.readKeyHistory>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
     const which = { ...query, snapshot: params.snapshot };
-    send(response, await this.keys.readHistory(caller, which, abortOnClose(response)));
+    sendJson(response, await this.keys.readHistory(caller, which, abortOnClose(response)));
   }
 
   @Operation(routes.readKeyValue)
-  async value(
+  async readValue(
     @Input() { params, query }: InputOf<typeof routes.readKeyValue>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    send(response, await this.keys.readValue(caller, params.snapshot, query, response));
+    sendJson(response, await this.keys.readValue(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.readManifest)
-  async manifest(
+  async readManifest(
     @Input() { params, query }: InputOf<typeof routes.readManifest>,
     @Caller() caller: Principal,
     @Res() response: Response,
@@ -74,7 +74,7 @@ export class InspectionController {
   }
 
   @Operation(buildRestoreManifest)
-  async restoreManifest(
+  async buildRestoreManifest(
     @Input() { params: { cluster }, body }: InputOf<typeof buildRestoreManifest>,
     @Caller() caller: Principal,
     @Res() response: Response,
@@ -91,7 +91,7 @@ export class InspectionController {
   }
 
   @Operation(routes.readManifests)
-  async combinedManifests(
+  async combineManifests(
     @Input() { params, query }: InputOf<typeof routes.readManifests>,
     @Caller() caller: Principal,
     @Res() response: Response,
@@ -108,7 +108,7 @@ export class InspectionController {
     @Res() response: Response,
   ): Promise<void> {
     const which = await this.restorePoints.resolve(caller, { ...query, snapshot: params.snapshot }, response);
-    await this.exports.send(caller, which, response);
+    await this.exports.sendArchive(caller, which, response);
   }
 
   @Operation(routes.diffSnapshots)
@@ -117,11 +117,11 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    await this.diffs.compare(caller, params.snapshot, query, response);
+    await this.diffs.streamDiff(caller, params.snapshot, query, response);
   }
 }
 
-function send(response: Response, answer: object): void {
+function sendJson(response: Response, answer: object): void {
   response
     .status(200)
     .type('application/json')

@@ -31,7 +31,7 @@ class ResumableList {
     return this.#block[this.#at];
   }
 
-  take(): void {
+  advance(): void {
     this.#at++;
   }
 }
@@ -103,21 +103,21 @@ export async function readKeyPage<Item extends KeyItem>(
   { snapshot, revision, limit, position, prefix, name, depthOf = () => 0, begin }: KeyPageRequest<Item>,
 ): Promise<Page<Item>> {
   let [, after = null, more = 0, depth = 0] = position ?? [];
-  const nameAt = (): string => JSON.stringify([name, latin1(prefix), after, more]);
-  let list = lists.get(nameAt());
+  const buildListCacheKey = (): string => JSON.stringify([name, latin1(prefix), after, more]);
+  let list = lists.get(buildListCacheKey());
   // An iterator serves each page once. A repeated request starts a new iterator.
-  lists.delete(nameAt());
+  lists.delete(buildListCacheKey());
   if (list === undefined) {
     const known = after === null ? undefined : Buffer.from(after, 'latin1');
     const isDeeper = known !== undefined && depth > (prefix?.length ?? 0);
     list = new ResumableList(begin({ prefix: isDeeper ? known.subarray(0, depth) : prefix, after: known }));
-    for (let left = more; left > 0 && (await list.peek()) !== undefined; left--) list.take();
+    for (let left = more; left > 0 && (await list.peek()) !== undefined; left--) list.advance();
   }
   const items: Item[] = [];
   let bytes = 0;
   let item = (await list.peek()) as Item | undefined;
   while (item !== undefined && items.length < limit && bytes < MOST_BYTES) {
-    list.take();
+    list.advance();
     items.push(item);
     bytes += item.latin1.length;
     if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
@@ -126,6 +126,6 @@ export async function readKeyPage<Item extends KeyItem>(
     item = (await list.peek()) as Item | undefined;
   }
   if (item === undefined) return { items };
-  lists.set(nameAt(), list);
+  lists.set(buildListCacheKey(), list);
   return { items, next: encodeCursor([snapshot, after, more, depth, revision] satisfies KeyPosition) };
 }

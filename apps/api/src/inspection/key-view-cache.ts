@@ -82,7 +82,7 @@ export class KeyViewCache {
     const view = await viewSnapshot(snapshot, { revision }).finally(free);
     let opener: Promise<ValueDecryptor> | undefined;
     let defined: Promise<readonly Resource[]> | undefined;
-    const readDefined = async (): Promise<readonly Resource[]> => {
+    const loadCustomResources = async (): Promise<readonly Resource[]> => {
       const place = await this.#lookups.take(tooManyReadsError);
       return readCustomResources(view).finally(place.free);
     };
@@ -98,7 +98,7 @@ export class KeyViewCache {
           throw error;
         })),
       defined: () =>
-        (defined ??= readDefined().catch((error: unknown) => {
+        (defined ??= loadCustomResources().catch((error: unknown) => {
           defined = undefined;
           throw error;
         })),
@@ -115,19 +115,19 @@ function allowedPrefixes({ keyPrefixes }: Principal): readonly string[] | undefi
   return prefixes?.filter((prefix, at) => !prefixes.slice(0, at).some((each) => prefix.startsWith(each)));
 }
 
-function isWithin(limits: readonly string[] | undefined, key: string): boolean {
+function isWithinPrefixes(limits: readonly string[] | undefined, key: string): boolean {
   return limits?.some((prefix) => key.startsWith(prefix)) ?? true;
 }
 
 /** Whether the caller may see a single key. */
 export function isVisibleTo(caller: Principal, key: string): boolean {
-  return isWithin(allowedPrefixes(caller), key);
+  return isWithinPrefixes(allowedPrefixes(caller), key);
 }
 
 /** Restricts a view to the caller's key prefixes. Iterating it yields to the event loop after each block. */
 export function restrictView(caller: Principal, view: KeyView): KeyView {
   const limits = allowedPrefixes(caller);
-  const isVisible = (key: string): boolean => isWithin(limits, key);
+  const isVisible = (key: string): boolean => isWithinPrefixes(limits, key);
   return {
     title: view.title,
     revision: view.revision,

@@ -5,7 +5,7 @@ import {
   type ListingItem,
   formatKey,
   keyDocument,
-  keyHistory,
+  readKeyHistory,
   latin1,
   listFolder,
   listingItemDocument,
@@ -115,7 +115,7 @@ export class KeysService {
     response: Response,
   ): Promise<object> {
     const which = await this.restorePoints.resolve(caller, { ...query, snapshot: reference }, response);
-    return this.reader.withValue(caller, which, (look, entry, value) => ({
+    return this.reader.withAuditedValue(caller, which, (look, entry, value) => ({
       ...describeSource(look),
       ...keyDocument(entry),
       ...valueDocument(value, query),
@@ -142,7 +142,7 @@ export class KeysService {
       const isVisible = isVisibleTo(caller, latin1(bytes));
       const [oldest] = summaries;
       const isThere = isVisible && oldest !== undefined;
-      const { events } = isThere ? await keyHistory({ cluster, summaries, signal }, bytes) : { events: [] };
+      const { events } = isThere ? await readKeyHistory({ cluster, summaries, signal }, bytes) : { events: [] };
       if (events.length === 0)
         throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${found.cluster}`);
       const items = events.slice(-MOST_MOMENTS).reverse().map(toHistoryItem);

@@ -13,7 +13,7 @@ import { ApiError } from '../api-error.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
-import { asComments, withoutSecrets, renderManifest } from './decode-value.ts';
+import { formatYamlComments, withoutSecrets, renderManifest } from './decode-value.ts';
 import {
   noSuchKeyError,
   requireSecretAccess,
@@ -49,7 +49,7 @@ export class ManifestsService {
 
   /** The manifest of one object, as YAML. */
   read(caller: Principal, which: ValueQuery): Promise<string> {
-    return this.reader.withValue(caller, which, async ({ held }, entry, value) =>
+    return this.reader.withAuditedValue(caller, which, async ({ held }, entry, value) =>
       renderManifest(entry, value, which.showSecrets, await readKnownTypes(held.view, [entry])),
     );
   }
@@ -135,8 +135,8 @@ export class ManifestsService {
     const omissions = describeOmissions(leftOut, owned);
     // The paths of an export sort in the order in which the objects can be applied.
     files.sort((a, b) => (a.path < b.path ? -1 : 1));
-    const documents = files.map(({ remarks, bytes }) => asComments(remarks) + Buffer.from(bytes).toString());
-    const yaml = [asComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
+    const documents = files.map(({ remarks, bytes }) => formatYamlComments(remarks) + Buffer.from(bytes).toString());
+    const yaml = [formatYamlComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
     return { yaml, revision, included, leftOut, omissions };
   }
 }
@@ -199,14 +199,14 @@ function describeOmissions(
   leftOut: RestoreManifestView['leftOut'],
   owned: ReadonlyMap<string, number>,
 ): string[] {
-  const describe = (wanted: (typeof leftOut)[number]['reason'], why: string): string[] => {
+  const describeReason = (wanted: (typeof leftOut)[number]['reason'], why: string): string[] => {
     const keys = leftOut.filter(({ reason }) => reason === wanted).map(({ key }) => key);
     const more = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
     return keys.length === 0 ? [] : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${more}: ${why}.`];
   };
   return [
-    ...describe('secret', 'may contain secrets. Use showSecrets=true to include them'),
-    ...describe('not-an-object', 'not recognized as Kubernetes objects'),
+    ...describeReason('secret', 'may contain secrets. Use showSecrets=true to include them'),
+    ...describeReason('not-an-object', 'not recognized as Kubernetes objects'),
     ...Array.from(
       owned,
       ([kind, count]) =>

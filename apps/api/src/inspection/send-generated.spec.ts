@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ApiError } from '../api-error.ts';
 import { createDiskBudget, createSlotPool } from '../http/concurrency-limits.ts';
-import { sendGenerated } from './send-generated.ts';
+import { sendSpooledResponse } from './send-generated.ts';
 
 const PARTS = Array.from({ length: 24 }, (_, at) => Buffer.alloc(100 * 1024, at));
 const full = (): ApiError => new ApiError('download.too-many', 'Full.');
@@ -13,7 +13,7 @@ async function begin(room: number, timeoutMs?: number) {
   const place = await places.take(full);
   const downloadSpool = createDiskBudget(room);
   const response = new PassThrough();
-  const sent = sendGenerated(
+  const sent = sendSpooledResponse(
     { spoolFolder: tmpdir(), spool: downloadSpool },
     place,
     response,
@@ -53,7 +53,7 @@ describe('a response of unknown size', () => {
     await sent;
     const place = await createSlotPool(1).take(full);
     const spool = { spoolFolder: tmpdir(), spool: createDiskBudget(0) };
-    const failing = sendGenerated(spool, place, new PassThrough(), () => Promise.reject(full()));
+    const failing = sendSpooledResponse(spool, place, new PassThrough(), () => Promise.reject(full()));
     await expect(failing).rejects.toThrow('Full.');
   });
 });

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { PassThrough, type Writable } from 'node:stream';
-import { spooledParts } from '@etcd-kloset/restore';
+import { streamThroughSpool } from '@etcd-kloset/restore';
 import { type Slot } from '../http/concurrency-limits.ts';
 import { sendParts } from '../http/stream-response.ts';
 import { type ReadLimitsService } from '../snapshots/read-limits.service.ts';
@@ -18,7 +18,7 @@ type Spool = Pick<ReadLimitsService, 'spool' | 'spoolFolder'>;
  *
  * @param make generates the body; its `write` rejects after the client has disconnected
  */
-export async function sendGenerated(
+export async function sendSpooledResponse(
   limits: Spool,
   place: Slot,
   response: Writable,
@@ -55,7 +55,7 @@ async function* spoolIncrementally(
   for (;;) {
     let room: (() => void)[] | undefined;
     let leftOver: Uint8Array | undefined;
-    const some = async function* (): AsyncGenerator<Uint8Array> {
+    const takeReservedParts = async function* (): AsyncGenerator<Uint8Array> {
       for (let step = await source.next(); step.done !== true; step = await source.next()) {
         const taken = room && spool.reserve(step.value.length);
         if (room !== undefined && taken === undefined) {
@@ -66,8 +66,8 @@ async function* spoolIncrementally(
         yield step.value;
       }
     };
-    yield* spooledParts(
-      { size: AHEAD_BYTES, parts: some() },
+    yield* streamThroughSpool(
+      { size: AHEAD_BYTES, parts: takeReservedParts() },
       {
         folder: spoolFolder,
         wanted,

@@ -81,7 +81,7 @@ export class SnapshotReaderService {
    * @param make builds the response; if it throws, no event is emitted
    * @throws ApiError `auth.no-secrets`, `look.no-such-key`, `download.too-many`
    */
-  async withValue<Result>(
+  async withAuditedValue<Result>(
     caller: Principal,
     { revision, showSecrets, ...which }: ValueQuery,
     make: (look: OpenedView, entry: KeyEntry, value: DecodedValue) => Result | Promise<Result>,
@@ -90,7 +90,7 @@ export class SnapshotReaderService {
     const read = async (look: OpenedView): Promise<Result> => {
       const { view, held, found } = look;
       const versions = await findKeyVersions(view, which, held.defined);
-      const entry = versionAt(versions, held.snapshot.summary, revision ?? view.revision, view.revision);
+      const entry = findVersionAtRevision(versions, held.snapshot.summary, revision ?? view.revision, view.revision);
       const opener = await held.opener();
       const { free } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;
@@ -126,7 +126,7 @@ export class SnapshotReaderService {
     masked: boolean,
   ): Promise<void> {
     for (const keys of batchKeyNames(entries)) {
-      await this.redisMonitor.run(() =>
+      await this.redisMonitor.runIfAvailable(() =>
         emitEvent(this.redis, 'values.read', { cluster, store, snapshot, requestedBy, keys, masked }),
       );
     }
@@ -176,7 +176,7 @@ export async function findKeyVersions(
 }
 
 /** @throws ApiError `look.no-such-key`; PipelineError `moment.compacted`, `moment.ahead` */
-function versionAt(
+function findVersionAtRevision(
   versions: readonly KeyVersion[],
   snapshot: Parameters<typeof requireRevisionInSnapshot>[0],
   revision: number,

@@ -19,7 +19,7 @@ export class DrillsService {
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
 
   async list(caller: Principal, clusterName: string, storeName: string | undefined): Promise<DrillsView> {
-    const { name, store: home } = await this.clusterAccess.require(caller, clusterName);
+    const { name, store: home } = await this.clusterAccess.requireCluster(caller, clusterName);
     const store = storeName ?? home;
     const queue = requireQueue(this.queues.drills, store);
     // A probe can print any value of the cluster, Secrets included.
@@ -30,7 +30,7 @@ export class DrillsService {
     const opened = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
     const cluster = clusterByName(opened.store, opened.ring, name);
     // The job is read first. If it ends in between, the caller sees it as running and asks again.
-    const found = await this.redisMonitor.run(() => jobWithState(queue, cluster.id));
+    const found = await this.redisMonitor.runIfAvailable(() => jobWithState(queue, cluster.id));
     const reports = await listDrillReports(cluster, MAX_REPORTS);
     return {
       state:

@@ -24,11 +24,11 @@ export class MaintenanceController {
   }
 
   @Operation(routes.runMaintenance)
-  async run(
+  async queueTask(
     @Input() { params: { store, task } }: InputOf<typeof routes.runMaintenance>,
     @Caller() { name: requestedBy }: Principal,
   ): Promise<Answer<MaintenanceView>> {
-    return accepted(await this.maintenance.run(store, task, requestedBy));
+    return accepted(await this.maintenance.queueTask(store, task, requestedBy));
   }
 
   @Operation(routes.readDrills)
@@ -40,11 +40,11 @@ export class MaintenanceController {
   }
 
   @Operation(routes.drillCluster)
-  async drill(
+  async queueDrill(
     @Input() { params, query }: InputOf<typeof routes.drillCluster>,
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<z.infer<typeof queuedDrillSchema>>> {
-    return accepted(await this.maintenance.drill(caller, params.cluster, query, response));
+    return accepted(await this.maintenance.queueDrill(caller, params.cluster, query, response));
   }
 }

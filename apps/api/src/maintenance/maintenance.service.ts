@@ -33,20 +33,20 @@ export class MaintenanceService {
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
 
   /** Queues a prune or a check ahead of its schedule. */
-  async run(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
+  async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.keeping, store);
-    await this.redisMonitor.run(() => addUniqueJob(queue, task, { version: 1, store, task, requestedBy }));
+    await this.redisMonitor.runIfAvailable(() => addUniqueJob(queue, task, { version: 1, store, task, requestedBy }));
     return this.readStatus(store);
   }
 
   /** Queues a test restore of the latest snapshot, or of a restore point. */
-  async drill(
+  async queueDrill(
     caller: Principal,
     clusterName: string,
     query: InputOf<typeof routes.drillCluster>['query'],
     response: Response,
   ): Promise<z.infer<typeof queuedDrillSchema>> {
-    const { name: cluster, store: home } = await this.clusterAccess.require(caller, clusterName);
+    const { name: cluster, store: home } = await this.clusterAccess.requireCluster(caller, clusterName);
     const store = query.store ?? home;
     const queue = requireQueue(this.queues.drills, store);
     const folder = (await this.boot.stores.keyOf(store)).clusterIdOf(cluster);
@@ -63,7 +63,7 @@ export class MaintenanceService {
       ...(moment && { moment }),
       requestedBy: caller.name,
     } as const;
-    const state = await this.redisMonitor.run(async () => {
+    const state = await this.redisMonitor.runIfAvailable(async () => {
       await addUniqueJob(queue, id, job);
       return orRedisError(queue.getJobState(id));
     });
@@ -75,8 +75,8 @@ export class MaintenanceService {
     const queue = requireQueue(this.queues.keeping, store);
     const { maintenance } = this.boot.stores.config(store);
     const { prune, check, failed } = await this.runHistory.read(store);
-    const stateOf = async (task: StoreTask): Promise<(typeof TASK_STATES)[number]> => {
-      const state = await this.redisMonitor.run(() => orRedisError(queue.getJobState(task)));
+    const readTaskState = async (task: StoreTask): Promise<(typeof TASK_STATES)[number]> => {
+      const state = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJobState(task)));
       if (state === 'unknown' || isFinished(state)) return 'idle';
       return state === 'active' ? 'running' : 'waiting';
     };
@@ -85,13 +85,13 @@ export class MaintenanceService {
       paused: maintenance.paused,
       prune: {
         everySeconds: maintenance.pruneEvery / 1000,
-        state: await stateOf('prune'),
+        state: await readTaskState('prune'),
         ...describeFailedRun(failed.prune),
         ...(prune === undefined ? {} : { last: prune }),
       },
       check: {
         everySeconds: DAY_SECONDS,
-        state: await stateOf('check'),
+        state: await readTaskState('check'),
         ...describeFailedRun(failed.check),
         ...(check === undefined
           ? {}

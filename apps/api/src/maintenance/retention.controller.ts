@@ -23,7 +23,7 @@ export class RetentionController {
     @Input() { params, query, body }: InputOf<typeof routes.acceptRetention>,
     @Caller() caller: Principal,
   ): Promise<Answer<OrderView>> {
-    return answerOrder(await this.retention.accept(caller, params.cluster, query, body.snapshot));
+    return toOrderResponse(await this.retention.accept(caller, params.cluster, query, body.snapshot));
   }
 
   @Operation(routes.pinSnapshot)
@@ -31,7 +31,7 @@ export class RetentionController {
     @Input() { params, query, body }: InputOf<typeof routes.pinSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<OrderView>> {
-    return answerOrder(await this.retention.pin(caller, params.snapshot, query, body?.until));
+    return toOrderResponse(await this.retention.pin(caller, params.snapshot, query, body?.until));
   }
 
   @Operation(routes.unpinSnapshot)
@@ -39,10 +39,10 @@ export class RetentionController {
     @Input() { params, query }: InputOf<typeof routes.unpinSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<OrderView>> {
-    return answerOrder(await this.retention.unpin(caller, params.snapshot, query));
+    return toOrderResponse(await this.retention.unpin(caller, params.snapshot, query));
   }
 }
 
-function answerOrder(order: OrderView): Answer<OrderView> {
+function toOrderResponse(order: OrderView): Answer<OrderView> {
   return order.state === 'done' ? ok(order) : accepted(order);
 }

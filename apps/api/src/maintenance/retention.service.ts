@@ -53,10 +53,10 @@ export class RetentionService {
     query: InputOf<typeof routes.acceptRetention>['query'],
     snapshot: string,
   ): Promise<OrderView> {
-    const { name, store } = await this.clusterAccess.require(caller, clusterName);
+    const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     const about = { store: query.store ?? store, cluster: name, snapshot };
     requireQueue(this.queues.keeping, about.store);
-    return this.#giveOrder(caller, 'accept', about);
+    return this.#queueSignedOrder(caller, 'accept', about);
   }
 
   async pin(
@@ -66,12 +66,12 @@ export class RetentionService {
     until: string | undefined,
   ): Promise<OrderView> {
     const { id: snapshot, cluster, store } = await this.finder.find(caller, reference, query);
-    return this.#giveOrder(caller, 'pin', { store, cluster, snapshot, until });
+    return this.#queueSignedOrder(caller, 'pin', { store, cluster, snapshot, until });
   }
 
   async unpin(caller: Principal, reference: string, query: SnapshotScope): Promise<OrderView> {
     const { id: snapshot, cluster, store } = await this.finder.find(caller, reference, query);
-    return this.#giveOrder(caller, 'unpin', { store, cluster, snapshot });
+    return this.#queueSignedOrder(caller, 'unpin', { store, cluster, snapshot });
   }
 
   /** The retention plan that the maintenance worker would apply now. */
@@ -108,7 +108,7 @@ export class RetentionService {
    *
    * @throws PlatformError `definitions.no-key`; the error of the worker
    */
-  async #giveOrder(
+  async #queueSignedOrder(
     caller: Principal,
     task: OrderKind,
     { store, cluster, snapshot, until }: OrderTarget,
@@ -122,7 +122,7 @@ export class RetentionService {
     const queue = requireQueue(this.queues.keeping, store);
     const order = { cluster, ...about, signature };
     const jobId = `${task}-${randomUUID()}`;
-    await this.redisMonitor.run(() =>
+    await this.redisMonitor.runIfAvailable(() =>
       orRedisError(
         queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
       ),
@@ -130,7 +130,7 @@ export class RetentionService {
     const began = performance.now();
     while (performance.now() - began < TIMEOUT_MS) {
       await sleep(POLL_INTERVAL_MS);
-      const job = await this.redisMonitor.run(() => orRedisError(queue.getJob(jobId)));
+      const job = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
       if (job?.finishedOn === undefined) continue;
       const failure = (await job.isFailed()) ? parseJobFailure(job) : undefined;
       if (failure !== undefined) throw failureToError(failure);

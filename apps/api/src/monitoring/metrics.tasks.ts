@@ -29,7 +29,7 @@ export class MetricsTasks extends BackgroundService {
     const { config, metrics } = this.boot;
     const clustersWithSnapshots = () =>
       this.clusterAccess
-        .known()
+        .listLastKnown()
         .filter(({ name, store }) => findNewest(this.storeIndex.get(store), name).newest !== undefined);
     return [
       observeMetrics(this.boot, {

@@ -52,13 +52,13 @@ export function observeMetrics(
   { config, metrics, registry, stores }: Pick<Boot, 'config' | 'metrics' | 'registry' | 'stores'>,
   { redis, redisMonitor, clusterAccess, storeIndex, staging, copies, runs }: MetricSources,
 ): () => void {
-  const clusters = () =>
-    clusterAccess.known().map((cluster) => ({
+  const listClustersWithRpo = () =>
+    clusterAccess.listLastKnown().map((cluster) => ({
       ...cluster,
       objectiveSeconds: effectiveRpoSeconds(cluster),
       ...findNewest(storeIndex.get(cluster.store), cluster.name),
     }));
-  const queues = (): readonly QueueName[] => [
+  const listQueueNames = (): readonly QueueName[] => [
     REQUESTS_QUEUE,
     CHUNKS_QUEUE,
     THAWS_QUEUE,
@@ -76,10 +76,10 @@ export function observeMetrics(
       putsQueue({ store, kind: stores.config(store).kind }),
     ]),
   ];
-  const depths = () => redisMonitor.run(() => queueDepths(redis, queues()));
+  const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
   const ends = [
     metrics.backupAge.observe(() =>
-      clusters().flatMap(({ name, store, newestProven }) =>
+      listClustersWithRpo().flatMap(({ name, store, newestProven }) =>
         newestProven === undefined
           ? []
           : [
@@ -92,21 +92,21 @@ export function observeMetrics(
     ),
     metrics.backupObjective.observe(() =>
       // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
-      clusters().flatMap(({ name, store, objectiveSeconds, snapshots }) =>
+      listClustersWithRpo().flatMap(({ name, store, objectiveSeconds, snapshots }) =>
         objectiveSeconds === undefined || snapshots === undefined
           ? []
           : [{ value: objectiveSeconds, labels: { cluster: name, store } }],
       ),
     ),
     metrics.objectiveMet.observe(() =>
-      clusters().flatMap(({ name, store, objectiveSeconds, snapshots, newestProven }) => {
+      listClustersWithRpo().flatMap(({ name, store, objectiveSeconds, snapshots, newestProven }) => {
         if (objectiveSeconds === undefined || snapshots === undefined) return [];
         const isMet = assessRpo(newestProven, objectiveSeconds * 1000, new Date()) === 'ok';
         return [{ value: Number(isMet), labels: { cluster: name, store } }];
       }),
     ),
     metrics.backupWarning.observe(() =>
-      clusters().flatMap(({ newest: _, newestProven, ...cluster }) => {
+      listClustersWithRpo().flatMap(({ newest: _, newestProven, ...cluster }) => {
         const { name, store, objectiveSeconds } = cluster;
         if (objectiveSeconds === undefined || newestProven === undefined) return [];
         const since = Date.parse(newestProven.time);
@@ -116,8 +116,8 @@ export function observeMetrics(
       }),
     ),
     metrics.followedBehind.observe(async () => {
-      const followed = await redisMonitor.run(() =>
-        readContinuousBackupProgress(redis, (store) => runs.readCached(store), clusterAccess.known()),
+      const followed = await redisMonitor.runIfAvailable(() =>
+        readContinuousBackupProgress(redis, (store) => runs.readCached(store), clusterAccess.listLastKnown()),
       );
       return followed.map(({ cluster: { name, store }, since }) => ({
         value: Math.max(0, (Date.now() - since) / 1000),
@@ -125,20 +125,20 @@ export function observeMetrics(
       }));
     }),
     metrics.followedBehindLimit.observe(() =>
-      clusterAccess.known().flatMap(({ name, store, followSeconds }) => {
+      clusterAccess.listLastKnown().flatMap(({ name, store, followSeconds }) => {
         if (followSeconds === undefined) return [];
         return [{ value: computeLagThresholdSeconds(followSeconds), labels: { cluster: name, store } }];
       }),
     ),
     metrics.snapshotMismatch.observe(() =>
-      clusters().flatMap(({ name, newest }) =>
+      listClustersWithRpo().flatMap(({ name, newest }) =>
         newest === undefined
           ? []
           : [{ value: newest.proof === 'mismatch' ? 1 : 0, labels: { cluster: name } }],
       ),
     ),
     metrics.clustersLeftOut.observe(() => {
-      const known = new Set(clusterAccess.known().map(({ name }) => name));
+      const known = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is still backed up.
       const leftOut = registry
         .problems()
@@ -166,7 +166,7 @@ export function observeMetrics(
     ...observeCopies(metrics, config, copies),
     ...observeMaintenance(metrics, stores.names, runs),
     metrics.queueJobs.observe(async () =>
-      (await depths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
+      (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
         // The labels use BullMQ's state names.
         Object.entries({ waiting, active, delayed, 'waiting-children': waitingChildren, failed }).map(
           ([state, value]) => ({ value, labels: { queue, state } }),
@@ -174,13 +174,13 @@ export function observeMetrics(
       ),
     ),
     metrics.queueOldestWait.observe(async () =>
-      (await depths()).map(({ queue, oldestWaitMs }) => ({
+      (await readQueueDepths()).map(({ queue, oldestWaitMs }) => ({
         value: oldestWaitMs / 1000,
         labels: { queue },
       })),
     ),
     metrics.stagingBytes.observe(async () =>
-      Object.entries((await redisMonitor.run(() => staging.usage())).byStore).map(([store, value]) => ({
+      Object.entries((await redisMonitor.runIfAvailable(() => staging.usage())).byStore).map(([store, value]) => ({
         value,
         labels: { store },
       })),
@@ -199,7 +199,7 @@ function observeMaintenance(
   runs: RunHistoryService,
 ): (() => void)[] {
   type Told = readonly { readonly value: number; readonly labels: { cluster: string; store: string } }[];
-  const each = async (tell: (its: LastRuns, store: string) => Told): Promise<Told> =>
+  const collectStoreSamples = async (tell: (its: LastRuns, store: string) => Told): Promise<Told> =>
     (
       await Promise.all(
         names.map(async (store) => {
@@ -208,28 +208,28 @@ function observeMaintenance(
         }),
       )
     ).flat();
-  const ofDrills = (valueOf: (drill: DrillRun) => number | undefined) => () =>
-    each(({ drills }, store) =>
+  const createDrillSampler = (valueOf: (drill: DrillRun) => number | undefined) => () =>
+    collectStoreSamples(({ drills }, store) =>
       [...drills.values()].flatMap((drill) => {
         const value = valueOf(drill);
         return value === undefined ? [] : [{ value, labels: { cluster: drill.cluster, store } }];
       }),
     );
-  const ofChecks = (valueOf: (found: CheckRun['clusters'][number]) => number) => () =>
-    each(({ check }, store) =>
+  const createCheckSampler = (valueOf: (found: CheckRun['clusters'][number]) => number) => () =>
+    collectStoreSamples(({ check }, store) =>
       (check?.clusters ?? []).map((found) => ({
         value: valueOf(found),
         labels: { cluster: found.cluster, store },
       })),
     );
   return [
-    metrics.drillTime.observe(ofDrills(({ at }) => Date.parse(at) / 1000)),
-    metrics.drillPassed.observe(ofDrills(({ passed }) => Number(passed))),
-    metrics.drillRecovery.observe(ofDrills(({ recoveryMs }) => recoveryMs && recoveryMs / 1000)),
-    metrics.checkTime.observe(ofChecks(({ at }) => Date.parse(at) / 1000)),
-    metrics.checkSound.observe(ofChecks(({ problems }) => Number(problems === 0))),
+    metrics.drillTime.observe(createDrillSampler(({ at }) => Date.parse(at) / 1000)),
+    metrics.drillPassed.observe(createDrillSampler(({ passed }) => Number(passed))),
+    metrics.drillRecovery.observe(createDrillSampler(({ recoveryMs }) => recoveryMs && recoveryMs / 1000)),
+    metrics.checkTime.observe(createCheckSampler(({ at }) => Date.parse(at) / 1000)),
+    metrics.checkSound.observe(createCheckSampler(({ problems }) => Number(problems === 0))),
     metrics.massDeletionTime.observe(() =>
-      each(({ massDeletions }, store) =>
+      collectStoreSamples(({ massDeletions }, store) =>
         Array.from(massDeletions.values(), ({ cluster, until }) => ({
           value: Date.parse(until) / 1000,
           labels: { cluster, store },
@@ -237,7 +237,7 @@ function observeMaintenance(
       ),
     ),
     metrics.retentionStopped.observe(() =>
-      each(({ prune }, store) =>
+      collectStoreSamples(({ prune }, store) =>
         [...new Set((prune?.stopped ?? []).map(({ cluster }) => cluster))].map((cluster) => ({
           value: 1,
           labels: { cluster, store },

@@ -4,18 +4,18 @@ import { type RedisMonitor } from '../redis/redis-monitor.ts';
 
 /** Reports the memory of Redis and whether it accepts writes. @returns a function that stops the reporting */
 export function observeRedis(metrics: Metrics, redis: RedisHandle, redisMonitor: RedisMonitor): () => void {
-  const readInfo = (field: string) => async () => {
-    const info = await redisMonitor.run(() => redis.client.info('memory'));
+  const createMemoryInfoSampler = (field: string) => async () => {
+    const info = await redisMonitor.runIfAvailable(() => redis.client.info('memory'));
     const value = Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(info)?.[1]);
     // A maxmemory of 0 means that there is no limit.
     return value > 0 ? [{ value, labels: {} }] : [];
   };
   const stops = [
-    metrics.redisMemory.observe(readInfo('used_memory')),
-    metrics.redisMemoryLimit.observe(readInfo('maxmemory')),
+    metrics.redisMemory.observe(createMemoryInfoSampler('used_memory')),
+    metrics.redisMemoryLimit.observe(createMemoryInfoSampler('maxmemory')),
     metrics.redisFull.observe(async () => {
       try {
-        await redisMonitor.run(() => probeRedisWrite(redis));
+        await redisMonitor.runIfAvailable(() => probeRedisWrite(redis));
         return [{ value: 0, labels: {} }];
       } catch (error) {
         if (toRedisError(error)?.code !== 'redis.full') throw error;

@@ -2,7 +2,7 @@ import { type EventData } from '@etcd-kloset/jobs/internal';
 import { type Boot, type Rounds, keepRunning } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { createReplicaTest } from '../copies/copy-state.ts';
+import { createIsReplicaCheck } from '../copies/copy-state.ts';
 import { EventHubService } from '../events/event-hub.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
@@ -35,11 +35,11 @@ export class StoreScanTasks extends BackgroundService {
         storeIndex: this.storeIndex,
         indexRefresh: this.indexRefresh,
         coordinator: createScanCoordinator(redis),
-        isCopy: createReplicaTest(config, this.storeIndex, this.backgroundQueues),
+        isCopy: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
         onConfigured: () => definitions.wake(),
       }),
       this.eventHub.listen(({ event: { type, data } }) => {
-        if (type === 'snapshots.forgotten') this.storeIndex.drop(data as EventData<'snapshots.forgotten'>);
+        if (type === 'snapshots.forgotten') this.storeIndex.removeSnapshots(data as EventData<'snapshots.forgotten'>);
       }),
     ];
   }

@@ -11,7 +11,7 @@ import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { createScanCoordinator, type ScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewest } from '../store-index/store-state.ts';
-import { watchStore } from './watch-stores.ts';
+import { runScanRound } from './watch-stores.ts';
 
 const CLUSTERS = Array.from({ length: 40 }, (_, at) => `cluster-${at}`);
 const HOUR_MS = 60 * 60_000;
@@ -71,11 +71,11 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
       onConfigured: () => undefined,
     };
     const registry = { list: () => Promise.resolve([]) } as unknown as Parameters<
-      typeof watchStore
+      typeof runScanRound
     >[0]['registry'];
     return {
       ...{ storeIndex, coordinator, requests },
-      round: () => watchStore({ config, registry }, parts, 'main', NEVER),
+      round: () => runScanRound({ config, registry }, parts, 'main', NEVER),
       close: () => stores.close(),
     };
   }

@@ -15,7 +15,7 @@ import { findCurrentBackup } from '../backups/job-view.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { emitRpoEvents } from '../schedules/rpo.ts';
-import { type IndexRefreshService, settleWithin } from '../store-index/index-refresh.service.ts';
+import { type IndexRefreshService, waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { type ScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import {
@@ -64,7 +64,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       if (!isMeasurementDue(storeIndex.get(name)!)) return;
       try {
         await measureUntilComplete(boot, redis, storeIndex, name, signal);
-        await emitEndangered(context.redis, storeIndex.get(name)!);
+        await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
       } catch (error) {
         failedAt = performance.now();
         throw error;
@@ -74,7 +74,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
     const watching = keepRunning(
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
-        const isOurs = await watchStore(boot, context, name, signal);
+        const isOurs = await runScanRound(boot, context, name, signal);
         const state = storeIndex.get(name)!;
         const isTried = performance.now() - failedAt < HOUR_MS;
         if (isOurs && !isTried && isMeasurementDue(state)) sizes.wake();
@@ -89,7 +89,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
     async stop() {
       await Promise.all(rounds.map((round) => round.stop()));
       // If Redis is unavailable, the leases expire by themselves.
-      await settleWithin(
+      await waitForAllWithTimeout(
         stores.names.map((name) => coordinator.release(name)),
         RELEASE_MS,
       );
@@ -102,7 +102,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
  *
  * @returns whether this replica holds the lease
  */
-export async function watchStore(
+export async function runScanRound(
   { config, registry }: Pick<WatchBoot, 'config' | 'registry'>,
   context: StoreWatch,
   name: string,
@@ -113,12 +113,12 @@ export async function watchStore(
   // Every replica needs one full scan of its own.
   const first =
     storeIndex.get(name)!.scannedAt === undefined ? await storeIndex.scan(name, signal) : undefined;
-  await indexRefresh.addReported({ store: name });
+  await indexRefresh.indexReportedSnapshots({ store: name });
   // The lease lasts a round and a half, so that another replica takes over in the second round.
   const forMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
   if (!(await coordinator.acquire(name, forMs))) {
     const told = await coordinator.readReport(name);
-    if (told !== undefined) await storeIndex.adoptReport(name, told, signal);
+    if (told !== undefined) await storeIndex.adoptReplicaScan(name, told, signal);
     return false;
   }
   const most = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
@@ -210,7 +210,7 @@ export async function emitFoundSnapshots(
       continue;
     if (!isFirstLook) {
       const copied = await Promise.all(fresh.map(({ id }) => isCopy(now.name, folder, id)));
-      await emitFound(
+      await emitExternalSnapshots(
         redis,
         queue,
         now.name,
@@ -244,7 +244,7 @@ function listRecentIds(held: ClusterSnapshots): string[] {
   return [from, ...ids.filter((id) => id > from)];
 }
 
-async function emitFound(
+async function emitExternalSnapshots(
   redis: RedisHandle,
   queue: BackupsQueue,
   store: string,
@@ -284,7 +284,7 @@ async function listCommittedSince(
  * Emits `store.endangered` when the bucket has lifecycle rules that would destroy the store, once per set of
  * rules.
  */
-export async function emitEndangered(
+export async function emitLifecycleRuleWarning(
   redis: RedisHandle,
   { name, endangeredBy: rules }: Pick<StoreState, 'name' | 'endangeredBy'>,
 ): Promise<void> {

@@ -27,7 +27,7 @@ const buildContentSecurityPolicy = (nonce: string): Record<string, string[]> => 
 /**
  * Serves the web console at `/` and its assets below `/console`. The console gets all data through the API.
  */
-export function consolePage(folder = BUILT): Router {
+export function createConsoleRouter(folder = BUILT): Router {
   const router = express.Router({ strict: true, caseSensitive: true });
   router.get('/', async (request, response, next) => {
     const page = await readIndexPage(folder);

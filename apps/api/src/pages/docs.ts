@@ -43,11 +43,11 @@ const START_JS = `SwaggerUIBundle({
 `;
 
 /** Serves Swagger UI for /openapi.json. The page itself needs no API key. */
-export function docsPage(rateLimits: RateLimitService): Router {
+export function createSwaggerRouter(rateLimits: RateLimitService): Router {
   const folder = path.dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'));
   const router = express.Router({ strict: true, caseSensitive: true });
   router.use(['/docs', '/docs/*path'], async (request, _response, next) => {
-    await rateLimits.takeAddress(request);
+    await rateLimits.chargeAddress(request);
     next();
   });
   router.use(['/docs', '/docs/*path'], securityHeaders(PAGE));

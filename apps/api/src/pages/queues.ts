@@ -17,7 +17,7 @@ const BASE = '/queues';
  * Backup queues are read-only: removing or retrying a child job by hand could lose a chunk or run two backups
  * at once.
  */
-export function queuesPage(
+export function createBullBoardRouter(
   queues: Queues,
   redisMonitor: RedisMonitor,
   log: Logger,
@@ -37,7 +37,7 @@ export function queuesPage(
   router.use(BASE, guard, securityHeaders(PAGE), (_request, _response, next) => {
     // A reload of the configuration may have added or removed webhooks.
     dashboard.replaceQueues(listQueues(queues));
-    redisMonitor.run(() => Promise.resolve()).then(() => next(), next);
+    redisMonitor.runIfAvailable(() => Promise.resolve()).then(() => next(), next);
   });
   router.use(BASE, board);
   return router;
@@ -67,7 +67,7 @@ interface BoardError {
  */
 function createBoardErrorHandler(log: Pick<Logger, 'error'>): (error: Error) => BoardError {
   return (error) => {
-    const isMistake = isBadJob(error) || isBadBody(error);
+    const isMistake = isInvalidJobError(error) || isBodyParserError(error);
     if (!isMistake) log.error('The queue dashboard failed.', { error });
     return {
       status: isMistake ? 400 : 500,
@@ -80,12 +80,12 @@ function createBoardErrorHandler(log: Pick<Logger, 'error'>): (error: Error) => 
 }
 
 /** Whether a job that was added by hand is invalid. */
-function isBadJob(error: Error): boolean {
+function isInvalidJobError(error: Error): boolean {
   return isKlosetError(error) && ['job.invalid', 'job.too-large'].includes(error.code);
 }
 
 /** The body parser attaches a 4xx status to its errors. */
-function isBadBody(error: Error): boolean {
+function isBodyParserError(error: Error): boolean {
   const { status } = error as { readonly status?: unknown };
   return typeof status === 'number' && status >= 400 && status < 500;
 }

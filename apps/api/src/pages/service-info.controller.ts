@@ -2,7 +2,7 @@ import { version } from '@etcd-kloset/pipeline';
 import { type HealthReport, type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Controller, Inject, Res } from '@nestjs/common';
 import { type Response } from 'express';
-import { callerView } from '../auth/caller-view.ts';
+import { toCallerView } from '../auth/caller-view.ts';
 import { openApiDocument, type OpenApiDocument } from '../contract/openapi.ts';
 import * as routes from '../contract/routes/service.ts';
 import { type Answer, Caller, ok, Operation } from '../http/operation.ts';
@@ -16,17 +16,17 @@ export class ServiceInfoController {
 
   @Operation(routes.readVersion)
   version(@Caller() caller: Principal): Answer<object> {
-    return ok({ service: 'etcd-kloset', version, key: callerView(caller) });
+    return ok({ service: 'etcd-kloset', version, key: toCallerView(caller) });
   }
 
   @Operation(routes.readLive)
-  async live(): Promise<Answer<object>> {
-    return healthAnswer(await this.boot.health.live());
+  async checkLiveness(): Promise<Answer<object>> {
+    return toHealthResponse(await this.boot.health.live());
   }
 
   @Operation(routes.readReady)
-  async ready(): Promise<Answer<object>> {
-    return healthAnswer(await this.boot.health.ready());
+  async checkReadiness(): Promise<Answer<object>> {
+    return toHealthResponse(await this.boot.health.ready());
   }
 
   @Operation(routes.readMetrics)
@@ -36,7 +36,7 @@ export class ServiceInfoController {
   }
 
   @Operation(routes.readOpenApi)
-  document(): Answer<OpenApiDocument> {
+  readOpenApiDocument(): Answer<OpenApiDocument> {
     return ok((this.#document ??= openApiDocument(version)));
   }
 }
@@ -45,7 +45,7 @@ export class ServiceInfoController {
  * These routes are public, so the messages of the checks are omitted. They appear in the log and on the ops
  * port.
  */
-function healthAnswer({ status, checks }: HealthReport): Answer<object> {
+function toHealthResponse({ status, checks }: HealthReport): Answer<object> {
   const shown = Object.entries(checks).map(([name, { status: its, critical, code }]) => [
     name,
     { status: its, critical, code },

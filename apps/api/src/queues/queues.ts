@@ -19,7 +19,7 @@ import {
   REQUESTS_QUEUE,
   THAWS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
-import { type Boot, PlatformError, watchWorker, withinJob } from '@etcd-kloset/platform';
+import { type Boot, PlatformError, monitorWorker, withJobContext } from '@etcd-kloset/platform';
 import { type OnApplicationShutdown } from '@nestjs/common';
 import { type Job, QueueEvents, type QueueEventsOptions, type Worker } from 'bullmq';
 import { type WebhookQueues, openWebhookQueues } from './webhook-queues.ts';
@@ -139,12 +139,12 @@ export function startWorker<Name extends QueueName, Result>(
   const worker = openWorker<Name, Result>(
     redis,
     queue,
-    (job, token, signal) => withinJob(log, job, () => process(job, token, signal)),
+    (job, token, signal) => withJobContext(log, job, () => process(job, token, signal)),
     {
       telemetry: telemetry.bullmq,
       // The connection already logs Redis outages.
       onError: (error) => log.debug('A queue worker reported an error.', { queue, error }),
     },
   );
-  return { worker, unwatch: watchWorker(boot, worker as Worker) };
+  return { worker, unwatch: monitorWorker(boot, worker as Worker) };
 }

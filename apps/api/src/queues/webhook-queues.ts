@@ -31,21 +31,21 @@ export function openWebhookQueues(
 ): WebhookQueues {
   const opened = new Map<string, WebhookJobQueue>();
   const shared = openQueue(redis, WEBHOOKS_QUEUE, options);
-  const of = (webhook: string): WebhookJobQueue => {
+  const getOrOpenQueue = (webhook: string): WebhookJobQueue => {
     const queue = opened.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
     opened.set(webhook, queue);
     return queue;
   };
   return {
-    of,
+    of: getOrOpenQueue,
     shared,
     get configured() {
-      return [shared, ...config.webhooks.map(({ name }) => of(name))];
+      return [shared, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
     },
     async all() {
       const known = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
       const names = new Set([...config.webhooks.map(({ name }) => name), ...known]);
-      return [shared, ...Array.from(names, of)];
+      return [shared, ...Array.from(names, getOrOpenQueue)];
     },
     async close() {
       await Promise.all([shared, ...opened.values()].map((queue) => queue.close()));

@@ -19,7 +19,7 @@ export class RecoveryController {
   }
 
   @Operation(routes.readLookCommands)
-  async commands(
+  async listInspectionCommands(
     @Input() { params, query }: InputOf<typeof routes.readLookCommands>,
     @Caller() caller: Principal,
   ): Promise<Answer<LookCommandsView>> {

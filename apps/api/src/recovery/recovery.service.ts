@@ -67,7 +67,7 @@ export class RecoveryService {
       certain: query.distribution !== undefined || seen.isCertain,
       hosts,
       ways,
-      remarks: [...storeRemarks(view), ...encryptionNotes(summary)],
+      remarks: [...listStorePlaceholderHints(view), ...encryptionNotes(summary)],
     };
     return recoverySchema.parse(recovery);
   }
@@ -158,7 +158,7 @@ function toFolderPath(url: string): string {
   return /^file:/i.test(url) ? fileURLToPath(url) : url;
 }
 
-function storeRemarks({ address, machine }: RecoveryStoreView): string[] {
+function listStorePlaceholderHints({ address, machine }: RecoveryStoreView): string[] {
   if (address === undefined)
     return ['Replace STORE with the address of the store. It is shown to API keys with the operator role.'];
   if (machine === undefined) return [];

@@ -35,7 +35,7 @@ export class RedisMonitor implements OnApplicationShutdown {
   }
 
   /** Runs work that needs Redis. @throws JobsError `redis.unreachable`, immediately if Redis is known to be unavailable */
-  run<Result>(work: () => Promise<Result>): Promise<Result> {
+  runIfAvailable<Result>(work: () => Promise<Result>): Promise<Result> {
     // Requests can arrive before the first connection is established.
     const isConnecting = !this.#wasReady && this.#unanswered < MAX_MISSED_PINGS;
     return this.isAvailable() || isConnecting

@@ -8,7 +8,7 @@ import {
 import { type Boot, PlatformError } from '@etcd-kloset/platform';
 import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
-import { dispatch, type Dispatched } from '../backups/dispatch.ts';
+import { assignRequestToBackup, type Dispatched } from '../backups/dispatch.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
 import { legacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
 import { refuseRequest } from './refuse-request.ts';
@@ -49,11 +49,11 @@ async function processRequest(
   if (cluster === undefined || queue === undefined) {
     // The cluster was removed after its scheduled job was queued.
     if (due !== undefined) return 'skipped';
-    await refuseRequest(redis, job, toJobFailure(unknownCluster(request.cluster)));
+    await refuseRequest(redis, job, toJobFailure(unknownClusterError(request.cluster)));
     return 'refused';
   }
   if (due === undefined) {
-    return dispatch(redis, queue, cluster, request).catch(async (error: unknown) => {
+    return assignRequestToBackup(redis, queue, cluster, request).catch(async (error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
       await refuseRequest(redis, job, toJobFailure(error));
       return 'refused' as const;
@@ -70,7 +70,7 @@ async function processRequest(
   );
 }
 
-function unknownCluster(name: string): PlatformError {
+function unknownClusterError(name: string): PlatformError {
   return new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)}.`, {
     advice: 'Register it over the API or in the configuration file; names are case-sensitive.',
   });

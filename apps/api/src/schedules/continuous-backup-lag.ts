@@ -21,7 +21,7 @@ export async function readContinuousBackupProgress(
   runsOf: ReadRuns,
   clusters: readonly RegisteredCluster[],
 ): Promise<ContinuousBackupProgress[]> {
-  const wanted = clusters.filter(isFollowed);
+  const wanted = clusters.filter(hasContinuousBackup);
   if (wanted.length === 0) return [];
   const wantedSince = await orRedisError(client.hgetall(keys.schedule(prefix, WANTED)));
   const found = await Promise.all(
@@ -55,7 +55,7 @@ export async function emitContinuousBackupLag(
     string,
     string,
   ];
-  const wanted = new Set(clusters.filter(isFollowed).map(({ name }) => name));
+  const wanted = new Set(clusters.filter(hasContinuousBackup).map(({ name }) => name));
   const known = new Set(await orRedisError(client.hkeys(wantedKey)));
   for (const name of wanted)
     if (!known.has(name)) await orRedisError(client.hsetnx(wantedKey, name, now.getTime()));
@@ -90,7 +90,7 @@ export async function emitContinuousBackupLag(
   }
 }
 
-function isFollowed(cluster: RegisteredCluster): cluster is ContinuousBackupProgress['cluster'] {
+function hasContinuousBackup(cluster: RegisteredCluster): cluster is ContinuousBackupProgress['cluster'] {
   return cluster.followSeconds !== undefined;
 }
 

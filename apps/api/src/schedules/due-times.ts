@@ -21,29 +21,29 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** The next times after `from`, without jitter. */
 export function nextDueTimes(schedule: Times, from: Date, count: number): Date[] {
-  const times = dueTimes(schedule, from.getTime() + 1, 1);
+  const times = iterateDueTimes(schedule, from.getTime() + 1, 1);
   return Array.from({ length: count }, () => new Date(times.next().value!));
 }
 
 /** The last due time at or before `until`. */
 export function lastDueTime(schedule: Times, until: Date): Date {
-  return new Date(dueTimes(schedule, until.getTime(), -1).next().value!);
+  return new Date(iterateDueTimes(schedule, until.getTime(), -1).next().value!);
 }
 
 /**
  * Yields the due times in order, forwards or backwards from `from`. Local times are represented as if they
  * were UTC.
  */
-function* dueTimes({ cron, timeZone }: Times, from: number, step: 1 | -1): Generator<number, undefined> {
-  const rule = parseRule(cron);
-  const today = Math.floor((from + offsetAt(from, timeZone)) / DAY_MS) * DAY_MS;
+function* iterateDueTimes({ cron, timeZone }: Times, from: number, step: 1 | -1): Generator<number, undefined> {
+  const rule = parseCronRule(cron);
+  const today = Math.floor((from + utcOffsetAt(from, timeZone)) / DAY_MS) * DAY_MS;
   let ahead: number[] = [];
   // Start a day early, because a clock change can shift a time into the next day.
   for (let day = today - step * DAY_MS; ; day += step * DAY_MS) {
     const isDue = rule.isOn(new Date(day));
     if (!isDue && ahead.length === 0) continue;
     // No time zone changes its offset twice within three days.
-    const offsets = [offsetAt(day - DAY_MS, timeZone), offsetAt(day + 2 * DAY_MS, timeZone)] as const;
+    const offsets = [utcOffsetAt(day - DAY_MS, timeZone), utcOffsetAt(day + 2 * DAY_MS, timeZone)] as const;
     if (ahead.length === 0 && offsets[0] === offsets[1]) {
       for (const time of step === 1 ? rule.times : rule.times.toReversed())
         if (step * (day + time - offsets[0] - from) >= 0) yield day + time - offsets[0];
@@ -75,7 +75,7 @@ function localTimeToInstants(
   goesOn: boolean,
 ): number[] {
   if (before === after) return [clock - before];
-  const moments = [clock - before, clock - after].filter((time) => time + offsetAt(time, timeZone) === clock);
+  const moments = [clock - before, clock - after].filter((time) => time + utcOffsetAt(time, timeZone) === clock);
   if (moments.length === 0) return [clock - before];
   return goesOn ? moments : moments.slice(0, 1);
 }
@@ -89,7 +89,7 @@ interface Rule {
 
 const rules = new LRUCache<string, Rule>({ max: 1000 });
 
-function parseRule(cron: string): Rule {
+function parseCronRule(cron: string): Rule {
   const known = rules.get(cron);
   if (known !== undefined) return known;
   const { fields } = CronExpressionParser.parse(cron, { tz: 'UTC' });
@@ -133,11 +133,11 @@ function createDayMatcher(
   return (day) => {
     if (!months.includes(day.getUTCMonth() + 1)) return false;
     const date = day.getUTCDate();
-    const isInLast = (days: number): boolean => new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
-    const isDate = dates.includes(date) || (isLastDate && isInLast(1));
+    const isInLastDaysOfMonth = (days: number): boolean => new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
+    const isDate = dates.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
     const isWeekday = weekdays.some((each) => {
       if (Number.parseInt(String(each), 10) % 7 !== day.getUTCDay()) return false;
-      return typeof each === 'number' ? nthDay <= 0 || Math.ceil(date / 7) === nthDay : isInLast(7);
+      return typeof each === 'number' ? nthDay <= 0 || Math.ceil(date / 7) === nthDay : isInLastDaysOfMonth(7);
     });
     return mustBeBoth ? isDate && isWeekday : isDate || isWeekday;
   };
@@ -146,7 +146,7 @@ function createDayMatcher(
 const clocks = new LRUCache<string, Intl.DateTimeFormat>({ max: 500 });
 
 /** The UTC offset of a time zone at an instant, in milliseconds. */
-function offsetAt(time: number, timeZone: string): number {
+function utcOffsetAt(time: number, timeZone: string): number {
   const clock =
     clocks.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
   clocks.set(timeZone, clock);

@@ -32,13 +32,13 @@ export async function emitRpoEvents(
   now: Date,
 ): Promise<void> {
   const { client, prefix } = redis;
-  const told = new Map(Object.entries(await orRedisError(client.hgetall(reportedKey(prefix)))));
+  const told = new Map(Object.entries(await orRedisError(client.hgetall(reportedClustersKey(prefix)))));
   for (const cluster of clusters) {
     const { name, store } = cluster;
     const objectiveSeconds = effectiveRpoSeconds(cluster);
     const before = told.get(name);
     if (objectiveSeconds === undefined) {
-      if (before !== undefined) await orRedisError(client.hdel(reportedKey(prefix), name));
+      if (before !== undefined) await orRedisError(client.hdel(reportedClustersKey(prefix), name));
       continue;
     }
     const standing = await readFreshRpoState(redis, storeIndex, { ...cluster, objectiveSeconds }, now);
@@ -46,18 +46,18 @@ export async function emitRpoEvents(
     const { phase, since, provenAt, missedAt } = standing;
     const age = provenAt === undefined ? {} : { ageMs: now.getTime() - provenAt };
     const data = { cluster: name, store, objectiveMs: objectiveSeconds * 1000, ...age };
-    const idOf = (what: string): { id: string } => ({ id: `${store}/${name}/${what}/${since}` });
-    if (phase === 'overdue') await emitOnce(redis, 'cluster.overdue', data, idOf('overdue'));
+    const buildEventOptions = (what: string): { id: string } => ({ id: `${store}/${name}/${what}/${since}` });
+    if (phase === 'overdue') await emitOnce(redis, 'cluster.overdue', data, buildEventOptions('overdue'));
     else if (phase === 'due') {
       const due = { ...data, missedAt: new Date(missedAt).toISOString() };
-      await emitOnce(redis, 'cluster.due', due, idOf('due'));
+      await emitOnce(redis, 'cluster.due', due, buildEventOptions('due'));
     } else if (before !== undefined) {
       const recovered = { ...data, wasOverdue: before === 'overdue' };
-      await emitOnce(redis, 'cluster.recovered', recovered, idOf('recovered'));
+      await emitOnce(redis, 'cluster.recovered', recovered, buildEventOptions('recovered'));
     }
-    if (phase === 'met' && before !== undefined) await orRedisError(client.hdel(reportedKey(prefix), name));
+    if (phase === 'met' && before !== undefined) await orRedisError(client.hdel(reportedClustersKey(prefix), name));
     else if (phase !== 'met' && phase !== before && before !== 'overdue')
-      await orRedisError(client.hset(reportedKey(prefix), name, phase));
+      await orRedisError(client.hset(reportedClustersKey(prefix), name, phase));
   }
 }
 
@@ -102,7 +102,7 @@ async function computeRpoState(
 /** Records that a cluster was just registered, which starts its first RPO period. */
 export async function markFirstSeen({ client, prefix }: RedisHandle, name: string): Promise<void> {
   await orRedisError(client.hset(firstSeenKey(prefix), name, Date.now()));
-  await orRedisError(client.hdel(reportedKey(prefix), name));
+  await orRedisError(client.hdel(reportedClustersKey(prefix), name));
 }
 
 /**
@@ -136,7 +136,7 @@ function firstSeenKey(prefix: string): string {
  * A Redis hash of the clusters that were reported as due or overdue. If Redis loses it, no
  * `cluster.recovered` follows.
  */
-function reportedKey(prefix: string): string {
+function reportedClustersKey(prefix: string): string {
   return keys.schedule(prefix, 'objectives');
 }
 

@@ -31,7 +31,7 @@ export class ScheduleTasks extends BackgroundService {
         emitContinuousBackupLag(
           redis,
           (store) => lastRuns(redis, store),
-          await this.clusterAccess.all(),
+          await this.clusterAccess.listAll(),
           new Date(),
         ),
       ),
@@ -54,7 +54,7 @@ function runScheduler(
     clearTimeout(alarm);
     const began = new Date();
     await removeLegacySchedulers(context.queues.requests);
-    const clusters = await clusterAccess.all();
+    const clusters = await clusterAccess.listAll();
     const failures = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
       signal.throwIfAborted();
       // A failure for one cluster must not delay the others.

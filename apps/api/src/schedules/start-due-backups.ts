@@ -14,7 +14,7 @@ import {
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
-import { dispatch, type Dispatched } from '../backups/dispatch.ts';
+import { assignRequestToBackup, type Dispatched } from '../backups/dispatch.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewest } from '../store-index/store-state.ts';
@@ -111,14 +111,14 @@ export async function startScheduledBackup(
   } as const;
   if (!isLate(due, now)) {
     const delayMs = jitterDelayMs(cluster, schedule);
-    return dispatch(redis, queue, cluster, { ...request, trigger: 'schedule' }, { delayMs });
+    return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'schedule' }, { delayMs });
   }
   if ((await readRequestState(redis, request.request)) === undefined) {
     const reason = 'A scheduled backup was missed. Starting it now.';
     const missed = { cluster: name, store, due: request.due, reason };
     if ((await emitOnce(redis, 'schedule.missed', missed)) !== undefined) metrics.scheduleMissed.add(1);
   }
-  return dispatch(redis, queue, cluster, { ...request, trigger: 'catch-up' });
+  return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'catch-up' });
 }
 
 function isLate(due: Date, now: Date): boolean {

@@ -10,7 +10,7 @@ import {
   newClusterToken,
   openSnapshot,
   requireUnambiguousName,
-  spooledParts,
+  streamThroughSpool,
   streamSnapshot,
 } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
@@ -23,7 +23,7 @@ import type * as routes from '../contract/routes/snapshots.ts';
 import { type FoundSnapshot, type keysPage } from '../contract/routes/snapshots.ts';
 import { type Slot } from '../http/concurrency-limits.ts';
 import { abortOnClose, sendParts } from '../http/stream-response.ts';
-import { createKeyCounts, paginateKeyCounts } from './key-counts.ts';
+import { createKeyCountCache, paginateKeyCounts } from './key-counts.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService, requireThawed } from './snapshot-finder.service.ts';
@@ -36,7 +36,7 @@ export class DownloadService {
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
 
-  readonly #keyCounts = createKeyCounts();
+  readonly #keyCounts = createKeyCountCache();
 
   /** Sends the snapshot as a file that `etcdutl snapshot restore` accepts. */
   async send(
@@ -113,18 +113,18 @@ export class DownloadService {
       if (signal.aborted) return;
       throw error;
     }
-    const file = fileName(view, { revision, prefix });
+    const file = downloadFileName(view, { revision, prefix });
     try {
       response.status(200).set({
         'Content-Type': 'application/octet-stream',
         'Content-Length': String(opened.size),
         'Content-Disposition': `attachment; filename="${file}"`,
         'X-Kloset-Status-Hash': opened.statusHash.toString(16),
-        'X-Kloset-Restore-Command': headerText(await restoreCommand(opened, file, bumpRevision, signal)),
+        'X-Kloset-Restore-Command': encodeHeaderValue(await restoreCommand(opened, file, bumpRevision, signal)),
       });
       if (request.method === 'HEAD') response.end();
       else {
-        const parts = spooledParts(opened, {
+        const parts = streamThroughSpool(opened, {
           folder: config.limits.spoolFolder,
           wanted: place.wanted,
           reserve: (bytes) => this.readLimits.spool.reserve(bytes),
@@ -172,20 +172,20 @@ async function restoreCommand(
 }
 
 /** Node writes headers as Latin-1. This makes non-ASCII member names arrive as UTF-8. */
-function headerText(text: string): string {
+function encodeHeaderValue(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-function fileName(
+function downloadFileName(
   { cluster, id }: FoundSnapshot,
   { revision, prefix }: Pick<SendSnapshotOptions, 'revision' | 'prefix'>,
 ): string {
   const at = revision === undefined ? '' : `-at-${revision}`;
-  const below = prefix === undefined ? '' : `-below${asFileName(formatKey(latin1(prefix)))}`;
-  return `${asFileName(cluster)}-${id}${at}${below}.db`;
+  const below = prefix === undefined ? '' : `-below${sanitizeFileName(formatKey(latin1(prefix)))}`;
+  return `${sanitizeFileName(cluster)}-${id}${at}${below}.db`;
 }
 
 /** Reduces a name to characters that every file system accepts. */
-function asFileName(name: string): string {
+function sanitizeFileName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]+/g, '_').slice(0, 100);
 }

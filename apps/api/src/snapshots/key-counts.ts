@@ -16,7 +16,7 @@ export interface KeyCountCache {
 /** Each entry has at most about 4,000 prefixes. */
 const MOST_HELD = 20;
 
-export function createKeyCounts(): KeyCountCache {
+export function createKeyCountCache(): KeyCountCache {
   const held = new LRUCache<string, Promise<KeyCounts>>({ max: MOST_HELD });
   return {
     of(snapshot, work) {

@@ -19,7 +19,7 @@ import { LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/snapshots.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
-import { byKey, paginate } from '../http/pagination.ts';
+import { compareByKey, paginate } from '../http/pagination.ts';
 import { abortOnClose } from '../http/stream-response.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { requireThawed, type SnapshotScope, SnapshotFinderService } from './snapshot-finder.service.ts';
@@ -145,13 +145,13 @@ export class RestorePointsService {
       ...{ beginsAfter: range.previous?.time, ends: rangeEndTime(range) },
       snapshots: range.snapshots.map(({ id }) => id),
     }));
-    const firstOf = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
-    const newestFirst = items.sort(byKey(firstOf)).reverse();
+    const getFirstRevision = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
+    const newestFirst = items.sort(compareByKey(getFirstRevision)).reverse();
     return {
       cluster,
       store,
       warnings: [...warnings],
-      ...paginate(newestFirst, firstOf, query, { descending: true }),
+      ...paginate(newestFirst, getFirstRevision, query, { descending: true }),
     };
   }
 }

@@ -16,7 +16,7 @@ import {
   findUnscannedHomeStore,
   findUnscannedStores,
   unscannedStoreError,
-  settleWithin,
+  waitForAllWithTimeout,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
@@ -49,12 +49,12 @@ export class SnapshotFinderService {
    */
   async find(principal: Principal, id: string, { cluster, store }: SnapshotScope): Promise<FoundSnapshot> {
     if (id === LATEST && cluster === undefined) throw clusterRequiredError();
-    if (principal.clusters !== undefined) await this.clusterAccess.all();
+    if (principal.clusters !== undefined) await this.clusterAccess.listAll();
     // `latest` is never answered from the index alone, because the index may be out of date.
     const which = { cluster, store };
     let known = id === LATEST ? undefined : findInIndex(this.storeIndex, id, which);
     if (known === undefined && id !== LATEST) {
-      await this.indexRefresh.addReported(which);
+      await this.indexRefresh.indexReportedSnapshots(which);
       known = findInIndex(this.storeIndex, id, which);
     }
     const unseen =
@@ -68,7 +68,7 @@ export class SnapshotFinderService {
       ? await findUnscannedHomeStore(this.clusterAccess, id === LATEST ? cluster : undefined, unseen)
       : unseen[0];
     if (blind !== undefined) throw unscannedStoreError(blind);
-    const result = isVisible && id === LATEST ? await this.#askCatalog(found) : found;
+    const result = isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(found) : found;
     if (isVisible && result !== undefined) return result;
     throw new KlosetStoreError(
       'snapshot.not-found',
@@ -80,7 +80,7 @@ export class SnapshotFinderService {
   }
 
   /** The index only chooses the store, and the catalog decides what `latest` is. While the store is unavailable, the index answers. */
-  async #askCatalog(indexed: FoundSnapshot): Promise<FoundSnapshot | undefined> {
+  async #resolveLatestWithCatalog(indexed: FoundSnapshot): Promise<FoundSnapshot | undefined> {
     if (this.storeIndex.get(indexed.store)?.error !== undefined) return indexed;
     const { store, ring } = await this.boot.stores.open(indexed.store, 'read');
     const cluster = clusterByName(store, ring, indexed.cluster);
@@ -146,7 +146,7 @@ async function rescanAndFind(
     .map(({ name }) =>
       cluster === undefined ? storeIndex.find(name, id) : storeIndex.scanCluster(name, cluster),
     );
-  await settleWithin(looks, TIMEOUT_MS);
+  await waitForAllWithTimeout(looks, TIMEOUT_MS);
   return findInIndex(storeIndex, id, which);
 }
 

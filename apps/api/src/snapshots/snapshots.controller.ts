@@ -29,7 +29,7 @@ export class SnapshotsController {
   }
 
   @Operation(routes.listMoments)
-  async moments(
+  async listRestorePoints(
     @Input() { params, query }: InputOf<typeof routes.listMoments>,
     @Caller() caller: Principal,
   ): Promise<Answer<z.infer<typeof routes.momentsPage>>> {
@@ -46,7 +46,7 @@ export class SnapshotsController {
   }
 
   @Operation(routes.retryCopy)
-  async retry(
+  async retryCopy(
     @Input() { params, query }: InputOf<typeof routes.retryCopy>,
     @Caller() caller: Principal,
   ): Promise<Answer<CopyView>> {
@@ -65,7 +65,7 @@ export class SnapshotsController {
   }
 
   @Operation(routes.countSnapshotKeys)
-  async keys(
+  async countKeys(
     @Input() { params, query }: InputOf<typeof routes.countSnapshotKeys>,
     @Caller() caller: Principal,
   ): Promise<Answer<z.infer<typeof keysPage>>> {

@@ -1,13 +1,13 @@
-import { newId, timeOfId } from '@etcd-kloset/kloset';
+import { newTimestampedId, timeOfId } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
-import { listSortKey, newestFirst, type IndexedCluster, type ListedSnapshot } from './snapshots.service.ts';
+import { listSortKey, mergeNewestFirst, type IndexedCluster, type ListedSnapshot } from './snapshots.service.ts';
 
 /** Few distinct times, so that several stores have snapshots of the same time. */
 const time = fc.integer({ min: 0, max: 20 }).map((minute) => new Date(minute * 60_000));
 const idsAt = new Map<number, string>();
 /** A copy has the id of the original. */
 const idAt = (at: Date): string => {
-  const id = idsAt.get(at.getTime()) ?? newId(at);
+  const id = idsAt.get(at.getTime()) ?? newTimestampedId(at);
   idsAt.set(at.getTime(), id);
   return id;
 };
@@ -25,7 +25,7 @@ const part = fc
 const parts = fc.uniqueArray(part, { selector: ({ store, folder }) => `${store} ${folder}` });
 const bound = fc.option(time, { nil: undefined });
 
-describe('newestFirst', () => {
+describe('mergeNewestFirst', () => {
   it('yields all snapshots within the bounds, from all stores and clusters, in descending order', () => {
     fc.assert(
       fc.property(parts, bound, bound, fc.nat(30), (all, since, until, skipped) => {
@@ -37,7 +37,7 @@ describe('newestFirst', () => {
           .sort()
           .reverse();
         const keys = (after?: string): string[] =>
-          [...newestFirst(all, { since, until, after })].map(listSortKey);
+          [...mergeNewestFirst(all, { since, until, after })].map(listSortKey);
         expect(keys()).toEqual(sorted);
         expect(keys(sorted[skipped])).toEqual(
           sorted[skipped] === undefined ? sorted : sorted.slice(skipped + 1),

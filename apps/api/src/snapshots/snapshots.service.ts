@@ -15,7 +15,7 @@ import {
   snapshotDetailSchema,
 } from '../contract/routes/snapshots.ts';
 import { CopiesService } from '../copies/copies.service.ts';
-import { isOriginalOf } from '../copies/replications.ts';
+import { holdsOriginal } from '../copies/replications.ts';
 import { decodeCursor, encodeCursor, type Page } from '../http/pagination.ts';
 import {
   describeStoreError,
@@ -47,13 +47,13 @@ export class SnapshotsService {
    */
   async list(principal: Principal, query: Query): Promise<SnapshotPage> {
     const { cluster, store, since, until, cursor, limit } = query;
-    if (principal.clusters !== undefined) await this.clusterAccess.all();
+    if (principal.clusters !== undefined) await this.clusterAccess.listAll();
     const unseen = await findUnscannedStores(
       this.storeIndex,
       (name) => store === undefined || name === store,
     );
     await this.indexRefresh.refresh({ store, cluster });
-    const snapshots = newestFirst(this.#selectClusters(principal, query), {
+    const snapshots = mergeNewestFirst(this.#selectClusters(principal, query), {
       since: parseOptionalDate(since),
       until: parseOptionalDate(until),
       after: decodeCursor(cursor, z.string().max(600)),
@@ -62,7 +62,7 @@ export class SnapshotsService {
     const isNothing = page.items.length === 0 && page.next === undefined && cursor === undefined;
     const blind = isNothing ? unseen[0] : await findUnscannedHomeStore(this.clusterAccess, cluster, unseen);
     if (blind !== undefined) throw unscannedStoreError(blind);
-    const items = await Promise.all(page.items.map((view) => this.copies.withCopies(view)));
+    const items = await Promise.all(page.items.map((view) => this.copies.addCopyStates(view)));
     if (unseen.length === 0) return { ...page, items };
     return {
       ...page,
@@ -76,17 +76,17 @@ export class SnapshotsService {
     const { store, ring } = await this.boot.stores.open(view.store, 'read');
     const summary = await readSummaryWithKeyCheck(clusterByName(store, ring, view.cluster), view.id);
     // Parsing removes internal fields, and fields that newer versions have added.
-    return snapshotDetailSchema.parse(await this.copies.withCopies({ ...summary, store: view.store }));
+    return snapshotDetailSchema.parse(await this.copies.addCopyStates({ ...summary, store: view.store }));
   }
 
   /** The cluster folders that match the query and that the caller may see. */
   #selectClusters(principal: Principal, { cluster, store }: Query): IndexedCluster[] {
     const states = this.storeIndex.all().filter(({ name }) => store === undefined || name === store);
-    const homes = new Map(this.clusterAccess.known().map((each) => [each.name, each.store]));
-    const originalsOf = (name: string, folder: string, held: ClusterSnapshots): ClusterSnapshots[] =>
+    const homes = new Map(this.clusterAccess.listLastKnown().map((each) => [each.name, each.store]));
+    const listOriginalCopies = (name: string, folder: string, held: ClusterSnapshots): ClusterSnapshots[] =>
       states
         .filter((state) =>
-          isOriginalOf(this.boot.config, { store: state.name, other: name, home: homes.get(held.cluster) }),
+          holdsOriginal(this.boot.config, { store: state.name, other: name, home: homes.get(held.cluster) }),
         )
         .flatMap(({ contents }) => contents.get(folder) ?? []);
     return states
@@ -98,7 +98,7 @@ export class SnapshotsService {
           (cluster === undefined || held.cluster === cluster) &&
           this.clusterAccess.maySee(principal, held.cluster),
       )
-      .map((part) => ({ ...part, originals: originalsOf(part.store, part.folder, part.held) }));
+      .map((part) => ({ ...part, originals: listOriginalCopies(part.store, part.folder, part.held) }));
   }
 }
 
@@ -140,7 +140,7 @@ async function readPage(
   let last: ListedSnapshot | undefined;
   let read = 0;
   while (read < MOST_READ) {
-    const some = take(snapshots, atOnce);
+    const some = takeUpTo(snapshots, atOnce);
     const views = await Promise.all(some.map((each) => loadSnapshotView(boot, each)));
     for (const [at, view] of views.entries()) {
       if (view !== undefined && isWanted(view)) {
@@ -155,7 +155,7 @@ async function readPage(
   return { items, next: encodeCursor(listSortKey(last!)) };
 }
 
-function take<Item>(items: Iterator<Item>, most: number): Item[] {
+function takeUpTo<Item>(items: Iterator<Item>, most: number): Item[] {
   const taken: Item[] = [];
   while (taken.length < most) {
     const step = items.next();
@@ -203,28 +203,28 @@ export function listSortKey({ id, part: { store, held } }: ListedSnapshot): stri
 /**
  * Lazily merges the clusters' snapshots within the bounds, newest first and without replicated duplicates.
  */
-export function* newestFirst(parts: readonly IndexedCluster[], between: Between): Generator<ListedSnapshot> {
+export function* mergeNewestFirst(parts: readonly IndexedCluster[], between: Between): Generator<ListedSnapshot> {
   const fronts = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
-  const step = (front: (typeof fronts)[number]): void => {
+  const advanceCursor = (front: (typeof fronts)[number]): void => {
     const id = front.to > front.from ? front.part.held.ids[--front.to]! : undefined;
     front.key = id === undefined ? '' : listSortKey({ id, part: front.part });
   };
-  fronts.forEach(step);
+  fronts.forEach(advanceCursor);
   while (fronts.length > 0) {
     const front = fronts.reduce((first, each) => (each.key > first.key ? each : first));
     if (front.key === '') return;
     const { part } = front;
     const id = part.held.ids[front.to]!;
     if (part.originals?.some((held) => hasSnapshot(held, id)) !== true) yield { id, part };
-    step(front);
+    advanceCursor(front);
   }
 }
 
 function findIdRange(part: IndexedCluster, { since, until, after }: Between): { from: number; to: number } {
   const { ids } = part.held;
-  const isEarly = (id: string): boolean => since !== undefined && timeOfId(id) < since;
-  const isLeft = (id: string): boolean =>
+  const isBeforeSince = (id: string): boolean => since !== undefined && timeOfId(id) < since;
+  const isBeforeUpperBound = (id: string): boolean =>
     (until === undefined || timeOfId(id) < until) &&
     (after === undefined || listSortKey({ id, part }) < after);
-  return { from: countBefore(ids, isEarly), to: countBefore(ids, isLeft) };
+  return { from: countBefore(ids, isBeforeSince), to: countBefore(ids, isBeforeUpperBound) };
 }

@@ -1,7 +1,7 @@
 import {
   clusterByName,
-  credentialRing,
-  newId,
+  createCredentialRing,
+  newTimestampedId,
   openStore,
   readCredentialFile,
   encryptRecord,
@@ -37,12 +37,12 @@ export async function putRecords(
   thiefOf?: string,
 ): Promise<string[]> {
   const storage = await openStorage(url);
-  const whole = credentialRing((await readCredentialFile(writerKeyFile)).credential);
+  const whole = createCredentialRing((await readCredentialFile(writerKeyFile)).credential);
   const { id: folder } = clusterByName(await openStore(storage), whole, thiefOf ?? cluster);
   const ring = thiefOf === undefined ? whole : { ...whole, clusterIdOf: () => folder };
   const ids = await Promise.all(
     snapshots.map(async ({ time, ...said }) => {
-      const summary = { ...SUMMARY, id: newId(time), cluster, time: time.toISOString(), ...said };
+      const summary = { ...SUMMARY, id: newTimestampedId(time), cluster, time: time.toISOString(), ...said };
       const map = { rowChunks: [], tables: [], bucketChunks: [] };
       await storage.put(snapshotName(folder, summary.id), encryptRecord(ring, folder, summary, map, []));
       return summary.id;

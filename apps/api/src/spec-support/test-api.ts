@@ -1,7 +1,7 @@
 import {
   type ConfigurationInput,
   configurationFrom,
-  createBoot,
+  createServiceInfrastructure,
   createLogger,
   hashApiKey,
   newApiKey,
@@ -88,7 +88,7 @@ export async function startTestApi(options: TestApiOptions): Promise<TestApi> {
     level: 'debug',
     destination: { write: (line: string) => lines.push(line) },
   });
-  const boot = await createBoot({
+  const boot = await createServiceInfrastructure({
     service: 'api',
     config: { ...config, api: { ...config.api, storeScan: storeScanMs } },
     log,

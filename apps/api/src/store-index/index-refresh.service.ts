@@ -40,9 +40,9 @@ export class IndexRefreshService {
    * Indexes the snapshots that workers have recently recorded in Redis. A client that learns of a snapshot
    * from a job or an event therefore finds it on any replica.
    */
-  async addReported({ store, cluster }: Where): Promise<void> {
-    await settleWithin(
-      this.#reachable(store).map((state) => this.#addReportedIn(state, cluster)),
+  async indexReportedSnapshots({ store, cluster }: Where): Promise<void> {
+    await waitForAllWithTimeout(
+      this.#listReachableStores(store).map((state) => this.#indexReportedInStore(state, cluster)),
       LIMIT_MS,
     );
   }
@@ -51,9 +51,9 @@ export class IndexRefreshService {
    * Like `addReported`, and also rescans the given cluster for snapshots from other programs, at most once a minute.
    */
   async refresh({ store, cluster }: Where): Promise<void> {
-    await settleWithin(
-      this.#reachable(store).flatMap((state) => [
-        this.#addReportedIn(state, cluster),
+    await waitForAllWithTimeout(
+      this.#listReachableStores(store).flatMap((state) => [
+        this.#indexReportedInStore(state, cluster),
         ...(cluster === undefined ? [] : [this.#rescanIfStale(state, cluster)]),
       ]),
       LIMIT_MS,
@@ -67,27 +67,27 @@ export class IndexRefreshService {
   #indexArrivals(store: string, arrivals: readonly RecentArrival[]): Promise<void> {
     const { cluster, snapshot } = arrivals.at(-1)!;
     const name = `${store} ${snapshot}`;
-    const begin = (): Promise<void> =>
+    const startIndexing = (): Promise<void> =>
       arrivals.length === 1
         ? this.#storeIndex.addSnapshot(store, arrivals[0]!)
         : this.#storeIndex.scanCluster(store, cluster);
-    const running = this.#scans.get(name) ?? begin().finally(() => this.#scans.delete(name));
+    const running = this.#scans.get(name) ?? startIndexing().finally(() => this.#scans.delete(name));
     this.#scans.set(name, running);
     return running;
   }
 
   /** Unavailable stores are left out. They are scanned completely when they are back. */
-  #reachable(store: string | undefined): StoreState[] {
+  #listReachableStores(store: string | undefined): StoreState[] {
     return this.#storeIndex
       .all()
       .filter(({ scannedAt, error }) => scannedAt !== undefined && error === undefined)
       .filter(({ name }) => store === undefined || name === store);
   }
 
-  async #addReportedIn(state: StoreState, wanted: string | undefined): Promise<void> {
-    const arrived = await this.#redisMonitor.run(() => recentArrivals(this.#redis, state.name));
+  async #indexReportedInStore(state: StoreState, wanted: string | undefined): Promise<void> {
+    const arrived = await this.#redisMonitor.runIfAvailable(() => recentArrivals(this.#redis, state.name));
     const missed = arrived.filter(
-      (arrival) => (wanted === undefined || arrival.cluster === wanted) && !isSeen(state, arrival),
+      (arrival) => (wanted === undefined || arrival.cluster === wanted) && !isIndexed(state, arrival),
     );
     const ofClusters = Map.groupBy(missed, ({ cluster }) => cluster);
     await Promise.all([...ofClusters.values()].map((its) => this.#indexArrivals(state.name, its)));
@@ -103,7 +103,7 @@ export class IndexRefreshService {
   }
 }
 
-function isSeen({ contents }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
+function isIndexed({ contents }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
   return [...contents.values()].some(
     (held) => held.cluster === cluster && includesSorted(held.ids, snapshot),
   );
@@ -123,26 +123,26 @@ export async function findUnscannedStores(
   storeIndex: StoreIndexService,
   isMeant: (store: string) => boolean,
 ): Promise<readonly StoreState[]> {
-  const unseen = (): StoreState[] =>
+  const listUnscanned = (): StoreState[] =>
     storeIndex.all().filter(({ name, scannedAt }) => scannedAt === undefined && isMeant(name));
-  const stale = unseen().filter(
+  const stale = listUnscanned().filter(
     ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > LOOK_AGAIN_MS,
   );
-  await settleWithin(
+  await waitForAllWithTimeout(
     stale.map(({ name }) => storeIndex.scan(name, NEVER)),
     LOOK_AGAIN_MS,
   );
-  return unseen();
+  return listUnscanned();
 }
 
 /** The cluster's own store, if it is among the unscanned ones. Other stores cannot answer for it. */
 export async function findUnscannedHomeStore(
-  clusterAccess: { all(): Promise<readonly { readonly name: string; readonly store: string }[]> },
+  clusterAccess: { listAll(): Promise<readonly { readonly name: string; readonly store: string }[]> },
   cluster: string | undefined,
   unseen: readonly StoreState[],
 ): Promise<StoreState | undefined> {
   if (cluster === undefined || unseen.length === 0) return undefined;
-  const home = (await clusterAccess.all()).find(({ name }) => name === cluster)?.store;
+  const home = (await clusterAccess.listAll()).find(({ name }) => name === cluster)?.store;
   return unseen.find(({ name }) => name === home);
 }
 
@@ -162,6 +162,6 @@ export function describeStoreError({ name, error }: StoreState): NonNullable<Sto
 /**
  * Waits for all promises to settle, but at most `ms`, so that an unresponsive store cannot block a request.
  */
-export async function settleWithin(works: readonly Promise<unknown>[], ms: number): Promise<void> {
+export async function waitForAllWithTimeout(works: readonly Promise<unknown>[], ms: number): Promise<void> {
   await withTimeoutOr(Promise.allSettled(works), ms, () => undefined);
 }

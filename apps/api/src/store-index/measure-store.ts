@@ -4,7 +4,7 @@ import {
   clusterById,
   clusterPrefix,
   KlosetStoreError,
-  parseName,
+  parseObjectName,
   readPlainRecord,
   readUnverifiedReplacements,
   requireMemoryForNames,
@@ -60,7 +60,7 @@ export async function measureStore(
   const needed = await listNeededObjects(opened, snapshots, signal);
   const prefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
   for await (const { name, size } of store.storage.list(prefix, { signal })) {
-    const { cluster, kind, id } = parseName(name);
+    const { cluster, kind, id } = parseObjectName(name);
     const sums = folders.get(cluster) ?? { objects: 0, kept: 0 };
     folders.set(cluster, sums);
     requireMemoryForNames(folders.size, store.storage.url);
@@ -96,7 +96,7 @@ export async function measureStore(
 /** Removes the missing objects for which `etcd-kloset repair` has written a replacement object. */
 async function dropReplacedObjects(store: OpenedStore['store'], needed: Map<string, Needed>): Promise<void> {
   for (const folder of new Set([...needed.values()].map(({ by }) => by.folder))) {
-    const needs = [...needed.keys()].map((name) => ({ digest: parseName(name).id }));
+    const needs = [...needed.keys()].map((name) => ({ digest: parseObjectName(name).id }));
     const standIns = await readUnverifiedReplacements({ store, id: folder }, undefined, { needs });
     for (const digest of standIns.keys()) {
       needed.delete(chunkName(folder, digest));

@@ -88,7 +88,7 @@ export async function resolveLatestView(
   const [oldestHeld] = newest.keys();
   if (oldestHeld === undefined) return undefined;
   const { store, ring } = opened;
-  const read = async (id: string): Promise<DatedSnapshot | undefined> => {
+  const readOrderingFields = async (id: string): Promise<DatedSnapshot | undefined> => {
     const view = newest.get(id);
     const dated = view && getOrderingFields(view);
     if (dated !== undefined) return dated;
@@ -101,7 +101,7 @@ export async function resolveLatestView(
   };
   const latest = await chooseLatestSnapshot({
     ids: ids.filter((id) => id < oldestHeld || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
-    read,
+    read: readOrderingFields,
     now: () => store.storage.now().catch(() => new Date()),
   });
   return latest && (newest.get(latest.id) ?? (await readSnapshotView(opened, folder, latest.id)));

@@ -16,7 +16,7 @@ export class RunHistoryService {
 
   /** The current results. @throws JobsError `redis.unreachable` */
   read(store: string): Promise<LastRuns> {
-    return this.redisMonitor.run(() => lastRuns(this.redis, store));
+    return this.redisMonitor.runIfAvailable(() => lastRuns(this.redis, store));
   }
 
   /** Results that may be a few seconds old, or undefined while Redis is unavailable. */

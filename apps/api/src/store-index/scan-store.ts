@@ -1,5 +1,5 @@
 import { type RecentArrival } from '@etcd-kloset/jobs/internal';
-import { listClusterIds, clusterPrefix, listBounded } from '@etcd-kloset/kloset';
+import { listClusterIds, clusterPrefix, listWithinMemoryLimit } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
@@ -41,11 +41,11 @@ export async function scanStore(
     return [folder, await scanFolder(opened, folder, held, believed, signal)] as const;
   });
   const now = new Map([...before, ...looks]);
-  const isFilled = (folder: string): boolean => (now.get(folder)?.ids.length ?? 0) > 0;
+  const hasSnapshots = (folder: string): boolean => (now.get(folder)?.ids.length ?? 0) > 0;
   return {
-    found: new Map(folders.filter(isFilled).map((folder) => [folder, now.get(folder)!])),
+    found: new Map(folders.filter(hasSnapshots).map((folder) => [folder, now.get(folder)!])),
     unfilled: folders
-      .filter((folder) => !isFilled(folder))
+      .filter((folder) => !hasSnapshots(folder))
       .map((folder) => [folder, now.get(folder)?.scanStartedAt]),
   };
 }
@@ -61,7 +61,7 @@ export async function scanFolder(
   const scanStartedAt = performance.now();
   const arrived = await listRecords(opened, folder, believed.at(-1), signal);
   const ids = [...believed, ...arrived.keys()];
-  const newest = await readNewest(opened, folder, ids, before?.newest, signal);
+  const newest = await readNewestRecords(opened, folder, ids, before?.newest, signal);
   const [first] = newest.values();
   const lastProven = [before?.lastProven, ...newest.values()].findLast((view) => view?.proof === 'proven');
   return {
@@ -83,7 +83,7 @@ export async function scanFolder(
  * @param keep receives the new state synchronously
  * @returns false if a listing is needed, because the record is unreadable or older than the indexed ones
  */
-export async function addArrival(
+export async function indexReportedSnapshot(
   opened: OpenedStore,
   folder: string,
   { snapshot, at }: Pick<RecentArrival, 'snapshot' | 'at'>,
@@ -124,7 +124,7 @@ async function listRecords(
   const prefix = `${clusterPrefix(folder)}snapshots/`;
   const arrived = new Map<string, Date>();
   const after = behind === undefined ? undefined : prefix + behind;
-  for await (const { name, modified } of listBounded(store.storage, prefix, { after, signal })) {
+  for await (const { name, modified } of listWithinMemoryLimit(store.storage, prefix, { after, signal })) {
     // Copy the id, because a sliced string would keep the whole listing in memory.
     const id = Buffer.from(name.slice(prefix.length), 'latin1').toString('latin1');
     if (SNAPSHOT_ID.test(id)) arrived.set(id, modified);
@@ -133,7 +133,7 @@ async function listRecords(
 }
 
 /** Reads the newest records. Unreadable ones are skipped, and retried in the next scan. */
-async function readNewest(
+async function readNewestRecords(
   opened: OpenedStore,
   folder: string,
   ids: readonly string[],
@@ -172,7 +172,7 @@ export function chooseFoldersToScan(
     const its = knownOf(folder);
     if (its === undefined) return [];
     const waitedMs = now - its.scanStartedAt;
-    return [{ folder, waitedMs, isExpected: isExpected(its, waitedMs, date) }];
+    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(its, waitedMs, date) }];
   });
   const inTurn = known
     .sort((a, b) => Number(b.isExpected) - Number(a.isExpected) || b.waitedMs - a.waitedMs)
@@ -187,7 +187,7 @@ export function chooseFoldersToScan(
  * Whether a new snapshot is expected, judging by the interval between the last two. Scans for an overdue one
  * back off exponentially.
  */
-function isExpected({ arrived }: FolderScanState, waitedMs: number, now: number): boolean {
+function isNewSnapshotExpected({ arrived }: FolderScanState, waitedMs: number, now: number): boolean {
   const [before, last] = [...(arrived?.values() ?? [])].slice(-2).map((time) => time.getTime());
   if (before === undefined || last === undefined) return false;
   const lateMs = now - (last + Math.max(0, last - before) + SLACK_MS);

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/platform';
 import { type LifecycleRule } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { emitEndangered } from '../monitoring/watch-stores.ts';
+import { emitLifecycleRuleWarning } from '../monitoring/watch-stores.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type MadeUpSnapshot, putRecords, STREAMED } from '../spec-support/put-records.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
@@ -204,7 +204,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const looks = createScanCoordinator(redis);
     for (const error of [{ code: 'storage.unreachable', message: 'It does not answer.' }, undefined]) {
       await looks.publish({ ...one.storeIndex.get('main')!, error }, HOUR_MS);
-      await two.storeIndex.adoptReport('main', (await looks.readReport('main'))!, NEVER);
+      await two.storeIndex.adoptReplicaScan('main', (await looks.readReport('main'))!, NEVER);
     }
     expect(known(two.storeIndex).snapshots).toBe(2);
   });
@@ -245,7 +245,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       const each = { id: 'tidy', prefix: '', minBytes: 0, maxBytes: Infinity, does: 'delete' as const };
       rules = days === undefined ? [] : [{ ...each, afterDays: days }];
       await storeIndex.measure('main', NEVER);
-      await emitEndangered(redis, storeIndex.get('main')!);
+      await emitLifecycleRuleWarning(redis, storeIndex.get('main')!);
       const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
       told.push(`${storeIndex.get('main')!.endangeredBy!.length} ${events.length}`);
     }
@@ -262,14 +262,14 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await recordArrival(redis, { store: 'main', cluster: 'a', snapshot: snapshot! });
 
     const indexRefresh = new IndexRefreshService(redis, redisMonitor, storeIndex);
-    await indexRefresh.addReported({ cluster: 'b' });
+    await indexRefresh.indexReportedSnapshots({ cluster: 'b' });
     expect(known(storeIndex).snapshots).toBe(1);
-    await Promise.all([indexRefresh.addReported({}), indexRefresh.addReported({ store: 'main' })]);
+    await Promise.all([indexRefresh.indexReportedSnapshots({}), indexRefresh.indexReportedSnapshots({ store: 'main' })]);
     expect(known(storeIndex)).toMatchObject({ newest: { id: snapshot }, snapshots: 2 });
     // No worker reported this snapshot.
     expect(known(storeIndex, 'b').snapshots).toBe(0);
     const before = requests.length;
-    await indexRefresh.addReported({});
+    await indexRefresh.indexReportedSnapshots({});
     expect(requests).toHaveLength(before);
     redisMonitor.onApplicationShutdown();
   });

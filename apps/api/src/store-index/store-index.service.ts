@@ -6,7 +6,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { digestOfIds, measureStore, type SnapshotLocation } from './measure-store.ts';
 import { type ScanReport } from './scan-coordinator.ts';
-import { addArrival, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
+import { indexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
 import {
   findNewestVerified,
   type StoreContents,
@@ -58,11 +58,11 @@ export class StoreIndexService {
   /** Scans the new clusters and the `most` clusters that are most overdue for a scan. */
   async scanDueClusters(name: string, most: number, signal: AbortSignal): Promise<StoreState> {
     const { contents } = this.#states.get(name)!;
-    const knownOf = (folder: string) => {
+    const findLastScan = (folder: string) => {
       const scanStartedAt = this.#emptyFolders.get(name)?.get(folder);
       return contents.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
     };
-    return this.#scanFolders(name, (folders) => chooseFoldersToScan(folders, knownOf, most), signal);
+    return this.#scanFolders(name, (folders) => chooseFoldersToScan(folders, findLastScan, most), signal);
   }
 
   /** Rescans one cluster. It does nothing if the store has never been scanned. */
@@ -82,9 +82,9 @@ export class StoreIndexService {
   async addSnapshot(name: string, arrival: RecentArrival): Promise<void> {
     const opened = await this.#boot.stores.open(name, 'read');
     const folder = opened.ring.clusterIdOf(arrival.cluster);
-    const held = () => this.#states.get(name)!.contents.get(folder);
-    const isAdded = await addArrival(opened, folder, arrival, held, (look) => {
-      const its = { ...look, older: held()?.older };
+    const getIndexedCluster = () => this.#states.get(name)!.contents.get(folder);
+    const isAdded = await indexReportedSnapshot(opened, folder, arrival, getIndexedCluster, (look) => {
+      const its = { ...look, older: getIndexedCluster()?.older };
       this.#update(name, { contents: new Map([...this.#states.get(name)!.contents, [folder, its]]) });
     });
     if (!isAdded) await this.scanCluster(name, arrival.cluster);
@@ -110,7 +110,7 @@ export class StoreIndexService {
   }
 
   /** Removes snapshots that retention has just deleted, without waiting for the next scan. */
-  drop({
+  removeSnapshots({
     store: name,
     cluster,
     snapshots,
@@ -128,7 +128,7 @@ export class StoreIndexService {
   }
 
   /** Adopts another replica's scan results, and rescans only the folders that differ. */
-  async adoptReport(name: string, report: ScanReport, signal: AbortSignal): Promise<void> {
+  async adoptReplicaScan(name: string, report: ScanReport, signal: AbortSignal): Promise<void> {
     // There is nothing to compare until this replica has scanned the store once.
     if (this.#states.get(name)!.scannedAt === undefined) return;
     const before = this.#lastReports.get(name);

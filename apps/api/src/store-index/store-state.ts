@@ -150,12 +150,12 @@ export function mergeScans(
   );
   for (const [folder, its] of found) {
     const held = now.get(folder);
-    if (held === undefined || isLater(its, held)) now.set(folder, { ...its, older: held?.older });
+    if (held === undefined || isLaterScan(its, held)) now.set(folder, { ...its, older: held?.older });
   }
   return now;
 }
 
-function isLater(a: FolderScan, b: FolderScan): boolean {
+function isLaterScan(a: FolderScan, b: FolderScan): boolean {
   return a.listedAt === b.listedAt ? a.scanStartedAt > b.scanStartedAt : a.listedAt > b.listedAt;
 }
 

@@ -42,7 +42,7 @@ export async function summarizeOlderSnapshots(
   for (const [folder, held] of contents) {
     if (olderIds(held).length === 0) continue;
     const remembered = await orRedisError(redis.client.hget(key, folder));
-    const counted = await extendSummary(opened, folder, held, parse(remembered), signal);
+    const counted = await extendSummary(opened, folder, held, parseCachedSummary(remembered), signal);
     const text = JSON.stringify(counted);
     // Save each folder at once, so that a shutdown does not lose the progress.
     if (text !== remembered) await orRedisError(redis.client.hset(key, folder, text));
@@ -82,7 +82,7 @@ async function extendSummary(
   return { ...covered, streamed, unreadable: unreadable.sort(), ...(newestProven && { newestProven }) };
 }
 
-function parse(text: string | null): Counted {
+function parseCachedSummary(text: string | null): Counted {
   // Another version may have written a different format.
   return (text === null ? undefined : countedSchema.safeParse(JSON.parse(text)).data) ?? NOTHING;
 }

@@ -28,7 +28,7 @@ export class StoresController {
   }
 
   @Operation(routes.readGrowth)
-  async growth(@Input() { params }: InputOf<typeof routes.readGrowth>): Promise<Answer<GrowthView>> {
+  async readGrowth(@Input() { params }: InputOf<typeof routes.readGrowth>): Promise<Answer<GrowthView>> {
     return ok(await this.stores.readGrowth(params.store));
   }
 }

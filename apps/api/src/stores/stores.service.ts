@@ -4,7 +4,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type GrowthView, type StoreView } from '../contract/routes/stores.ts';
 import { CopiesService } from '../copies/copies.service.ts';
-import { type Page, type PageRequest, byKey, paginate } from '../http/pagination.ts';
+import { type Page, type PageRequest, compareByKey, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type StoreState, countReadable, sumSizes, unreadableIds } from '../store-index/store-state.ts';
@@ -21,33 +21,33 @@ export class StoresService {
   @Inject(CopiesService) private readonly copies!: CopiesService;
 
   async list(caller: Principal, query: PageRequest): Promise<Page<StoreView>> {
-    if (caller.clusters !== undefined) await this.clusterAccess.all();
-    const name = (state: StoreState): string => state.name;
-    const page = paginate([...this.storeIndex.all()].sort(byKey(name)), name, query);
-    return { ...page, items: await Promise.all(page.items.map((state) => this.#view(caller, state))) };
+    if (caller.clusters !== undefined) await this.clusterAccess.listAll();
+    const getStoreName = (state: StoreState): string => state.name;
+    const page = paginate([...this.storeIndex.all()].sort(compareByKey(getStoreName)), getStoreName, query);
+    return { ...page, items: await Promise.all(page.items.map((state) => this.#describeStore(caller, state))) };
   }
 
   async read(caller: Principal, name: string): Promise<StoreView> {
-    if (caller.clusters !== undefined) await this.clusterAccess.all();
-    return this.#view(caller, this.#require(name));
+    if (caller.clusters !== undefined) await this.clusterAccess.listAll();
+    return this.#describeStore(caller, this.#requireStore(name));
   }
 
   async readGrowth(name: string): Promise<GrowthView> {
-    const { name: store } = this.#require(name);
-    return { store, days: await this.redisMonitor.run(() => dailySizes(this.redis, store)) };
+    const { name: store } = this.#requireStore(name);
+    return { store, days: await this.redisMonitor.runIfAvailable(() => dailySizes(this.redis, store)) };
   }
 
-  async #view(caller: Principal, state: StoreState): Promise<StoreView> {
+  async #describeStore(caller: Principal, state: StoreState): Promise<StoreView> {
     const view = this.#describeFromIndex(caller, state);
     if (view.state !== 'reachable') return view;
     // Stores are also listed while Redis is unavailable.
     const full = await this.redisMonitor
-      .run(() => new FullStores(this.redis).get(state.name))
+      .runIfAvailable(() => new FullStores(this.redis).get(state.name))
       .catch(() => undefined);
     return full === undefined ? view : { ...view, state: 'full', error: full.error };
   }
 
-  #require(name: string): StoreState {
+  #requireStore(name: string): StoreState {
     const state = this.storeIndex.get(name);
     if (state !== undefined) return state;
     throw new PlatformError('store.unknown', `There is no store ${name}.`, {

@@ -22,14 +22,14 @@ export function openThawWorker(boot: Boot, redis: RedisHandle): Worker {
     boot,
     redis,
     THAWS_QUEUE,
-    (job, token, signal) => thawStep(boot, redis, job, token, signal),
+    (job, token, signal) => pollThaw(boot, redis, job, token, signal),
   );
   worker.on('failed', (job) => void emitThawFailed(redis, boot.log, job));
   return worker as Worker;
 }
 
 /** One idempotent polling step. Between steps the job is delayed, so any replica can take the next one. */
-async function thawStep(
+async function pollThaw(
   { stores }: Pick<Boot, 'stores'>,
   redis: RedisHandle,
   job: Job<ThawJob, ThawResult>,
@@ -123,7 +123,7 @@ const GOOD_FOR_MS = 7 * 24 * 3600 * 1000;
 type ThawRequest = Pick<ThawJob, 'store' | 'folder' | 'snapshot' | 'tier' | 'days' | 'requestedAt'>;
 
 /** Adds a MAC to a job. Retrieval costs money, and any program with access to Redis can add jobs. */
-export function authenticateThawJob<Job extends ThawRequest>(
+export function signThawJob<Job extends ThawRequest>(
   ring: KeyRing,
   job: Job,
 ): Job & Pick<ThawJob, 'authentic'> {

@@ -17,7 +17,7 @@ import type * as routes from '../contract/routes/thaws.ts';
 import { type THAW_STATES, type ThawView } from '../contract/routes/thaws.ts';
 import { Queues } from '../queues/queues.ts';
 import { SnapshotFinderService, readThawPlan } from '../snapshots/snapshot-finder.service.ts';
-import { authenticateThawJob } from './thaw-worker.ts';
+import { signThawJob } from './thaw-worker.ts';
 
 /** Estimates and starts the retrieval of snapshots from cold storage. */
 @Injectable()
@@ -33,7 +33,7 @@ export class ThawsService {
   ): Promise<ThawView> {
     const found = await this.finder.find(caller, snapshot, query);
     const { cluster, plan } = await readThawPlan(this.boot, found);
-    return orRedisError(thawView(this.queues.thaws, found, cluster.id, plan, query.days));
+    return orRedisError(buildThawView(this.queues.thaws, found, cluster.id, plan, query.days));
   }
 
   async start(
@@ -55,20 +55,20 @@ export class ThawsService {
       requestedAt: new Date().toISOString(),
       requestedBy: caller.name,
     };
-    await addThaw(this.queues.thaws, authenticateThawJob(cluster.ring, job));
-    return orRedisError(thawView(this.queues.thaws, found, cluster.id, plan, body.days));
+    await addThaw(this.queues.thaws, signThawJob(cluster.ring, job));
+    return orRedisError(buildThawView(this.queues.thaws, found, cluster.id, plan, body.days));
   }
 }
 
 /** The API's view of a retrieval plan and of its job. */
-async function thawView(
+async function buildThawView(
   queue: JobQueue<typeof THAWS_QUEUE>,
   { id, cluster, store }: FoundSnapshot,
   folder: string,
   plan: ThawPlan,
   days: number,
 ): Promise<ThawView> {
-  const job = await jobView(queue, { store, folder, snapshot: id });
+  const job = await readThawJobView(queue, { store, folder, snapshot: id });
   const { hot, frozen, thawing, thawed, absent, url } = plan;
   return {
     snapshot: id,
@@ -104,7 +104,7 @@ async function thawView(
   };
 }
 
-async function jobView(
+async function readThawJobView(
   queue: JobQueue<typeof THAWS_QUEUE>,
   which: { readonly store: string; readonly folder: string; readonly snapshot: string },
 ): Promise<ThawView['job']> {

@@ -25,7 +25,7 @@ export class DeliveryLog {
   }
 
   /** Makes the attempt and records its result. An attempt that `signal` aborted has none. */
-  async record(webhook: string, attempt: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+  async runAndRecord(webhook: string, attempt: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     try {
       await attempt();
     } catch (error) {

@@ -31,7 +31,7 @@ export function sendHeartbeats(
 ): Background {
   const deliveries = new DeliveryLog(redis);
 
-  async function beat(webhook: WebhookConfig, signal: AbortSignal): Promise<void> {
+  async function sendHeartbeat(webhook: WebhookConfig, signal: AbortSignal): Promise<void> {
     const claim = keys.webhookState(redis.prefix, webhook.name, 'ping');
     if (
       (await orRedisError(redis.client.set(claim, '1', 'PX', webhook.every ?? DEFAULT_EVERY_MS, 'NX'))) ===
@@ -52,13 +52,13 @@ export function sendHeartbeats(
       problems.length > 0
         ? channel.ping('fail', printable(problems.join('\n')), signal)
         : channel.ping('success', `Clusters checked: ${clusters.length}. None has a problem.`, signal);
-    await deliveries.record(webhook.name, ping, signal).catch((error: unknown) => {
+    await deliveries.runAndRecord(webhook.name, ping, signal).catch((error: unknown) => {
       if (!signal.aborted) log.warn('A heartbeat could not be sent.', { webhook: webhook.name, error });
     });
   }
 
   return keepRunning({ name: 'heartbeats', log, everyMs: POLL_INTERVAL_MS }, async (signal) => {
     const heartbeats = config.webhooks.filter(({ format }) => format === 'heartbeat');
-    await unlessAborted(Promise.all(heartbeats.map((webhook) => beat(webhook, signal))), signal);
+    await unlessAborted(Promise.all(heartbeats.map((webhook) => sendHeartbeat(webhook, signal))), signal);
   });
 }

@@ -6,7 +6,7 @@ import {
   type RedisHandle,
   type WebhookJob,
 } from '@etcd-kloset/jobs/internal';
-import { raisedProblem, resolvedProblems, type WebhookConfig } from '@etcd-kloset/platform';
+import { findRaisedProblem, listResolvedProblems, type WebhookConfig } from '@etcd-kloset/platform';
 
 type Resolves = NonNullable<WebhookJob['resolves']>;
 
@@ -31,18 +31,18 @@ export class OpenProblems {
   }
 
   /** Calls `enqueue` if the channel is to get the event. Safe to repeat with the same event. */
-  async route(event: CloudEvent, enqueue: (resolves?: Resolves) => Promise<void>): Promise<void> {
+  async enqueueIfWanted(event: CloudEvent, enqueue: (resolves?: Resolves) => Promise<void>): Promise<void> {
     const { client } = this.#redis;
     const { format, events } = this.#webhook;
     if (format === 'heartbeat') return;
     if (format === 'cloudevents') return isForWebhook(events, event) ? enqueue() : undefined;
 
-    const resolves = await this.#open(resolvedProblems(event));
+    const resolves = await this.#listOpenProblems(listResolvedProblems(event));
     if (resolves.length > 0) {
       await enqueue(resolves);
       await orRedisError(client.hdel(this.#key, ...resolves.map(({ key }) => key)));
-    } else if (await this.#wants(event)) {
-      const problem = raisedProblem(event);
+    } else if (await this.#wantsEvent(event)) {
+      const problem = findRaisedProblem(event);
       if (problem !== undefined) {
         await orRedisError(client.hset(this.#key, problem.key, event.id));
         await orRedisError(client.pexpire(this.#key, KEEP_MS));
@@ -57,21 +57,21 @@ export class OpenProblems {
    *
    * @returns the keys that the delivery still resolves, or undefined if it must not be sent
    */
-  async recheck({ event, resolves }: WebhookJob, isRetry: boolean): Promise<string[] | undefined> {
+  async recheckBeforeDelivery({ event, resolves }: WebhookJob, isRetry: boolean): Promise<string[] | undefined> {
     if (resolves !== undefined) {
-      const open = await this.#open(resolves.map(({ key }) => key));
+      const open = await this.#listOpenProblems(resolves.map(({ key }) => key));
       const current = resolves.filter(({ key, by }) => !open.some((now) => now.key === key && now.by !== by));
       return current.length > 0 ? current.map(({ key }) => key) : undefined;
     }
-    const problem = this.#webhook.format === 'cloudevents' ? undefined : raisedProblem(event);
-    return isRetry && problem !== undefined && (await this.#open([problem.key])).length === 0
+    const problem = this.#webhook.format === 'cloudevents' ? undefined : findRaisedProblem(event);
+    return isRetry && problem !== undefined && (await this.#listOpenProblems([problem.key])).length === 0
       ? undefined
       : [];
   }
 
-  async #wants(event: CloudEvent): Promise<boolean> {
+  async #wantsEvent(event: CloudEvent): Promise<boolean> {
     const { format, events } = this.#webhook;
-    const severity = raisedProblem(event)?.severity;
+    const severity = findRaisedProblem(event)?.severity;
     if (format === 'pagerduty' && severity === undefined) return false;
     const isDefault = severity !== undefined && (format !== 'pagerduty' || severity !== 'warning');
     if (!(events?.includes(event.type) ?? isDefault)) return false;
@@ -87,7 +87,7 @@ export class OpenProblems {
     return (await orRedisError(client.get(key))) === id;
   }
 
-  async #open(problems: readonly string[]): Promise<Resolves> {
+  async #listOpenProblems(problems: readonly string[]): Promise<Resolves> {
     if (problems.length === 0) return [];
     const ids = await orRedisError(this.#redis.client.hmget(this.#key, ...problems));
     return problems.flatMap((key, at) => (ids[at] === null ? [] : [{ key, by: ids[at]! }]));

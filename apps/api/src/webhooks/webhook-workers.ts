@@ -65,7 +65,7 @@ export function openWebhookWorkers(
 ): WebhookWorkers {
   const { config, log } = boot;
   /** Built from the current configuration, which can be reloaded. */
-  const processors = (): Map<string, Processor> =>
+  const buildProcessors = (): Map<string, Processor> =>
     new Map([
       [WEBHOOKS_QUEUE, createLegacyQueueProcessor(redis, queues)],
       ...config.webhooks.map(({ name }): [string, Processor] => [
@@ -77,9 +77,9 @@ export function openWebhookWorkers(
   const ending = new Set<Promise<void>>();
   let isStopped = false;
 
-  function begin(queue: string): void {
+  function startQueueWorker(queue: string): void {
     if (isStopped || open.has(queue)) return;
-    const process = processors().get(queue);
+    const process = buildProcessors().get(queue);
     if (process === undefined) return;
     const { worker, unwatch } = startWorker(boot, redis, queue as Name, process);
     worker.on('failed', (job, error) => {
@@ -95,7 +95,7 @@ export function openWebhookWorkers(
     open.set(queue, { worker: worker as Worker, unwatch, busyAt: performance.now() });
   }
 
-  function end(queue: string, { worker, unwatch }: OpenWorker): void {
+  function stopQueueWorker(queue: string, { worker, unwatch }: OpenWorker): void {
     // Remove the entry first, so that new events start a new worker while this one drains.
     open.delete(queue);
     unwatch();
@@ -107,17 +107,17 @@ export function openWebhookWorkers(
     const names = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
     const busy = new Set<string>(await unlessAborted(queuesWithWork(redis, names), signal));
     const now = performance.now();
-    for (const queue of busy) begin(queue);
+    for (const queue of busy) startQueueWorker(queue);
     for (const [queue, worker] of open) {
       if (busy.has(queue)) worker.busyAt = now;
-      else if (now - worker.busyAt > idleMs || !names.includes(queue as Name)) end(queue, worker);
+      else if (now - worker.busyAt > idleMs || !names.includes(queue as Name)) stopQueueWorker(queue, worker);
     }
   });
   return {
-    wake: (webhook) => begin(webhookQueue(webhook)),
+    wake: (webhook) => startQueueWorker(webhookQueue(webhook)),
     async stop() {
       isStopped = true;
-      for (const [queue, worker] of open) end(queue, worker);
+      for (const [queue, worker] of open) stopQueueWorker(queue, worker);
       await Promise.all([looking.stop(), ...ending]);
     },
   };
@@ -146,11 +146,11 @@ function createDeliveryProcessor(
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
     if (isFailing && isStale(job)) throw expiredError(webhook);
-    const resolved = await new OpenProblems(redis, webhook).recheck(job.data, job.attemptsStarted > 1);
+    const resolved = await new OpenProblems(redis, webhook).recheckBeforeDelivery(job.data, job.attemptsStarted > 1);
     if (resolved === undefined) return 'obsolete';
     const channel = new NotificationChannel(webhook, config);
     try {
-      await deliveries.record(name, () => channel.send(job.data.event, resolved, signal), signal);
+      await deliveries.runAndRecord(name, () => channel.send(job.data.event, resolved, signal), signal);
       isFailing = false;
       return 'delivered';
     } catch (error) {
@@ -222,7 +222,7 @@ export function forwardToWebhooks(
           config.webhooks.map(async (webhook) => {
             if (event.type === 'backup.progress' && webhook.events?.includes(event.type) !== true) return;
             if (!(await matchesClusterSelector(webhook, event.data, clusterAccess))) return;
-            await new OpenProblems(redis, webhook).route(event, async (resolves) => {
+            await new OpenProblems(redis, webhook).enqueueIfWanted(event, async (resolves) => {
               const queue = queues.webhooks.of(webhook.name);
               await limitRate(queue, webhook);
               await queueWebhook(queue, webhook.name, fileNames.hide(event), resolves);

@@ -19,7 +19,7 @@ export class WebhooksController {
   }
 
   @Operation(routes.testWebhook)
-  async test(
+  async sendTest(
     @Input() { params }: InputOf<typeof routes.testWebhook>,
     @Caller() caller: Principal,
   ): Promise<Answer<WebhookTestView>> {
@@ -27,14 +27,14 @@ export class WebhooksController {
   }
 
   @Operation(routes.listDeadLetters)
-  async list(
+  async listDeadLetters(
     @Input() { query }: InputOf<typeof routes.listDeadLetters>,
   ): Promise<Answer<Page<DeadLetterView>>> {
     return ok(await this.webhooks.listDeadLetters(query));
   }
 
   @Operation(routes.retryDeadLetter)
-  async retry(@Input() { params }: InputOf<typeof routes.retryDeadLetter>): Promise<Answer<undefined>> {
+  async retryDeadLetter(@Input() { params }: InputOf<typeof routes.retryDeadLetter>): Promise<Answer<undefined>> {
     await this.webhooks.retryDeadLetter(params.letter);
     return accepted(undefined);
   }

@@ -22,7 +22,7 @@ import { type DeadLetterView, type WebhookTestView, type WebhookView } from '../
 import {
   type Page,
   type PageRequest,
-  byKey,
+  compareByKey,
   decodeCursor,
   encodeCursor,
   paginate,
@@ -41,9 +41,9 @@ export class WebhooksService {
   @Inject(Queues) private readonly queues!: Queues;
 
   async list(query: PageRequest): Promise<Page<WebhookView>> {
-    const nameOf = ({ name }: WebhookConfig): string => name;
-    const page = paginate(this.boot.config.webhooks.toSorted(byKey(nameOf)), nameOf, query);
-    const items = await this.redisMonitor.run(() =>
+    const getWebhookName = ({ name }: WebhookConfig): string => name;
+    const page = paginate(this.boot.config.webhooks.toSorted(compareByKey(getWebhookName)), getWebhookName, query);
+    const items = await this.redisMonitor.runIfAvailable(() =>
       Promise.all(page.items.map((webhook) => describeWebhook(this.redis, this.queues, webhook))),
     );
     return { ...page, items };
@@ -52,7 +52,7 @@ export class WebhooksService {
   async sendTest(caller: Principal, webhook: string): Promise<WebhookTestView> {
     const channel = findChannel(this.boot.config, webhook);
     try {
-      await new DeliveryLog(this.redis).record(webhook, () => channel.sendTest(caller.name));
+      await new DeliveryLog(this.redis).runAndRecord(webhook, () => channel.sendTest(caller.name));
       return { delivered: true };
     } catch (error) {
       if (!isKlosetError(error)) throw error;
@@ -61,11 +61,11 @@ export class WebhooksService {
   }
 
   async listDeadLetters(query: PageRequest): Promise<Page<DeadLetterView>> {
-    return this.redisMonitor.run(() => listDeadLetters(this.redis, this.queues, query));
+    return this.redisMonitor.runIfAvailable(() => listDeadLetters(this.redis, this.queues, query));
   }
 
   async retryDeadLetter(id: string): Promise<void> {
-    await this.redisMonitor.run(() => requeueDeadLetter(this.queues.webhooks, id));
+    await this.redisMonitor.runIfAvailable(() => requeueDeadLetter(this.queues.webhooks, id));
   }
 }
 
@@ -77,14 +77,14 @@ async function describeWebhook(
   const { name, format, events, clusters } = webhook;
   const queue = webhooks.of(name);
   return {
-    ...{ name, format, clusters, events: events && [...events], server: readServer(webhook) },
+    ...{ name, format, clusters, events: events && [...events], server: readRedactedUrl(webhook) },
     pending: await queue.getJobCountByTypes('waiting', 'active', 'delayed'),
     deadLetters: await queue.getFailedCount(),
     ...(await new DeliveryLog(redis).status(name)),
   };
 }
 
-function readServer(webhook: WebhookConfig): string | undefined {
+function readRedactedUrl(webhook: WebhookConfig): string | undefined {
   try {
     return redactWebhookUrl(readWebhookSecrets(webhook).url);
   } catch (error) {

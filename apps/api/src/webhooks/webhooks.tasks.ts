@@ -33,20 +33,20 @@ export class WebhookTasks extends BackgroundService {
       forwardToWebhooks(boot, queues, workers, this.clusterAccess, this.fileNames),
       sendHeartbeats(boot, (webhook) => this.#readClusterHealth(webhook)),
       boot.metrics.webhookFailing.observe(() =>
-        Promise.all(boot.config.webhooks.map(({ name }) => this.#sampleFailing(name))),
+        Promise.all(boot.config.webhooks.map(({ name }) => this.#readFailingGauge(name))),
       ),
     ];
   }
 
-  async #sampleFailing(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
-    const { error } = await this.redisMonitor.run(() => new DeliveryLog(this.redis).status(webhook));
+  async #readFailingGauge(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
+    const { error } = await this.redisMonitor.runIfAvailable(() => new DeliveryLog(this.redis).status(webhook));
     return { value: Number(error !== undefined), labels: { webhook } };
   }
 
   /** The state of the clusters that a heartbeat covers, as the API shows them. */
   async #readClusterHealth({ name, clusters }: WebhookConfig): Promise<ClusterHealth[]> {
     const principal = { name, role: 'viewer', clusters } as const;
-    const pulses = (await this.clusterAccess.visible(principal)).map(
+    const pulses = (await this.clusterAccess.listVisible(principal)).map(
       async (cluster): Promise<ClusterHealth> => {
         const { status } = await this.clusterViews.describe(principal, cluster);
         const store = this.storeIndex.get(cluster.store);

@@ -25,13 +25,13 @@ import {
   createStorePool,
   startTelemetry,
   type StorePool,
-  storeQueues,
+  openPerStoreQueues,
   type StoreQueues,
   type Telemetry,
 } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { RedisServer } from '@etcd-kloset/testing';
-import { type SealContext, sharedThreads, type SharedThreads } from '../seal-chunk.ts';
+import { type SealContext, createSharedThreadPool, type SharedThreads } from '../seal-chunk.ts';
 
 const MIB = 1024 * 1024;
 const log = createLogger({ service: 'test', level: 'error' });
@@ -48,7 +48,7 @@ interface Parts {
 /** A test fixture with a real Redis, a writer key and the context of a chunk worker. */
 export class SealBench {
   readonly staging: Staging;
-  readonly threads: SharedThreads = sharedThreads(1);
+  readonly threads: SharedThreads = createSharedThreadPool(1);
   readonly queues: StoreQueues<PutsQueue>;
   readonly backups: JobQueue<BackupsQueue>;
   readonly puts: JobQueue<PutsQueue>;
@@ -65,7 +65,7 @@ export class SealBench {
       perBackupBytes: 32 * MIB,
       expiryMs: 600_000,
     });
-    this.queues = storeQueues({ ...parts, log }, putsQueue);
+    this.queues = openPerStoreQueues({ ...parts, log }, putsQueue);
     this.backups = openQueue(redis, backupsQueue('main'));
     this.puts = openQueue(redis, putsQueue({ kind: 'local', store: 'main' }));
     const file = path.join(folder, 'spool');

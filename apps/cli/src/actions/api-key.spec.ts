@@ -1,7 +1,7 @@
 import { Writable } from 'node:stream';
 import { parse } from 'yaml';
-import { apiKeys, configurationFrom, type ConfigurationInput } from '@etcd-kloset/platform';
-import { run } from '../run.ts';
+import { createApiKeyAuthenticator, configurationFrom, type ConfigurationInput } from '@etcd-kloset/platform';
+import { runCommandLine } from '../run.ts';
 
 async function output(...words: string[]): Promise<string> {
   const { text, errors } = await outputs(...words);
@@ -25,7 +25,7 @@ async function outputs(...words: string[]): Promise<{ readonly text: string; rea
     },
   });
   const { signal } = new AbortController();
-  expect(await run(['api-key', ...words], { stdout, stderr, environment: {}, signal })).toBe(0);
+  expect(await runCommandLine(['api-key', ...words], { stdout, stderr, environment: {}, signal })).toBe(0);
   return { text, errors };
 }
 
@@ -44,7 +44,7 @@ describe('api-key', () => {
     const key = /\bek_ci_[\w-]{43}\b/.exec(text)?.[0];
     const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
     expect(text.slice(text.indexOf('api:'))).not.toContain(key);
-    expect(apiKeys(configurationFrom(entry).api.keys).authenticate(key!)).toEqual({
+    expect(createApiKeyAuthenticator(configurationFrom(entry).api.keys).authenticate(key!)).toEqual({
       name: 'ci',
       role: 'operator',
       clusters: { team: 'a: "b"', 'x/y': '' },

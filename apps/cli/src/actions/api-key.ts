@@ -4,7 +4,7 @@ import { type Action } from '../commands/command.ts';
 import { UsageError } from '../usage-error.ts';
 import { collectLabels } from './backup-result.ts';
 
-export const apiKey: Action<typeof apiKeyOptions> = ({ options, report }) => {
+export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report }) => {
   const { name, role, secretsFolder, keyPrefix, showSecrets } = options;
   const labels = collectLabels(options.label);
   if (role !== 'reader' && (keyPrefix.length > 0 || showSecrets !== undefined))

@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type Report } from '../output/report.ts';
-import { collectLabels, reportBackupResult, createStageClock } from './backup-result.ts';
+import { collectLabels, reportBackupResult, createStageTimer } from './backup-result.ts';
 
 function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
   const said = {
@@ -34,7 +34,7 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
     attachments: [],
     ...fields,
   } as unknown as SnapshotSummary;
-  return { exitCode: reportBackupResult(summary, report, createStageClock(), { isProofRequired }), ...said };
+  return { exitCode: reportBackupResult(summary, report, createStageTimer(), { isProofRequired }), ...said };
 }
 
 describe('the result of a backup', () => {

@@ -13,7 +13,7 @@ export interface StageClock {
   readonly stageDone: (stage: TimedStage, milliseconds: number) => void;
 }
 
-export function createStageClock(): StageClock {
+export function createStageTimer(): StageClock {
   const stages: Partial<Record<TimedStage, number>> = {};
   return {
     stages,

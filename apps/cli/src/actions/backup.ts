@@ -7,13 +7,13 @@ import { type Action, type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
-import { whileStoreOpens } from '../store/with-store.ts';
+import { withOpeningStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import {
   collectLabels,
   reportBackupResult,
   requirePresetForAttachRoot,
-  createStageClock,
+  createStageTimer,
   type StageClock,
 } from './backup-result.ts';
 
@@ -28,7 +28,7 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
       'An incremental snapshot is stored only if all members verify it.',
     );
   }
-  const clock = createStageClock();
+  const clock = createStageTimer();
   const connection = await etcdConnection(invocation);
   const gaps: ChangeLogGap[] = [];
   const summary = await takeSnapshot(invocation, connection, clock, {
@@ -67,7 +67,7 @@ export async function takeSnapshot(
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);
   requirePresetForAttachRoot(options);
-  return whileStoreOpens(invocation, async (store, ring) =>
+  return withOpeningStore(invocation, async (store, ring) =>
     backupCluster({
       store,
       ring,

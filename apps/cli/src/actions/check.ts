@@ -19,9 +19,9 @@ import { type LocksDocument, formatLocks, testObjectLocks } from '../store/objec
 import { flagName } from '../options/option.ts';
 import { formatBytes, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
-import { openStoreOptions } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey, openGivenKeyIfAny } from '../store/given-keys.ts';
-import { serverDocument, type ServerDocument, formatServer, withStorage } from '../store/with-storage.ts';
+import { serverCapabilitiesDocument, type ServerDocument, formatServerCapabilities, withStorage } from '../store/with-storage.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
 import { showLastChecks } from './check-last.ts';
@@ -70,7 +70,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
           results.filter((each, index) => each.status === 'mismatch' || index === results.length - 1),
         ),
         locks: await trying,
-        server: serverDocument(storage),
+        server: serverCapabilitiesDocument(storage),
         withKey: ring !== undefined,
         names: found.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
       };
@@ -145,7 +145,7 @@ function buildThawRequest(
   ring: KeyRing | undefined,
   { options: { cluster }, signal }: CheckInvocation,
 ): ThawRequest {
-  const plan = async (): Promise<ThawPlan> => {
+  const planRetrieval = async (): Promise<ThawPlan> => {
     const folders = await storage.folders(CLUSTERS_PREFIX, { signal });
     const named =
       cluster === undefined || folders.includes(cluster)
@@ -157,7 +157,7 @@ function buildThawRequest(
     }
     return mergePlans(plans, storage.url);
   };
-  return { storage, plan, document: {}, subject: 'a full check' };
+  return { storage, plan: planRetrieval, document: {}, subject: 'a full check' };
 }
 
 /**
@@ -170,11 +170,11 @@ async function openKeyIfPossible(
 ): Promise<KeyRing | undefined> {
   const use = { given: options, sourceOf, environment, report, signal };
   // The check itself reports objects that were read from older versions.
-  const opening = openStoreOptions(storage, { storeId: options.storeId, environment, report });
-  const open = (): Promise<Store> => openStore(storage, { ...opening, onRecovered: () => undefined });
-  if (options.readData === true) return openGivenKey(await open(), 'decrypt', use);
+  const opening = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
+  const openWithoutWarnings = (): Promise<Store> => openStore(storage, { ...opening, onRecovered: () => undefined });
+  if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', use);
   try {
-    const ring = await openGivenKeyIfAny(await open(), 'read', use);
+    const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', use);
     if (ring !== undefined || options.saveReport !== true) return ring;
   } catch (error) {
     if (!isKlosetError(error) || !ROOT_FILE_ERRORS.has(error.code)) throw error;
@@ -314,7 +314,7 @@ function formatCheckResult(
     ...(result.rulesKnown
       ? []
       : ['lifecycle rules: no permission to read them; make sure that none deletes objects of the store']),
-    ...(server === null ? [] : [`server: ${formatServer(server)}`]),
+    ...(server === null ? [] : [`server: ${formatServerCapabilities(server)}`]),
     ...(locks === null ? [] : [`Object Lock: ${formatLocks(locks)}`]),
     sound
       ? frozen.objects + listed.objects === 0

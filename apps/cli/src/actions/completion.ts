@@ -7,7 +7,7 @@ import { UsageError } from '../usage-error.ts';
 
 const SHELLS = { bash: bashCompletion, zsh: zshCompletion, fish: fishCompletion } as const;
 
-export const completion: Action<typeof completionOptions> = ({ arguments: [shell], report }) => {
+export const printCompletionScript: Action<typeof completionOptions> = ({ arguments: [shell], report }) => {
   if (shell === undefined || !Object.hasOwn(SHELLS, shell)) {
     throw new UsageError(`There is no completion for ${JSON.stringify(shell)}.`, 'Give bash, zsh or fish.');
   }

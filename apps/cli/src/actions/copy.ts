@@ -116,17 +116,17 @@ async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string
 }
 
 function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOutcome, to: string): string {
-  const inState = (wanted: SnapshotOutcome['state']) => snapshots.filter(({ state }) => state === wanted);
+  const filterByState = (wanted: SnapshotOutcome['state']) => snapshots.filter(({ state }) => state === wanted);
   const amount =
     objects === undefined || bytes === undefined
       ? ''
       : `: ${plural(objects, 'object')}, ${formatBytes(bytes)}`;
   const how = keys === 'same' ? amount : ', re-encrypted';
   const [missing, present, copied, failed] = [
-    inState('missing'),
-    inState('present').length,
-    inState('copied').length,
-    inState('failed').length,
+    filterByState('missing'),
+    filterByState('present').length,
+    filterByState('copied').length,
+    filterByState('failed').length,
   ];
   return [
     ...(missing.length > 0

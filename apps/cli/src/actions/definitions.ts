@@ -6,17 +6,17 @@ import {
   signDefinition,
   parseSigningKey,
   type UnsignedDefinition,
-  unsignedDefinitions,
+  listUnsignedDefinitions,
 } from '@etcd-kloset/platform/definitions';
 import { type Action } from '../commands/command.ts';
 import { type definitionsKeyOptions, type definitionsSignOptions } from '../commands/definitions.ts';
 import { formatTime, plural } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
-import { openStoreOptions } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey } from '../store/given-keys.ts';
 import { withStorage } from '../store/with-storage.ts';
 
-export const definitionsSign: Action<typeof definitionsSignOptions> = async (invocation) => {
+export const signDefinitions: Action<typeof definitionsSignOptions> = async (invocation) => {
   const { options, sourceOf, environment, report, signal, ask } = invocation;
   const { text, warnings } = await readSecretFile(options.signingKeyFile, 'key for definitions');
   for (const warning of warnings) report.warn(warning);
@@ -25,7 +25,7 @@ export const definitionsSign: Action<typeof definitionsSignOptions> = async (inv
   return withStorage(options.store, storage, async (opened) => {
     const store = await openStore(
       opened,
-      openStoreOptions(opened, { storeId: options.storeId, environment, report }),
+      buildStoreOpeningOptions(opened, { storeId: options.storeId, environment, report }),
     );
     const ring = await openGivenKey(store, 'backup', {
       given: options,
@@ -34,23 +34,23 @@ export const definitionsSign: Action<typeof definitionsSignOptions> = async (inv
       report,
       signal,
     });
-    const found = await unsignedDefinitions(store, ring, [createPublicKey(key)]);
-    const answer = (signed: boolean, sentence: string): void =>
+    const found = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
+    const printResult = (signed: boolean, sentence: string): void =>
       report.answer({ signed, definitions: found.map(definitionDocument) }, () => sentence);
     if (found.length === 0) {
-      answer(true, 'Every definition is signed.');
+      printResult(true, 'Every definition is signed.');
       return 0;
     }
     report.explain(found.map(formatDefinition).join('\n'));
     if (options.yes !== true && (await ask?.(confirmationPrompt(found.length)))?.trim() !== 'yes') {
-      answer(
+      printResult(
         false,
         `Nothing was signed.${ask === undefined ? ' Run the command again with --yes to sign.' : ''}`,
       );
       return 1;
     }
     for (const definition of found) await signDefinition(store, ring, definition, key, new Date());
-    answer(true, `signed ${plural(found.length, 'definition')}; the services see them within 5 minutes`);
+    printResult(true, `signed ${plural(found.length, 'definition')}; the services see them within 5 minutes`);
     return 0;
   });
 };
@@ -84,7 +84,7 @@ function formatDefinition({ name, created, reach }: UnsignedDefinition): string 
   ].join('\n');
 }
 
-export const definitionsKey: Action<typeof definitionsKeyOptions> = async ({ options, report }) => {
+export const generateDefinitionsKey: Action<typeof definitionsKeyOptions> = async ({ options, report }) => {
   const file = path.resolve(options.output);
   const publicFile = `${file}.pub`;
   const { signingKey, publicKey } = newDefinitionKeys();

@@ -40,14 +40,14 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
       invocation.signal,
     );
     const { namespace, prefix: isPrefix } = invocation.options;
-    const forNames = (view: KeyView) => async () =>
+    const createNameLookupChunkLister = (view: KeyView) => async () =>
       listChunksForEntries(await listEntriesForNameLookup(view, namespace));
-    const range = await before.reading(forNames(before.view), () =>
-      after.reading(forNames(after.view), () =>
+    const range = await before.reading(createNameLookupChunkLister(before.view), () =>
+      after.reading(createNameLookupChunkLister(after.view), () =>
         resolveKeyRange([before.view, after.view], below, namespace, isPrefix),
       ),
     );
-    const entries = () =>
+    const listChangedEntries = () =>
       listEntriesForChanges(before.view, after.view, {
         ...range,
         withNoise: invocation.options.includeNoise,
@@ -55,13 +55,13 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     // If both snapshots belong to one cluster, a single retrieval from cold storage covers both.
     const isOneCluster =
       before.snapshot !== undefined && before.snapshot.cluster.id === after.snapshot?.cluster.id;
-    const ofAfter = async (): Promise<WantedChunks> => {
-      const wanted = await entries();
+    const listAfterSideChunks = async (): Promise<WantedChunks> => {
+      const wanted = await listChangedEntries();
       return listChunksForEntries(isOneCluster ? [...wanted.before, ...wanted.after] : wanted.after);
     };
     return before.reading(
-      async () => listChunksForEntries((await entries()).before),
-      () => after.reading(ofAfter, () => printDifferences(invocation, before, after, { ...range, opener })),
+      async () => listChunksForEntries((await listChangedEntries()).before),
+      () => after.reading(listAfterSideChunks, () => printDifferences(invocation, before, after, { ...range, opener })),
     );
   });
 };
@@ -115,7 +115,7 @@ async function printDifferences(
 /** Appends the buffered differences to a JSON object. @param head the serialized object */
 function* streamJsonResult(head: string, kept: TextBuffer): Generator<string> {
   yield `${head.slice(0, -1)},\n"differences":[`;
-  yield* kept.pieces();
+  yield* kept.readPieces();
   yield ']}\n';
 }
 
@@ -130,8 +130,8 @@ function* streamTextResult(
     yield 'After a restore, check these objects first. They represent resources outside etcd, which a restore does not affect:\n';
     yield `${tally.lookAfter.map((line) => `  ${line}`).join('\n')}\n\n`;
   }
-  yield `${tally.table(!isSummary)}\n`;
-  yield* kept.pieces();
+  yield `${tally.formatTable(!isSummary)}\n`;
+  yield* kept.readPieces();
 }
 
 const lineStyle: LineStyler = (line) =>
@@ -185,7 +185,7 @@ class ChangeCounts {
   }
 
   /** @param isBrief merge the rows of a kind that changed in many namespaces */
-  table(isBrief: boolean): string {
+  formatTable(isBrief: boolean): string {
     const groups = isBrief ? mergeNamespaceRows(this.groups()) : this.groups();
     const sum = (what: Change['change']): string =>
       formatCount(groups.reduce((total, group) => total + group[what], 0));

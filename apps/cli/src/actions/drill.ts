@@ -1,6 +1,6 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { listClusters, type KeyRing, type Store } from '@etcd-kloset/kloset';
-import { drill as tryOut, findDrillTools, type DrillResult } from '@etcd-kloset/drill';
+import { drillSnapshot, findDrillTools, type DrillResult } from '@etcd-kloset/drill';
 import { requireUnambiguousName } from '@etcd-kloset/restore';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type drillOptions } from '../commands/drill.ts';
@@ -39,7 +39,7 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
         if (reference === 'latest' && content !== undefined)
           await requireUnambiguousName({ cluster, ...content });
         report.note(`drill of ${id}${name === undefined ? '' : ` of ${name}`}`);
-        const result = await tryOut(cluster, id, {
+        const result = await drillSnapshot(cluster, id, {
           tools,
           revision,
           temporaryFolder: options.tempDir,
@@ -126,7 +126,7 @@ function formatDrill(drilled: DrillOutcome): string {
   const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = drilled;
   const of = snapshot === undefined ? '' : ` with ${snapshot}`;
   const { message, advice } = failure === undefined ? {} : errorDocument(failure);
-  const took = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
+  const formatStageDuration = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
   return [
     passed ? `passed: drill of ${cluster}${of}` : `FAILED: drill of ${cluster}${of}`,
     formatFields([
@@ -145,7 +145,7 @@ function formatDrill(drilled: DrillOutcome): string {
         'recovery',
         recoveryMs === undefined
           ? undefined
-          : `${formatDuration(recoveryMs)}: snapshot file ${took('restore')}, data directory ${took('data-dir')}, etcd ${took('start')}`,
+          : `${formatDuration(recoveryMs)}: snapshot file ${formatStageDuration('restore')}, data directory ${formatStageDuration('data-dir')}, etcd ${formatStageDuration('start')}`,
       ],
     ]),
   ].join('\n');

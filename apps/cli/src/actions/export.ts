@@ -13,7 +13,7 @@ import {
   isInKeyRange,
   type KeyView,
   resolveKeyRange,
-  requireOneCluster,
+  requireOneKubernetesCluster,
   readKnownTypes,
 } from '@etcd-kloset/inspect';
 import { PipelineError } from '@etcd-kloset/pipeline';
@@ -23,14 +23,14 @@ import { type exportOptions } from '../commands/export.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { decryptionAdvice, loadValueDecryptor } from '../store/encrypted-values.ts';
-import { withView } from '../store/with-snapshot-view.ts';
+import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
-export const exportObjectsTo: Action<typeof exportOptions> = async (invocation) => {
+export const exportToFolder: Action<typeof exportOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const [reference, below] = invocation.arguments as [string, string | undefined];
   const folder = path.resolve(options.output);
   await requireEmptyFolder(folder);
-  return withView(invocation, reference, async (view, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
     const { namespace } = options;
     const [range, before] = await reading(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, namespace)),
@@ -38,14 +38,14 @@ export const exportObjectsTo: Action<typeof exportOptions> = async (invocation) 
         const named = await resolveKeyRange([view], below, namespace, options.prefix).catch(
           rethrowAsNothingToExport,
         );
-        const isMeant = (key: string): boolean => isInKeyRange(named, key);
+        const isSelected = (key: string): boolean => isInKeyRange(named, key);
         return [
           named,
-          namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isMeant, namespace),
+          namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace),
         ];
       },
     );
-    await requireOneCluster(view, range);
+    await requireOneKubernetesCluster(view, range);
     if (before !== undefined) report.warn(formatDeletionWarning(namespace!, view, before));
     const all = await listEntriesWithPrefix(view, range.prefix, signal);
     const entries = all.filter(({ latin1 }) => isInKeyRange(range, latin1));
@@ -105,7 +105,7 @@ export const exportObjectsTo: Action<typeof exportOptions> = async (invocation) 
             ? []
             : [
                 '\nReview the files, then run:',
-                ...applyCommands(folder, hasDefinitions, remarks.has(TOO_LARGE_REMARK)).map(
+                ...buildKubectlApplyCommands(folder, hasDefinitions, remarks.has(TOO_LARGE_REMARK)).map(
                   (line) => `  ${line}`,
                 ),
               ]),
@@ -131,14 +131,14 @@ const PARTIAL_SUCCESS: ExitCode = 5;
  * Returns the kubectl commands that apply the export. kubectl resolves all kinds before it applies the first
  * object, so custom resource definitions are applied separately first.
  */
-function applyCommands(folder: string, hasDefinitions: boolean, isLarge: boolean): string[] {
+function buildKubectlApplyCommands(folder: string, hasDefinitions: boolean, isLarge: boolean): string[] {
   const large = isLarge ? ['--server-side', '--force-conflicts'] : [];
-  const apply = (from: string): string => shellCommand(['kubectl', 'apply', ...large, '-R', '-f', from]);
+  const formatApplyCommand = (from: string): string => shellCommand(['kubectl', 'apply', ...large, '-R', '-f', from]);
   return [
     ...(hasDefinitions
-      ? [apply(path.join(folder, '1-cluster')), 'kubectl wait --for condition=Established crd --all']
+      ? [formatApplyCommand(path.join(folder, '1-cluster')), 'kubectl wait --for condition=Established crd --all']
       : []),
-    apply(folder),
+    formatApplyCommand(folder),
   ];
 }
 

@@ -3,7 +3,7 @@ import { type Action } from '../commands/command.ts';
 import { type findOptions } from '../commands/find.ts';
 import { plural } from '../output/format.ts';
 import { loadValueDecryptor } from '../store/encrypted-values.ts';
-import { withView } from '../store/with-snapshot-view.ts';
+import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { resolvePrefix } from './ls.ts';
 
 interface Hit {
@@ -17,8 +17,8 @@ export const find: Action<typeof findOptions> = async (invocation) => {
   const ignoreCase = options.ignoreCase === true;
   // The search compares bytes, because values need not be text. Only ASCII letters are case-folded.
   const wanted = lowerCaseIf(ignoreCase, Buffer.from(text).toString('latin1'));
-  const has = (latin1: string): boolean => lowerCaseIf(ignoreCase, latin1).includes(wanted);
-  return withView(invocation, reference, async (view, reading, snapshot) => {
+  const containsSearchText = (latin1: string): boolean => lowerCaseIf(ignoreCase, latin1).includes(wanted);
+  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
     const hits = new Map<KeyEntry, Hit>();
     const others: KeyEntry[] = [];
     for await (const entries of view.entries({
@@ -26,7 +26,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
       signal,
     })) {
       for (const entry of entries) {
-        if (has(entry.latin1)) hits.set(entry, { entry, where: 'key' });
+        if (containsSearchText(entry.latin1)) hits.set(entry, { entry, where: 'key' });
         else if (options.values === true) others.push(entry);
       }
     }
@@ -44,7 +44,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
             } catch {
               undecrypted++;
             }
-            if (has(Buffer.from(opened.buffer, opened.byteOffset, opened.length).toString('latin1')))
+            if (containsSearchText(Buffer.from(opened.buffer, opened.byteOffset, opened.length).toString('latin1')))
               hits.set(entry, { entry, where: 'value' });
           }),
       );

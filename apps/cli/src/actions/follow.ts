@@ -11,7 +11,7 @@ import {
   collectLabels,
   reportBackupResult,
   requirePresetForAttachRoot,
-  createStageClock,
+  createStageTimer,
 } from './backup-result.ts';
 
 /**
@@ -51,7 +51,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
       return opened;
     },
     backUp: async () => {
-      const clock = createStageClock();
+      const clock = createStageTimer();
       const summary = await takeSnapshot(invocation, connection, clock);
       const inOneLine: Report = {
         ...report,

@@ -2,8 +2,8 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import {
   acceptHistory,
   findSnapshot,
-  forget as forgetPlanned,
-  forgetOne,
+  applyForgetPlan,
+  forgetSnapshot,
   type ForgetPlan,
   type KeepReason,
   type KeyRing,
@@ -89,7 +89,7 @@ async function forgetById(
   const asksFirst = !isUndone && (options.dryRun === true || found.length > 1);
   if (asksFirst) for (const { cluster, id } of found) await requireForgettable(cluster, id);
   for (const { cluster, id } of options.dryRun === true ? [] : found) {
-    await (isUndone ? unforget(cluster, id, { signal, onWait: report.note }) : forgetOne(cluster, id));
+    await (isUndone ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
   }
   const ids = found.map(({ id }) => id);
   const pruned = isUndone ? undefined : await pruneIfRequested(options, store, ring, report);
@@ -137,7 +137,7 @@ async function forgetByRules(
   }
   const forgotten = new Map<ForgetPlan, readonly string[]>();
   for (const plan of plans) {
-    forgotten.set(plan, options.dryRun === true ? [] : await forgetPlanned(plan, new Date(), signal));
+    forgotten.set(plan, options.dryRun === true ? [] : await applyForgetPlan(plan, new Date(), signal));
     warnAboutPlan(plan, report);
   }
   const pruned = await pruneIfRequested(options, store, ring, report);

@@ -24,7 +24,7 @@ import {
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type getOptions } from '../commands/get.ts';
 import { decryptValue, loadValueDecryptor, readValues } from '../store/encrypted-values.ts';
-import { withView } from '../store/with-snapshot-view.ts';
+import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 type GetInvocation = Invocation<typeof getOptions>;
 
@@ -40,7 +40,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
   const [reference, ...keys] = invocation.arguments as [string, ...string[]];
   const isTerminal = report.isTerminal && !report.json;
   const format = options.format ?? (options.manifest === true || isTerminal ? 'yaml' : undefined);
-  return withView(invocation, reference, async (view, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (view, reading, snapshot) => {
     const find = options.allVersions === true ? findVersionsByName : findEntriesByName;
     const found = await reading(
       async () => listChunksForEntries(await listEntriesForNameLookup(view, options.namespace)),
@@ -76,9 +76,9 @@ export const get: Action<typeof getOptions> = async (invocation) => {
     if (report.json) report.answer(shown.map(valueDocument), () => '');
     else await printValues(shown, format, invocation);
     const isByName = keys.some((key) => !key.startsWith('/'));
-    const isPacked = ({ value }: Found): boolean =>
+    const isBinaryObject = ({ value }: Found): boolean =>
       typeof readObjectType(value) === 'object' && value.includes(0);
-    if (format === undefined && !report.json && isByName && shown.some(isPacked))
+    if (format === undefined && !report.json && isByName && shown.some(isBinaryObject))
       report.note(
         'Kubernetes objects were printed in their binary storage format; --format yaml makes them readable',
       );

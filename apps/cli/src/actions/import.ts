@@ -12,7 +12,7 @@ import { UsageError } from '../usage-error.ts';
 import {
   collectLabels,
   requirePresetForAttachRoot,
-  createStageClock,
+  createStageTimer,
   noteKubernetesEncryption,
 } from './backup-result.ts';
 import { snapshotDocument } from '../output/documents.ts';
@@ -36,7 +36,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   requirePresetForAttachRoot(options);
   if (input === undefined && found?.isDirectory() === true) return importFromFolder(file, invocation);
   const settings = importSettings(invocation);
-  const clock = createStageClock();
+  const clock = createStageTimer();
   const imported = await withStore(invocation, 'backup', async (store, ring) =>
     importSnapshot({
       store,

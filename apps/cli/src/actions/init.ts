@@ -11,7 +11,7 @@ import {
   type Store,
   STORE_FILE,
 } from '@etcd-kloset/kloset';
-import { createStoreLike, type StoreLike } from '@etcd-kloset/replication';
+import { createStoreWithCopiedKeys, type StoreLike } from '@etcd-kloset/replication';
 import { type Storage } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
@@ -21,7 +21,7 @@ import { plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
-import { openStoreOptions, rememberStore, storeIdAdvice } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions, rememberStore, storeIdAdvice } from '../store/store-identity.ts';
 import {
   notPostQuantumWarning,
   type CreatedOwner,
@@ -31,8 +31,8 @@ import {
   planOwners,
 } from '../store/new-owners.ts';
 import {
-  serverDocument,
-  formatServer,
+  serverCapabilitiesDocument,
+  formatServerCapabilities,
   warnIfNoConditionalWrites,
   withStorage,
 } from '../store/with-storage.ts';
@@ -130,12 +130,12 @@ function selectOwnerOptions({
 }: Invocation<typeof initOptions>): Pick<OwnerOptions, 'recipient' | 'passphraseFiles' | 'generateIdentity'> {
   const names = ['recipient', 'passphraseFile', 'generateIdentity'] as const;
   const isTyped = names.some((name) => sourceOf(name) === 'command line');
-  const of = (name: (typeof names)[number]): readonly string[] =>
+  const selectOptionValues = (name: (typeof names)[number]): readonly string[] =>
     isTyped && sourceOf(name) !== 'command line' ? [] : options[name];
   return {
-    recipient: of('recipient'),
-    passphraseFiles: of('passphraseFile'),
-    generateIdentity: of('generateIdentity'),
+    recipient: selectOptionValues('recipient'),
+    passphraseFiles: selectOptionValues('passphraseFile'),
+    generateIdentity: selectOptionValues('generateIdentity'),
   };
 }
 
@@ -145,19 +145,19 @@ function newStoreDocument({ storage, id, created }: Store, made: readonly Create
     id,
     created,
     keyFiles: made.map(ownerDocument),
-    server: serverDocument(storage),
+    server: serverCapabilitiesDocument(storage),
     postQuantum: made.every(({ postQuantum }) => postQuantum),
   };
 }
 
 function formatNewStore(store: Store, made: readonly CreatedOwner[], locks: LocksDocument): string {
   const { storage, id } = store;
-  const server = serverDocument(storage);
+  const server = serverCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([
       ['id', id],
-      ...(server === null ? [] : [['server', formatServer(server)] as [string, string]]),
+      ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
       ...made.map(({ label, kind, recipient }): [string, string] => [
         'owner',
@@ -205,14 +205,14 @@ async function initWithCopiedKeys(
   const use = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
   return withStorage<ExitCode>(like, use, async (source) => {
     const from = await openStore(source, {
-      ...openStoreOptions(source, { environment, report }),
+      ...buildStoreOpeningOptions(source, { environment, report }),
       onRecovered: warnOncePerRecoveredObject(report),
     });
     return withStorage<ExitCode>(url, { ...use, create: true }, async (storage) => {
       await prepareEmptyLocation(storage, report);
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { ...use, isNew: true });
-      const made = await createStoreLike(storage, from, report.warn);
+      const made = await createStoreWithCopiedKeys(storage, from, report.warn);
       await rememberStore(made.store, environment);
       warnIfNoConditionalWrites(storage, report);
       // --json: with --copy-keys-from
@@ -231,7 +231,7 @@ function copiedKeysDocument({ store: { storage, id, created }, keyFiles }: Store
     created,
     like,
     keyFiles: keyFiles.map((name) => ({ name })),
-    server: serverDocument(storage),
+    server: serverCapabilitiesDocument(storage),
   };
 }
 
@@ -241,14 +241,14 @@ function formatCopiedKeysStore(
   address: string,
   locks: LocksDocument,
 ): string {
-  const server = serverDocument(storage);
+  const server = serverCapabilitiesDocument(storage);
   return [
     `created the store ${storage.url}`,
     formatFields([
       ['id', id],
       ['keys from', like],
       ['owners', `same as ${like}: ${plural(keyFiles.length, 'key file')}`],
-      ...(server === null ? [] : [['server', formatServer(server)] as [string, string]]),
+      ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
     ]),
     '',

@@ -15,17 +15,17 @@ import path from 'node:path';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type keysKeeperOptions, type keysWriterOptions } from '../commands/keys.ts';
 import { openOwnerBundle, type GivenOwnerKeys, type KeyContext } from '../store/given-keys.ts';
-import { openStoreOptions } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 
-export const keysWriter: Action<typeof keysWriterOptions> = (invocation) =>
+export const createWriterKey: Action<typeof keysWriterOptions> = (invocation) =>
   writeNewKey(invocation, async (bundle, store) => {
     const { cluster } = invocation.options;
     const name = cluster && (await resolveClusterName(store, ownerRing(bundle), cluster));
     return issueWriterCredential(bundle, name);
   });
 
-export const keysKeeper: Action<typeof keysKeeperOptions> = (invocation) =>
+export const createMaintenanceKey: Action<typeof keysKeeperOptions> = (invocation) =>
   writeNewKey(invocation, (bundle) => issueMaintenanceCredential(bundle));
 
 interface IssueInvocation extends Pick<
@@ -46,7 +46,7 @@ async function writeNewKey(
     async (storage) => {
       const store = await openStore(
         storage,
-        openStoreOptions(storage, { storeId: options.storeId, environment, report }),
+        buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
       const use = { given: options, sourceOf, environment, report, signal };
       const bundle = await openOwnerBundle(store, use);

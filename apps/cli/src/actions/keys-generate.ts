@@ -4,7 +4,7 @@ import { generateIdentity, writeIdentityFile, writePublicFile } from '@etcd-klos
 import { type Action } from '../commands/command.ts';
 import { type keysGenerateOptions } from '../commands/keys-generate.ts';
 
-export const keysGenerate: Action<typeof keysGenerateOptions> = async ({ options, report }) => {
+export const generateOwnerKey: Action<typeof keysGenerateOptions> = async ({ options, report }) => {
   const file = path.resolve(options.output);
   const publicFile = `${file}.pub`;
   const identity = await generateIdentity('hybrid');

@@ -9,7 +9,7 @@ import {
   labelOfKeyFile,
   type MasterBundle,
   type NamedKeyFile,
-  openBundle,
+  decryptMasterKeys,
   openStore,
   type OwnerSecrets,
   readKeyFiles,
@@ -177,14 +177,14 @@ async function planRemainingOwners({
       advice: 'Give the remaining owners with --recipient, --new-passphrase-file or --generate-identity.',
     });
   }
-  const isClassic = (owner: NewOwner): boolean =>
+  const isNotPostQuantum = (owner: NewOwner): boolean =>
     owner.kind === 'identity'
       ? owner.classic
       : owner.kind === 'recipient' && !owner.recipient.startsWith('age1pq1');
   return {
     owners,
     shutOut: [...going],
-    classic: given.filter(isClassic).map(({ label }) => ({ label, postQuantum: false })),
+    classic: given.filter(isNotPostQuantum).map(({ label }) => ({ label, postQuantum: false })),
   };
 }
 
@@ -193,9 +193,9 @@ async function identifyKeyFileOwner(
   file: NamedKeyFile,
   { identities, passphrases }: OwnerSecrets,
 ): Promise<KeyFileFor | undefined> {
-  const opens = async (secrets: OwnerSecrets): Promise<boolean> => {
+  const opensKeyFile = async (secrets: OwnerSecrets): Promise<boolean> => {
     try {
-      await openBundle(file, secrets);
+      await decryptMasterKeys(file, secrets);
       return true;
     } catch (error) {
       if (error instanceof KlosetStoreError) return false;
@@ -203,11 +203,11 @@ async function identifyKeyFileOwner(
     }
   };
   for (const identity of identities) {
-    if (await opens({ identities: [identity], passphrases: [] }))
+    if (await opensKeyFile({ identities: [identity], passphrases: [] }))
       return { recipient: await deriveRecipient(identity) };
   }
   for (const passphrase of passphrases) {
-    if (await opens({ identities: [], passphrases: [passphrase] })) return { passphrase };
+    if (await opensKeyFile({ identities: [], passphrases: [passphrase] })) return { passphrase };
   }
   return undefined;
 }

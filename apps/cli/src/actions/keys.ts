@@ -26,7 +26,7 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } from '../commands/keys.ts';
 import { formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { openStoreOptions, requireStoreId, storeIdAdvice } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions, requireStoreId, storeIdAdvice } from '../store/store-identity.ts';
 import { openOwnerBundle, readOwnerSecrets } from '../store/given-keys.ts';
 import {
   notPostQuantumWarning,
@@ -60,7 +60,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
-      const store = await openStore(storage, openStoreOptions(storage, { environment, report }));
+      const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
       const listed = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
       const epochs = listed.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
       return { files: listed, begun: await readEpochStartTimes(store, epochs) };
@@ -198,7 +198,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
     async (storage) => {
       const store = await openStore(
         storage,
-        openStoreOptions(storage, { storeId: options.storeId, environment, report }),
+        buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
       const bundle = await openOwnerBundle(store, { given: options, sourceOf, environment, report, signal });
       await requireNewestEpoch(store, bundle);
@@ -240,7 +240,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const { storeId } = options;
-      const store = await openStore(storage, openStoreOptions(storage, { storeId, environment, report }));
+      const store = await openStore(storage, buildStoreOpeningOptions(storage, { storeId, environment, report }));
       requireStoreId(store, storeId);
       const all = await readKeyFiles(storage, signal);
       const files = all.map(inspectKeyFile);

@@ -3,25 +3,25 @@ import {
   type LockSurvey,
   type CountedNames,
   openStore,
-  requireLocks,
+  requireLockSupport,
   surveyLocks,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/locks.ts';
 import { formatBytes, formatTime, plural } from '../output/format.ts';
-import { openStoreOptions } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKeyIfAny } from '../store/given-keys.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const locksList: Action<typeof locksListOptions> = async ({ options, environment, report, signal }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
-    const store = await openStore(storage, openStoreOptions(storage, { environment, report }));
+    const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
     const survey = await surveyLocks(store, { cluster: options.cluster, signal });
-    report.answer({ store: storage.url, ...surveyDocument(survey) }, () =>
+    report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
       [
-        ...formatSurvey(survey),
+        ...formatLockSurvey(survey),
         ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
       ].join('\n'),
     );
@@ -43,7 +43,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
   signal,
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
-    const store = await openStore(storage, openStoreOptions(storage, { environment, report }));
+    const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
     const days = options.days ?? (await defaultLockDays(storage, signal));
     const use = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', use);
@@ -57,11 +57,11 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
         extended,
         enough,
         failed: { ...failed, reason: reason ?? null },
-        before: surveyDocument(before),
+        before: lockSurveyDocument(before),
       },
       () =>
         [
-          ...formatSurvey(before),
+          ...formatLockSurvey(before),
           `extended until ${formatTime(until.toISOString())}: ${extended}; already locked for more than half of ${plural(days, 'day')}: ${enough}`,
           ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
         ].join('\n'),
@@ -71,7 +71,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 
 /** Returns the lock period from the store URL, or else the bucket's default. */
 async function defaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
-  const lock = requireLocks(storage);
+  const lock = requireLockSupport(storage);
   const days = lock.wanted?.days ?? (await lock.verify({ signal })).byDefault?.days;
   if (days !== undefined) return days;
   throw new UsageError(
@@ -80,7 +80,7 @@ async function defaultLockDays(storage: Storage, signal: AbortSignal): Promise<n
   );
 }
 
-function surveyDocument({ soonest, latest, ...survey }: LockSurvey) {
+function lockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
   return { ...survey, soonest: soonest?.toISOString() ?? null, latest: latest?.toISOString() ?? null };
 }
 
@@ -89,7 +89,7 @@ export function isComplete({ missing, unreadable }: LockSurvey): boolean {
   return missing.count === 0 && unreadable.count === 0;
 }
 
-function formatSurvey(survey: LockSurvey): string[] {
+function formatLockSurvey(survey: LockSurvey): string[] {
   const { objects, bytes, locked, unlocked, unknown, soonest, latest, missing, doubtful, unreadable } =
     survey;
   return [

@@ -14,14 +14,14 @@ import {
   formatNamespaceSuffix,
   type KeyEvent,
   parseKey,
-  keyHistory,
+  readKeyHistory,
   candidateKeysForName,
   type ReadValue,
   type Snapshots,
   viewSnapshot,
 } from '@etcd-kloset/inspect';
 import {
-  isKubernetes,
+  isKubernetesSnapshot,
   type OpenedSnapshot,
   PipelineError,
   kubernetesKeyPrefixes,
@@ -43,7 +43,7 @@ import { reportUnreadable } from './report-unreadable.ts';
 
 type LogInvocation = Invocation<typeof logOptions>;
 
-export const log: Action<typeof logOptions> = async (invocation) => {
+export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const [words] = invocation.arguments as [string];
   return catchEarlyExit(() =>
@@ -157,7 +157,7 @@ async function printHistory(
       }
     }
     if (report.json) await report.pieces(streamJsonArray(kept));
-    else await report.pieces(kept.pieces(), lineStyle);
+    else await report.pieces(kept.readPieces(), lineStyle);
   } finally {
     kept.close();
   }
@@ -170,7 +170,7 @@ async function printHistory(
 
 function* streamJsonArray(kept: TextBuffer): Generator<string> {
   yield '[';
-  yield* kept.pieces();
+  yield* kept.readPieces();
   yield ']\n';
 }
 
@@ -198,22 +198,22 @@ async function findKeyHistory(
   snapshots: Snapshots,
   words: string,
   namespace: string | undefined,
-): Promise<Awaited<ReturnType<typeof keyHistory>> & { readonly key: Uint8Array }> {
-  const prefixes = [...new Set(snapshots.summaries.filter(isKubernetes).flatMap(kubernetesKeyPrefixes))];
-  const placesFor = (defined: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
+): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
+  const prefixes = [...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes))];
+  const listCandidateKeys = (defined: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
     candidateKeysForName(words, { namespace, prefixes, defined });
-  const historyIn = async (keys: readonly Uint8Array[]) => {
+  const findFirstHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
-      const history = await keyHistory(snapshots, key);
+      const history = await readKeyHistory(snapshots, key);
       if (history.events.length > 0) return { ...history, key };
     }
     return undefined;
   };
-  let places = await placesFor(() => Promise.resolve([]));
-  let found = await historyIn([...singleObjectKeys(places), parseKey(words)]);
+  let places = await listCandidateKeys(() => Promise.resolve([]));
+  let found = await findFirstHistory([...singleObjectKeys(places), parseKey(words)]);
   if (found === undefined && places.length === 0) {
-    places = await placesFor(() => readLatestCustomResources(snapshots));
-    found = await historyIn(singleObjectKeys(places));
+    places = await listCandidateKeys(() => readLatestCustomResources(snapshots));
+    found = await findFirstHistory(singleObjectKeys(places));
   }
   if (found !== undefined) return found;
   throw new PipelineError(
@@ -238,7 +238,7 @@ async function readLatestCustomResources({
   summaries,
   signal,
 }: Snapshots): Promise<readonly Resource[]> {
-  const newest = summaries.findLast((summary) => isKubernetes(summary) && summary.encoding === 'rows');
+  const newest = summaries.findLast((summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows');
   if (newest === undefined) return [];
   const { marks } = await listCluster(cluster, signal);
   const view = await viewSnapshot(

@@ -13,12 +13,12 @@ import {
 import { type Action } from '../commands/command.ts';
 import { type lsOptions } from '../commands/ls.ts';
 import { formatBytes, formatCount } from '../output/format.ts';
-import { withView } from '../store/with-snapshot-view.ts';
+import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const ls: Action<typeof lsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const [reference, below] = invocation.arguments as [string, string | undefined];
-  return withView(invocation, reference, async (view) => {
+  return withSnapshotView(invocation, reference, async (view) => {
     const range: KeyRange = { prefix: await resolvePrefix(view, below, options.prefix), signal };
     const isLong = options.long === true;
     const count =

@@ -4,7 +4,7 @@ import {
   listClusters,
   describeLoss,
   openStore,
-  parseName,
+  parseObjectName,
   planRepair,
   repair as repairStore,
   type RepairPlan,
@@ -44,29 +44,29 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
     'decrypt',
     async (store, ring) => {
       const clusters = await listClusters(store, ring);
-      const work = (from?: Store): Promise<Outcome> => repairUntilDone(store, ring, from, invocation);
+      const runRepair = (from?: Store): Promise<Outcome> => repairUntilDone(store, ring, from, invocation);
       const { from } = options;
       return {
         names: new Map(clusters.map(({ cluster, name }) => [cluster.id, name])),
         outcome:
           from === undefined
-            ? await work()
+            ? await runRepair()
             : await withStorage(
                 from,
                 { report, signal, retryTimeoutMs: options.retryTimeout },
-                async (storage) => work(await openStore(storage)),
+                async (storage) => runRepair(await openStore(storage)),
               ),
       };
     },
   );
   const { done, failed, planned, left } = outcome;
   for (const { step, error } of failed) report.warn(`${step.object}: ${describeError(error)}`);
-  const document = (step: RepairStep) => stepDocument(step, names);
+  const toStepDocument = (step: RepairStep) => stepDocument(step, names);
   report.answer(
     {
-      done: done.map(document),
-      failed: failed.map(({ step, error }) => ({ ...document(step), error: describeError(error) })),
-      planned: planned.map(document),
+      done: done.map(toStepDocument),
+      failed: failed.map(({ step, error }) => ({ ...toStepDocument(step), error: describeError(error) })),
+      planned: planned.map(toStepDocument),
       left,
     },
     () => formatRepairResult(outcome),
@@ -137,9 +137,9 @@ function formatStep(step: RepairStep): string {
     case 'make chunk':
       return `rebuild ${object}: ${formatCount(step.rebuild.found)} of ${plural(step.rebuild.rows.length, 'row')} are in other chunks`;
     case 'mark incomplete':
-      return `mark snapshot ${parseName(object).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
+      return `mark snapshot ${parseObjectName(object).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
     case 'mark whole':
-      return `mark snapshot ${parseName(object).id} as complete again`;
+      return `mark snapshot ${parseObjectName(object).id} as complete again`;
     case 'remove':
       return `delete ${object}: it is corrupt and not needed`;
   }

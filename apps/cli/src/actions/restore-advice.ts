@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { isKubernetes, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   type DataDirPlan,
   buildEtcdutlCommands,
@@ -7,7 +7,7 @@ import {
   KUBERNETES_BUMP,
   newClusterToken,
   restoreArguments,
-  restoreChoices,
+  resolveRestoreOptions,
   type RestoredTo,
   type StoredAlarm,
 } from '@etcd-kloset/restore';
@@ -79,7 +79,7 @@ export function nextSteps(
   plan: DataDirPlan,
   alarms: readonly StoredAlarm[],
 ): string[] {
-  const ofKubernetes = isKubernetes(summary);
+  const ofKubernetes = isKubernetesSnapshot(summary);
   const { name = 'default', initialCluster } = plan;
   const isApart = plan.walDir !== undefined && plan.walDir.within === undefined;
   const folders = [plan.dataDir, ...(isApart ? [plan.walDir] : [])];
@@ -139,7 +139,7 @@ export function commandsWithoutEtcdutl(
   const inImage = [
     tool,
     ...restoreArguments(
-      restoreChoices({ summary }, options),
+      resolveRestoreOptions({ summary }, options),
       `/restore/${path.basename(file)}`,
       `/restore/${path.basename(dataDir)}`,
       walDir && `/log/${path.basename(walDir)}`,
@@ -155,11 +155,11 @@ export function commandsWithoutEtcdutl(
     ...ownerKeyArguments(options),
     ...['--output', file],
   ];
-  const mountOf = (folder: string, place: string): string[] => [
+  const bindMountArguments = (folder: string, place: string): string[] => [
     '--mount',
     `type=bind,src=${folder},dst=${place},options=rbind:rw`,
   ];
-  const mounts = [...mountOf(parent, '/restore'), ...(walDir ? mountOf(path.dirname(walDir), '/log') : [])];
+  const mounts = [...bindMountArguments(parent, '/restore'), ...(walDir ? bindMountArguments(path.dirname(walDir), '/log') : [])];
   return [
     `Or run ${tool} from the etcd image on a control-plane host (see: crictl images | grep etcd)${
       isUpTo35 ? '; it must be 3.5.10 or later' : "; if the image lacks it, use etcd's own release image"
@@ -187,11 +187,11 @@ type BumpInvocation = Pick<Invocation<typeof restoreOptions>, 'sourceOf'> & { re
  * variables are meant for data directories, and must not change the file.
  */
 export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOptions {
-  const typed = <Name extends 'bumpRevision' | 'markCompacted'>(name: Name): BumpOptions[Name] | undefined =>
+  const readIfOnCommandLine = <Name extends 'bumpRevision' | 'markCompacted'>(name: Name): BumpOptions[Name] | undefined =>
     sourceOf(name) === 'command line' ? options[name] : undefined;
   return {
-    bumpRevision: typed('bumpRevision'),
-    markCompacted: typed('markCompacted'),
+    bumpRevision: readIfOnCommandLine('bumpRevision'),
+    markCompacted: readIfOnCommandLine('markCompacted'),
     highestRevision: options.highestRevision,
   };
 }
@@ -203,7 +203,7 @@ export function resolveFileBump(
 ): number {
   const asked = pickBumpOptions(invocation);
   const isAsked = asked.bumpRevision !== undefined || asked.markCompacted === true;
-  return isAsked ? restoreChoices(snapshot, asked).bumpRevision : 0;
+  return isAsked ? resolveRestoreOptions(snapshot, asked).bumpRevision : 0;
 }
 
 /** Formats the revision at which etcd starts from the restored file. */
@@ -227,7 +227,7 @@ export function nextStepsForFile(
   // `--bump-revision 0` also keeps the bump out of the suggested commands.
   const { bumpRevision: wanted, highestRevision } = options;
   const bumpRevision =
-    inFile > 0 ? 0 : restoreChoices(snapshot, { bumpRevision: wanted, highestRevision }).bumpRevision;
+    inFile > 0 ? 0 : resolveRestoreOptions(snapshot, { bumpRevision: wanted, highestRevision }).bumpRevision;
   const commands = buildEtcdutlCommands(snapshot, {
     file,
     token: newClusterToken(snapshot.summary.id),
@@ -257,7 +257,7 @@ export function stepsBeforeStart(
   { summary, below }: Pick<OpenedSnapshot, 'summary' | 'below'>,
   { dataDir: { path: dataDir } }: Pick<DataDirPlan, 'dataDir'>,
 ): string[] {
-  if (!isKubernetes(summary)) return [];
+  if (!isKubernetesSnapshot(summary)) return [];
   if (below !== undefined)
     return [
       'Stop the API servers that use these keys, if they still run. The shared etcd keeps serving the other tenants.',

@@ -6,7 +6,7 @@ import {
   findRevisionAtTime,
 } from '@etcd-kloset/catalog';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { isKubernetes } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot } from '@etcd-kloset/pipeline';
 import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
@@ -145,7 +145,7 @@ function findAroundTime(
             // Without a change log, only the Lease objects of Kubernetes date a revision.
             command: restoreCommand(
               after,
-              isKubernetes(after) ? ['--time', at.toISOString()] : ['--revision', 'N'],
+              isKubernetesSnapshot(after) ? ['--time', at.toISOString()] : ['--revision', 'N'],
               invocation,
             ),
           },

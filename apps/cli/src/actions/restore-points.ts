@@ -26,7 +26,7 @@ import { reportUnreadable } from './report-unreadable.ts';
 
 type ClusterCatalog = RestorePointCatalog & { readonly cluster: Cluster };
 
-export const restorePoints: Action<typeof restorePointsOptions> = async (invocation) => {
+export const listRestorePoints: Action<typeof restorePointsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { at, revision } = options;
   if (at !== undefined && revision !== undefined)
@@ -78,7 +78,7 @@ async function printChanges(
         ? null
         : { ...largestDeletion, revisionBefore: largestDeletion.revision - 1 },
   }));
-  const table = (): string =>
+  const formatRows = (): string =>
     formatTable(
       [
         { title: 'CLUSTER' },
@@ -98,7 +98,7 @@ async function printChanges(
         summary.id,
       ]),
     );
-  report.answer(document, () => (changes.length === 0 ? '' : table() + describeLargestDeletion(changes)));
+  report.answer(document, () => (changes.length === 0 ? '' : formatRows() + describeLargestDeletion(changes)));
 }
 
 /** Of several equally large deletions, the newest one is most likely the one that the user is looking for. */
@@ -112,7 +112,7 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
 }
 
 function printRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {
-  const table = (): string =>
+  const formatRows = (): string =>
     formatTable(
       [
         { title: 'CLUSTER' },
@@ -137,7 +137,7 @@ function printRanges(ranges: readonly RestorePoints[], { report }: RestorePoints
         range.snapshots.at(-1)!.id,
       ]),
     );
-  report.answer(ranges.map(rangeDocument), () => (ranges.length === 0 ? '' : table()));
+  report.answer(ranges.map(rangeDocument), () => (ranges.length === 0 ? '' : formatRows()));
 }
 
 function rangeDocument(range: RestorePoints) {

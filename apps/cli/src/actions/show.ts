@@ -13,7 +13,7 @@ import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { withStore } from '../store/with-store.ts';
 import { formatLabels } from './snapshots.ts';
 
-export const show: Action<typeof showOptions> = async (invocation) => {
+export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
   const { options, sourceOf, report, signal } = invocation;
   const [reference] = invocation.arguments as [string];
   // If an owner key is given, it is preferred, because only it can count the keys.
@@ -88,7 +88,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
     ].join('\n'),
     ...(summary.hashKV.length === 0 ? [] : [membersTable(summary)]),
     ...(summary.buckets.length === 0 ? [] : [bucketsTable(summary)]),
-    ...prefixSection(summary, counts),
+    ...formatKeyCountSection(summary, counts),
     ...(attachments.length === 0 ? [] : [attachmentsTable(summary)]),
     ...[...encryptionNotes(summary), ...warnings.map((warning) => `warning during the backup: ${warning}`)],
   ];
@@ -123,7 +123,7 @@ function bucketsTable({ buckets }: SnapshotSummary): string {
   );
 }
 
-function prefixSection({ encoding }: SnapshotSummary, counts: Counts): string[] {
+function formatKeyCountSection({ encoding }: SnapshotSummary, counts: Counts): string[] {
   if (encoding === 'opaque') return [];
   if (counts === undefined) return ['Give the owner key to also see the number of keys under each prefix.'];
   if (counts === 'frozen') {

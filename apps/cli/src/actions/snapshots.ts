@@ -12,7 +12,7 @@ import { reportUnreadable } from './report-unreadable.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { describeRevokedKey } from '@etcd-kloset/catalog';
 
-export const snapshots: Action<typeof snapshotsOptions> = async (invocation) => {
+export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocation) => {
   const { options, report } = invocation;
   if (options.sizes === true) {
     if (options.label.length === 0 && options.forgotten !== true) return stats(invocation);

@@ -1,5 +1,5 @@
 import { requireCluster } from '@etcd-kloset/kloset';
-import { storeSizes, type Sizes } from '@etcd-kloset/inspect';
+import { measureStoreSizes, type Sizes } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
 import { type statsOptions } from '../commands/stats.ts';
 import { formatBytes, formatCount, formatRatio } from '../output/format.ts';
@@ -11,7 +11,7 @@ export const stats: Action<typeof statsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { clusters, total, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
     await requireCluster(store, ring, options.cluster);
-    return storeSizes(store, ring, { cluster: options.cluster, signal });
+    return measureStoreSizes(store, ring, { cluster: options.cluster, signal });
   });
   // --json: with --sizes
   report.answer(

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type ClusterState } from '@etcd-kloset/catalog';
-import { metricsText, writeTextfile } from './status-textfile.ts';
+import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 
 const time = '2026-11-24T20:00:00.000Z';
 const now = new Date('2026-11-24T20:30:00.000Z');
@@ -20,7 +20,7 @@ const none = {
 
 describe('the file for node_exporter', () => {
   it('has a value for each cluster that has one, and says when it was written', () => {
-    const text = metricsText([well, none], 's3://b/etcd', { rpoMs: 7_200_000 }, now);
+    const text = formatPrometheusMetrics([well, none], 's3://b/etcd', { rpoMs: 7_200_000 }, now);
     const at = (cluster: string): string => `{cluster="${cluster}",store="s3://b/etcd"}`;
     const best = at('the \\"best\\"\\\\one');
     expect(text.split('\n').filter((line) => !line.startsWith('#'))).toEqual([

@@ -86,7 +86,7 @@ const METRICS: readonly Metric[] = [
 ];
 
 /** In Prometheus' text format. */
-export function metricsText(
+export function formatPrometheusMetrics(
   clusters: readonly ClusterState[],
   store: string,
   policy: HealthPolicy,
@@ -100,17 +100,17 @@ export function metricsText(
         `${name}{cluster=${quoteLabelValue(state.cluster)},store=${quoteLabelValue(store)}} ${Number(value)}`,
       ];
     });
-    return samples.length === 0 ? [] : [...familyHeader(name, help), ...samples];
+    return samples.length === 0 ? [] : [...formatMetricHeader(name, help), ...samples];
   });
   const written = 'kloset_status_timestamp_seconds';
   const own = [
-    ...familyHeader(written, 'When these metrics were written, in seconds since 1970.'),
+    ...formatMetricHeader(written, 'When these metrics were written, in seconds since 1970.'),
     `${written}{store=${quoteLabelValue(store)}} ${now.getTime() / 1000}`,
   ];
   return [...families.flat(), ...own, ''].join('\n');
 }
 
-function familyHeader(name: string, help: string): string[] {
+function formatMetricHeader(name: string, help: string): string[] {
   return [`# HELP ${name} ${help}`, `# TYPE ${name} gauge`];
 }
 

@@ -7,7 +7,7 @@ import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import { metricsText, writeTextfile } from './status-textfile.ts';
+import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 import { reportUnreadable } from './report-unreadable.ts';
 
 export const status: Action<typeof statusOptions> = async (invocation) => {
@@ -33,7 +33,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   if (textfile !== undefined) {
     if (!textfile.endsWith('.prom'))
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
-    await writeTextfile(textfile, metricsText(clusters, url, policy, now));
+    await writeTextfile(textfile, formatPrometheusMetrics(clusters, url, policy, now));
   }
   const hasUnreadable =
     reportUnreadable(
@@ -49,17 +49,17 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     if (isLate(state)) report.warn(describeLateBackup(state, maxAge));
   }
   // Monitoring scripts rely on the exit code: problems of etcd itself do not change it, and a failed drill only with --require-drill.
-  const fails = ({ code }: HealthProblem): boolean =>
+  const causesFailure = ({ code }: HealthProblem): boolean =>
     !code.startsWith('etcd.') && (code !== 'drill.failed' || requireDrill !== undefined);
   const ok =
-    clusters.length > 0 && !hasUnreadable && !clusters.some(({ health }) => health.problems.some(fails));
-  const seconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
+    clusters.length > 0 && !hasUnreadable && !clusters.some(({ health }) => health.problems.some(causesFailure));
+  const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
   report.answer(
     {
       ok,
-      maxAgeSeconds: seconds(maxAge),
-      maxDrillAgeSeconds: seconds(requireDrill),
-      maxBehindSeconds: seconds(maxLag),
+      maxAgeSeconds: toSeconds(maxAge),
+      maxDrillAgeSeconds: toSeconds(requireDrill),
+      maxBehindSeconds: toSeconds(maxLag),
       clusters: clusters.map((state) => clusterDocument(state, isLate(state), now)),
     },
     () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),

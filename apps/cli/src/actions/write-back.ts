@@ -32,7 +32,7 @@ import { plural } from '../output/format.ts';
 import { requireYes } from '../recover/confirmation.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
 import { findNewestSnapshot, openNamedSnapshot } from '../store/open-snapshot.ts';
-import { withView } from '../store/with-snapshot-view.ts';
+import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
 import { resumeCommand, undoCommand, formatApiServerAdvice } from '../write-back/suggested-commands.ts';
@@ -68,7 +68,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
   if (options.withLeases === true && options.makePermanent === true)
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
   const connection = await etcdConnection(invocation);
-  return withView(invocation, reference, async (then, reading, snapshot) => {
+  return withSnapshotView(invocation, reference, async (then, reading, snapshot) => {
     requireUsableSource(snapshot, invocation);
     limitYoungGeneration();
     const now = await viewCluster(connection, { signal });
@@ -77,13 +77,13 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       await requireSameCluster({ then, now, summary, endpoints: options.endpoints }, invocation);
       const choices = await resolveKeyArguments(words, options.prefix === true, [then, now], report.note);
       const pairs = await pairKeys(then, now, choices, signal);
-      const chunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
+      const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
       const prefixes = [...then.kubernetes, ...now.kubernetes];
       const isKubernetesKey = (key: string): boolean => prefixes.some((each) => key.startsWith(each));
-      const restoresLeased = (key: string): boolean =>
+      const shouldRestoreLeasedKey = (key: string): boolean =>
         options.withLeases === true || options.makePermanent === true || isKubernetesKey(key);
-      const all = await reading(chunks, () =>
-        planWriteBack(then, now, pairs, { ...options, restoresLeased, signal }),
+      const all = await reading(listNeededChunks, () =>
+        planWriteBack(then, now, pairs, { ...options, restoresLeased: shouldRestoreLeasedKey, signal }),
       );
       const wanted = { summary, revision: then.revision, keys: digestKeySelection(choices) };
       const begun =

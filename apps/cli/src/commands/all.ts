@@ -55,15 +55,15 @@ export const allCommands: readonly CommandDefinition[] = [
   restoreJob,
   unpin,
   stats,
-  alias('moments', moments),
-  alias('config check', configCheck),
-  alias('api-key', apiKey),
-  alias('definitions key', definitionsKey),
-  alias('definitions sign', definitionsSign),
+  defineDeprecatedAlias('moments', moments),
+  defineDeprecatedAlias('config check', configCheck),
+  defineDeprecatedAlias('api-key', apiKey),
+  defineDeprecatedAlias('definitions key', definitionsKey),
+  defineDeprecatedAlias('definitions sign', definitionsSign),
 ];
 
 /** Returns the exit code with which the given command line reports a failure. */
-export function failureCode([name]: readonly string[]): number {
+export function failureExitCode([name]: readonly string[]): number {
   return allCommands.find((each) => each.name === name)?.failure ?? 1;
 }
 
@@ -74,6 +74,6 @@ export const commandGroups: Readonly<Record<string, string>> = {
   services: 'set up the services: check their configuration, create API keys, sign cluster definitions',
 };
 
-function alias(name: string, command: CommandDefinition): CommandDefinition {
+function defineDeprecatedAlias(name: string, command: CommandDefinition): CommandDefinition {
   return { ...command, name, replacedBy: command.name };
 }

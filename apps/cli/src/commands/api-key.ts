@@ -1,4 +1,4 @@
-import { isPlainRelative } from '@etcd-kloset/platform/api-key';
+import { isCanonicalRelativePath } from '@etcd-kloset/platform/api-key';
 import { outputOptions } from '../options/groups.ts';
 import { confirmation, choice, list, required, value } from '../options/option.ts';
 import { parseLabel } from '../options/values.ts';
@@ -15,7 +15,7 @@ function parseKeyName(text: string): string {
 }
 
 function parseFolderName(text: string): string {
-  if (!isPlainRelative(text)) throw new Error('is not a relative path without ".."');
+  if (!isCanonicalRelativePath(text)) throw new Error('is not a relative path without ".."');
   return text;
 }
 
@@ -70,5 +70,5 @@ This command needs neither a store nor running services.`,
       line: 'services api-key --name payments --role admin --label team=payments --secrets-folder payments',
     },
   ],
-  load: async () => (await import('../actions/api-key.ts')).apiKey,
+  load: async () => (await import('../actions/api-key.ts')).runApiKeyCommand,
 });

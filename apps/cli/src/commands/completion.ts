@@ -12,5 +12,5 @@ export const completion = defineCommand({
     { what: 'zsh', line: 'completion zsh > "${fpath[1]}/_etcd-kloset"' },
     { what: 'fish', line: 'completion fish > ~/.config/fish/completions/etcd-kloset.fish' },
   ],
-  load: async () => (await import('../actions/completion.ts')).completion,
+  load: async () => (await import('../actions/completion.ts')).printCompletionScript,
 });

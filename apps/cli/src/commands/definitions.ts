@@ -21,7 +21,7 @@ This command needs neither a store nor running services.`,
   arguments: [],
   options: definitionsKeyOptions,
   examples: [{ what: 'once for all services', line: 'services signing-key --output signing.key' }],
-  load: async () => (await import('../actions/definitions.ts')).definitionsKey,
+  load: async () => (await import('../actions/definitions.ts')).generateDefinitionsKey,
 });
 
 export const definitionsSignOptions = {
@@ -48,5 +48,5 @@ it showed. Needs a writer key or the owner key. The exit code is 1 if the defini
       line: 'services sign --store /srv/backups/etcd --key-file writer.key --signing-key-file signing.key',
     },
   ],
-  load: async () => (await import('../actions/definitions.ts')).definitionsSign,
+  load: async () => (await import('../actions/definitions.ts')).signDefinitions,
 });

@@ -45,5 +45,5 @@ Kubernetes encrypted could not be decrypted.`,
       line: 'export latest -n shop --output shop --store /srv/backups/etcd --key-file me.key',
     },
   ],
-  load: async () => (await import('../actions/export.ts')).exportObjectsTo,
+  load: async () => (await import('../actions/export.ts')).exportToFolder,
 });

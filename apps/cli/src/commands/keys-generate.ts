@@ -22,5 +22,5 @@ export const keysGenerate = defineCommand({
   examples: [
     { what: 'generate a key pair for the Helm chart', line: 'keys generate --output ~/etcd-owner.key' },
   ],
-  load: async () => (await import('../actions/keys-generate.ts')).keysGenerate,
+  load: async () => (await import('../actions/keys-generate.ts')).generateOwnerKey,
 });

@@ -45,5 +45,5 @@ times; otherwise each is dated by the snapshots before and after it.`,
       line: 'log deployment/web -n shop --store /srv/backups/etcd --cluster prod --key-file me.key',
     },
   ],
-  load: async () => (await import('../actions/log.ts')).log,
+  load: async () => (await import('../actions/log.ts')).showKeyHistory,
 });

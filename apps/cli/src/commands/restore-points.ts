@@ -58,5 +58,5 @@ keys under the prefix changed, and the revision before the largest deletion; thi
       line: 'restore-points --store /srv/backups/etcd --cluster prod --key-file w.key',
     },
   ],
-  load: async () => (await import('../actions/restore-points.ts')).restorePoints,
+  load: async () => (await import('../actions/restore-points.ts')).listRestorePoints,
 });

@@ -28,5 +28,5 @@ export const show = defineCommand({
       line: 'show latest --store /srv/backups/etcd --cluster prod --key-file me.key',
     },
   ],
-  load: async () => (await import('../actions/show.ts')).show,
+  load: async () => (await import('../actions/show.ts')).showSnapshot,
 });

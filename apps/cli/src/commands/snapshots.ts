@@ -30,5 +30,5 @@ export const snapshots = defineCommand({
       line: 'snapshots --sizes --store /srv/backups/etcd --key-file w.key',
     },
   ],
-  load: async () => (await import('../actions/snapshots.ts')).snapshots,
+  load: async () => (await import('../actions/snapshots.ts')).printSnapshotList,
 });

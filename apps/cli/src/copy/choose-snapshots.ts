@@ -154,6 +154,6 @@ export async function sortLatestLast(
   }
   const latest = await findLatestSnapshot(clusterById(store, ring, cluster), ids, arrivals);
   if (latest?.doubt !== undefined) warn(latest.doubt);
-  const isMisdated = (id: string): boolean => latest !== undefined && id > latest.id;
-  return [...ids.filter(isMisdated), ...ids.filter((id) => !isMisdated(id))];
+  const isDatedAfterLatest = (id: string): boolean => latest !== undefined && id > latest.id;
+  return [...ids.filter(isDatedAfterLatest), ...ids.filter((id) => !isDatedAfterLatest(id))];
 }

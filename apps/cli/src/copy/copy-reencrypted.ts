@@ -128,11 +128,11 @@ function createPresenceCheck(
   ring: KeyRing,
 ): (clusterName: string, snapshot: string) => Promise<boolean> {
   const listed = new Map<string, Promise<ReadonlySet<string>>>();
-  const list = async (name: string): Promise<ReadonlySet<string>> =>
+  const listSnapshotIds = async (name: string): Promise<ReadonlySet<string>> =>
     new Set((await listCluster(clusterByName(to, ring, name))).snapshots);
   return async (clusterName, snapshot) => {
     let snapshots = listed.get(clusterName);
-    if (snapshots === undefined) listed.set(clusterName, (snapshots = list(clusterName)));
+    if (snapshots === undefined) listed.set(clusterName, (snapshots = listSnapshotIds(clusterName)));
     return (await snapshots).has(snapshot);
   };
 }

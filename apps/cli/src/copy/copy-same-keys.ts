@@ -2,7 +2,7 @@ import { type Store } from '@etcd-kloset/kloset';
 import {
   copyChangeLog,
   copyKeyFiles,
-  copyPlanned,
+  copyPlannedSnapshots,
   planCopy,
   type CopyPlan,
   type FailedCopy,
@@ -78,7 +78,7 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
       await copyChangeLogFor(plan);
       continue;
     }
-    const { copied, failed } = await copyPlanned(from, to, plan, { signal, warn: report.warn, onCopied });
+    const { copied, failed } = await copyPlannedSnapshots(from, to, plan, { signal, warn: report.warn, onCopied });
     record.all('copied', copied);
     record.failed(failed);
     await copyChangeLogFor(plan);

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import {
   clusterByName,
-  credentialRing,
+  createCredentialRing,
   issueWriterCredential,
-  newId,
+  newTimestampedId,
   openOwnerKeys,
   openStore,
   ownerRing,
@@ -18,7 +18,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { run } from '../run.ts';
+import { runCommandLine } from '../run.ts';
 
 interface Ended {
   readonly code: number;
@@ -45,7 +45,7 @@ async function kloset(...words: string[]): Promise<Ended> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const { signal } = new AbortController();
   const environment = { XDG_STATE_HOME: process.env['XDG_STATE_HOME'] };
-  const code = await run(words, { stdout, stderr, environment, signal });
+  const code = await runCommandLine(words, { stdout, stderr, environment, signal });
   return { code, stdout: String(stdout.read() ?? ''), stderr: String(stderr.read() ?? '') };
 }
 
@@ -213,8 +213,8 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const mine = clusterByName(store, ownerRing(bundle), from);
     const { summary, map, record } = await readSnapshot(mine, snapshot);
     const reach = { to: 'cluster', id: mine.id, name: as } as const;
-    const ring = credentialRing({ ...issueWriterCredential(bundle, from), reach });
-    const id = newId(new Date());
+    const ring = createCredentialRing({ ...issueWriterCredential(bundle, from), reach });
+    const id = newTimestampedId(new Date());
     const parts = encryptRecord(ring, mine.id, { ...summary, id, cluster: as }, map, record.needs);
     await storage.put(snapshotName(mine.id, id), parts);
     await storage.close();

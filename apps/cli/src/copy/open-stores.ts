@@ -15,7 +15,7 @@ import { type Invocation } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { remoteCacheFolder } from '../store/cache-folder.ts';
-import { openStoreOptions, requireStoreId } from '../store/store-identity.ts';
+import { buildStoreOpeningOptions, requireStoreId } from '../store/store-identity.ts';
 import { chooseKey, type GivenKeys, type KeyContext, openGivenKey } from '../store/given-keys.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { warnOncePerRecoveredObject } from '../store/with-store.ts';
@@ -34,7 +34,7 @@ export async function withSourceAndDestination<T>(
   return withStorage(options.from, use, async (source) => {
     const folder = remoteCacheFolder(source.url, options, environment);
     const from = await openStore(source, {
-      ...openStoreOptions(source, { storeId: options.storeId, environment, report }),
+      ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
       cache: folder === undefined ? undefined : { folder, warn: report.warn },
       onRecovered: warnOncePerRecoveredObject(report),
     });
@@ -46,7 +46,7 @@ export async function withSourceAndDestination<T>(
         }
         const to = await openStore(
           target,
-          openStoreOptions(target, { storeId: options.toStoreId, environment, report }),
+          buildStoreOpeningOptions(target, { storeId: options.toStoreId, environment, report }),
         );
         second.isOpen = true;
         requireStoreId(to, options.toStoreId);
@@ -132,8 +132,8 @@ export async function openCopyKeys(
 async function isSameLocation(one: Storage, other: Storage): Promise<boolean> {
   if (one.url === other.url) return true;
   if ([one, other].every(({ url }) => url.startsWith('file:'))) return isSameFolder(one.url, other.url);
-  const place = bucketLocation(one.url);
-  if (place !== bucketLocation(other.url) || !(await haveSameModificationTimes(one, other))) return false;
+  const place = parseBucketLocation(one.url);
+  if (place !== parseBucketLocation(other.url) || !(await haveSameModificationTimes(one, other))) return false;
   return place !== undefined || probeAppearsInBoth(one, other);
 }
 
@@ -145,7 +145,7 @@ async function isSameFolder(one: string, other: string): Promise<boolean> {
 /**
  * Returns the server or account, bucket and prefix of a URL. The other parameters do not affect the location.
  */
-function bucketLocation(url: string): string | undefined {
+function parseBucketLocation(url: string): string | undefined {
   const { protocol, host, pathname, searchParams } = new URL(url);
   if (protocol !== 's3:' && protocol !== 'azblob:') return undefined;
   const endpoint = searchParams.get('endpoint');

@@ -75,7 +75,7 @@ interface Extra {
 export function value<T = string>(
   placeholder: string,
   about: string,
-  parse: (text: string) => T = asText as (text: string) => T,
+  parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
   extra: Extra = {},
 ): Option<T | undefined> {
   return { ...buildCommonFields(about, extra), kind: 'value', placeholder, parse, fallback: undefined };
@@ -98,7 +98,7 @@ export function choice<const T extends string>(
 export function list<T = string>(
   placeholder: string,
   about: string,
-  parse: (text: string) => T = asText as (text: string) => T,
+  parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
   { commas = false, ...extra }: Extra & { readonly commas?: boolean } = {},
 ): Option<readonly T[]> {
   return { ...buildCommonFields(about, extra), kind: 'list', placeholder, parse, commas, fallback: [] };
@@ -106,7 +106,7 @@ export function list<T = string>(
 
 /** `--name`, `--no-name`, `--name=true` or `--name=false`. Undefined when it is not given at all. */
 export function flag(about: string, extra: Extra = {}): Option<boolean | undefined> {
-  return { ...buildCommonFields(about, extra), kind: 'flag', parse: asBoolean, fallback: undefined };
+  return { ...buildCommonFields(about, extra), kind: 'flag', parse: parseBoolean, fallback: undefined };
 }
 
 /** A flag that confirms a risky action. It is never read from the environment. */
@@ -166,12 +166,12 @@ function buildCommonFields(
   };
 }
 
-function asText(text: string): string {
+function parseNonEmptyText(text: string): string {
   if (text === '') throw new Error('is empty');
   return text;
 }
 
-function asBoolean(text: string): boolean {
+function parseBoolean(text: string): boolean {
   if (/^(1|t|true|yes|on)$/i.test(text)) return true;
   if (/^(0|f|false|no|off)$/i.test(text)) return false;
   throw new Error('is neither true nor false');

@@ -49,24 +49,24 @@ function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): F
   if (raw === undefined) return undefined;
   const source = 'command line';
   if (option.kind === 'flag') return { value: raw as boolean, source };
-  const read = (text: string): unknown => parse(option, text, flagName(name));
+  const read = (text: string): unknown => parseOptionValue(option, text, flagName(name));
   if (option.kind === 'value') return { value: read(raw as string), source };
   const texts = raw as readonly string[];
-  return { value: (option.commas ? texts.flatMap((text) => split(text, option)) : texts).map(read), source };
+  return { value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(read), source };
 }
 
 function fromEnvironment(name: string, option: Option<unknown>, environment: Environment): Found {
   for (const variable of variableNames(name, option)) {
     const text = withoutLineEnding(environment[variable] ?? '');
     if (text === '') continue;
-    const read = (each: string): unknown => parse(option, each, variable);
-    const value = option.kind === 'list' ? split(text, option).map(read) : read(text);
+    const read = (each: string): unknown => parseOptionValue(option, each, variable);
+    const value = option.kind === 'list' ? splitListValue(text, option).map(read) : read(text);
     return { value, source: 'environment' };
   }
   return undefined;
 }
 
-function parse(option: Option<unknown>, text: string, what: string): unknown {
+function parseOptionValue(option: Option<unknown>, text: string, what: string): unknown {
   try {
     return option.parse(text);
   } catch (error) {
@@ -76,7 +76,7 @@ function parse(option: Option<unknown>, text: string, what: string): unknown {
   }
 }
 
-function split(text: string, { commas }: Option<unknown>): string[] {
+function splitListValue(text: string, { commas }: Option<unknown>): string[] {
   return text
     .split(commas ? /[\s,;]+/ : ',')
     .map((part) => part.trim())

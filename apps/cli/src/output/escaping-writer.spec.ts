@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import { run } from '../run.ts';
+import { runCommandLine } from '../run.ts';
 import { createSafeWriter } from './escaping-writer.ts';
 
 /**
@@ -11,7 +11,7 @@ const ESCAPED = 'x\\u001b[2J\\u009b31m\\u007f\\u202e\\u2066\\udb40\\udc41y';
 
 async function said(...words: string[]): Promise<string> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
-  await run(words, { stdout, stderr, environment: {}, signal: new AbortController().signal });
+  await runCommandLine(words, { stdout, stderr, environment: {}, signal: new AbortController().signal });
   return String(stdout.read() ?? '') + String(stderr.read() ?? '');
 }
 

@@ -117,9 +117,9 @@ it('uses the singular for one object', () => {
 describe('Rate', () => {
   it('is averaged over the last few seconds only', () => {
     const rate = new Rate();
-    expect(rate.add(0, 0)).toBeUndefined();
-    expect(rate.add(1000, 100)).toBe(100);
-    for (let second = 2; second <= 10; second++) rate.add(second * 1000, 100 + (second - 1) * 1000);
-    expect(rate.add(11_000, 10_100)).toBe(1000);
+    expect(rate.addSample(0, 0)).toBeUndefined();
+    expect(rate.addSample(1000, 100)).toBe(100);
+    for (let second = 2; second <= 10; second++) rate.addSample(second * 1000, 100 + (second - 1) * 1000);
+    expect(rate.addSample(11_000, 10_100)).toBe(1000);
   });
 });

@@ -42,7 +42,7 @@ export function createLineDisplay(
         rate = new Rate();
         shownAt = at;
       }
-      const { text } = describeProgress(progress, rate.add(at, progress.bytes));
+      const { text } = describeProgress(progress, rate.addSample(at, progress.bytes));
       unshown = text;
       if (at - shownAt < EVERY_MS) return;
       shownAt = at;
@@ -81,7 +81,7 @@ export async function createBarDisplay(
         stage = now.stage;
         rate = new Rate();
       }
-      const perSecond = rate.add(at, now.bytes);
+      const perSecond = rate.addSample(at, now.bytes);
       if (!isNew && at - shownAt < REFRESH_MS) return;
       shownAt = at;
       const shown = describeProgress(now, perSecond);
@@ -196,7 +196,7 @@ export class Rate {
   readonly #samples: { readonly at: number; readonly bytes: number }[] = [];
 
   /** @param at the time in milliseconds; @param bytes the total processed so far */
-  add(at: number, bytes: number): number | undefined {
+  addSample(at: number, bytes: number): number | undefined {
     const samples = this.#samples;
     samples.push({ at, bytes });
     while (samples.length > 2 && at - samples[1]!.at >= WINDOW_MS) samples.shift();

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
-import { newReport, type Report } from './report.ts';
+import { createReporter, type Report } from './report.ts';
 
 /** Returns what a report wrote to each stream. */
 async function written(options: { json?: boolean; quiet?: boolean }, use: (report: Report) => void) {
   const stdout = new PassThrough();
   const stderr = new PassThrough();
-  const report = await newReport({ stdout, stderr, json: false, quiet: false, ...options });
+  const report = await createReporter({ stdout, stderr, json: false, quiet: false, ...options });
   use(report);
   report.end();
   const textOf = (stream: PassThrough): string => (stream.read() as Buffer | null)?.toString() ?? '';

@@ -60,17 +60,17 @@ interface ReportOptions {
   readonly quiet: boolean;
 }
 
-export async function newReport({ stdout, stderr, json, quiet }: ReportOptions): Promise<Report> {
+export async function createReporter({ stdout, stderr, json, quiet }: ReportOptions): Promise<Report> {
   const [answers, words] = [createSafeWriter(stdout), createSafeWriter(stderr)];
-  const line = (text: string): void => {
+  const writeLine = (text: string): void => {
     words.write(`${text}\n`);
   };
-  const display = quiet ? undefined : await createProgressDisplay(stderr, line);
-  const say = (text: string): void => {
+  const display = quiet ? undefined : await createProgressDisplay(stderr, writeLine);
+  const printMessage = (text: string): void => {
     display?.clear();
-    line(text);
+    writeLine(text);
   };
-  const print = (document: unknown, text: string): void => {
+  const printResult = (document: unknown, text: string): void => {
     display?.end();
     if (json) answers.write(`${JSON.stringify(document)}\n`);
     else if (text !== '') answers.write(`${text}\n`);
@@ -79,17 +79,17 @@ export async function newReport({ stdout, stderr, json, quiet }: ReportOptions):
     json,
     isTerminal: stdout.isTTY === true,
     note: (sentence) => {
-      if (!quiet) say(indentContinuationLines(sentence));
+      if (!quiet) printMessage(indentContinuationLines(sentence));
     },
-    warn: (sentence) => say(`warning: ${indentContinuationLines(sentence)}`),
-    explain: say,
+    warn: (sentence) => printMessage(`warning: ${indentContinuationLines(sentence)}`),
+    explain: printMessage,
     warnLoudly: (sentences) => {
       const bar = '*'.repeat(78);
-      say([bar, ...sentences.map((sentence) => `*** ${sentence}`), bar].join('\n'));
+      printMessage([bar, ...sentences.map((sentence) => `*** ${sentence}`), bar].join('\n'));
     },
     progress: (progress) => display?.show(progress),
-    answer: (document, text, brief = text) => print(document, json ? '' : quiet ? brief() : text()),
-    done: (document, text) => print(document, json || quiet ? '' : text()),
+    answer: (document, text, brief = text) => printResult(document, json ? '' : quiet ? brief() : text()),
+    done: (document, text) => printResult(document, json || quiet ? '' : text()),
     async list(blocks, { document, text, head }) {
       let count = 0;
       for await (const block of blocks) {

@@ -11,7 +11,7 @@ export function formatTable(columns: readonly Column[], rows: readonly (readonly
   const widths = columns.map(({ title }, at) =>
     Math.max(displayWidth(title), ...rows.map((row) => displayWidth(toSingleLine(row[at] ?? '')))),
   );
-  const line = (cells: readonly string[]): string =>
+  const formatRow = (cells: readonly string[]): string =>
     columns
       .map(({ right = false }, at) => {
         const cell = toSingleLine(cells[at] ?? '');
@@ -20,7 +20,7 @@ export function formatTable(columns: readonly Column[], rows: readonly (readonly
       })
       .join('  ')
       .trimEnd();
-  return [line(columns.map(({ title }) => title)), ...rows.map(line)].join('\n');
+  return [formatRow(columns.map(({ title }) => title)), ...rows.map(formatRow)].join('\n');
 }
 
 /** Formats name-value pairs, one per line. Pairs without a value are omitted. */

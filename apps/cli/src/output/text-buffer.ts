@@ -32,7 +32,7 @@ export class TextBuffer {
     this.#characters = 0;
   }
 
-  *pieces(): Generator<string> {
+  *readPieces(): Generator<string> {
     let at = 0;
     for (const size of this.#pieces) {
       const piece = Buffer.allocUnsafe(size);

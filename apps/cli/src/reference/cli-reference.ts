@@ -45,9 +45,9 @@ export function renderCliReference(outputs: JsonOutputs): string {
   const thaw = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
   return [
     INTRODUCTION,
-    table(
+    markdownTable(
       ['Command', 'Purpose'],
-      shownCommands.map(({ name, about }) => [link(code(name), name), about]),
+      shownCommands.map(({ name, about }) => [headingLink(inlineCode(name), name), about]),
     ),
     ...Object.entries(sections).flatMap(([title, commands]) => [
       `## ${title}`,
@@ -60,7 +60,7 @@ export function renderCliReference(outputs: JsonOutputs): string {
     ]),
     VARIABLES,
     '## Exit codes',
-    table(['Code', 'Meaning'], EXIT_CODES),
+    markdownTable(['Code', 'Meaning'], EXIT_CODES),
     JSON_RULES,
     'Commands that read from cold storage describe the retrieval with this type:',
     codeBlock('ts', `type Thaw = ${formatShape(thaw)};`),
@@ -94,17 +94,17 @@ function renderCommand(
     Map.groupBy(visible.filter(isShared), ([, { group }]) => group),
     ([group, options]) => {
       const isWhole = options.length === [...shared.values()].filter((each) => each.group === group).length;
-      const some = isWhole ? '' : ` (${options.map(([key]) => code(flagName(key))).join(', ')})`;
-      return `${link(group!, groupHeading(group))}${some}`;
+      const some = isWhole ? '' : ` (${options.map(([key]) => inlineCode(flagName(key))).join(', ')})`;
+      return `${headingLink(group!, groupHeading(group))}${some}`;
     },
   );
   return [
     `### ${command.name}`,
-    code([PROGRAM, command.name, ...command.arguments.map(({ name }) => name), '[options]'].join(' ')),
+    inlineCode([PROGRAM, command.name, ...command.arguments.map(({ name }) => name), '[options]'].join(' ')),
     escapeMarkdown(describeCommand(command)),
     ...(command.arguments.length === 0
       ? []
-      : [command.arguments.map(({ name, about }) => `- ${code(name)}: ${escapeMarkdown(about)}`).join('\n')]),
+      : [command.arguments.map(({ name, about }) => `- ${inlineCode(name)}: ${escapeMarkdown(about)}`).join('\n')]),
     ...(own.length === 0 ? [] : [optionTable(own)]),
     ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
     codeBlock('sh', formatExamples(command, '')),
@@ -127,15 +127,15 @@ function renderOutputs(command: string, outputs: readonly JsonOutput[]): string 
 }
 
 function optionTable(options: readonly NamedOption[]): string {
-  return table(
+  return markdownTable(
     ['Option', 'Description', 'Variable'],
     options.map(([key, option]) => {
       const { letter, placeholder, commandLineOnly, alsoEnv } = option;
-      const flag = code([flagName(key), placeholder ?? []].flat().join(' '));
+      const flag = inlineCode([flagName(key), placeholder ?? []].flat().join(' '));
       return [
-        letter === undefined ? flag : `${code(`-${letter}`)}, ${flag}`,
+        letter === undefined ? flag : `${inlineCode(`-${letter}`)}, ${flag}`,
         escapeMarkdown(describeOption({ ...option, alsoEnv: [] })),
-        commandLineOnly ? '' : [variableName(key), ...alsoEnv].map(code).join(', '),
+        commandLineOnly ? '' : [variableName(key), ...alsoEnv].map(inlineCode).join(', '),
       ];
     }),
   );
@@ -143,7 +143,7 @@ function optionTable(options: readonly NamedOption[]): string {
 
 function renderFormerNames(): string[] {
   const commands = allCommands.flatMap(({ name, replacedBy }) =>
-    replacedBy === undefined ? [] : [[code(name), code(replacedBy)]],
+    replacedBy === undefined ? [] : [[inlineCode(name), inlineCode(replacedBy)]],
   );
   const uses = shownCommands.flatMap(({ name, options }) =>
     Object.entries(options).flatMap(([key, { aliases, hidden }]) => [
@@ -157,19 +157,19 @@ function renderFormerNames(): string[] {
   const options = Array.from(
     Map.groupBy(uses, ({ former, current }) => `${former} ${current}`).values(),
     (same) => [
-      code(flagName(same[0]!.former)) +
+      inlineCode(flagName(same[0]!.former)) +
         (same.length > 2 ? '' : ` (${same.map(({ command }) => command).join(', ')})`),
-      code(flagName(same[0]!.current)),
+      inlineCode(flagName(same[0]!.current)),
     ],
   );
   return [
     '## Former names',
     'These names and their environment variables keep working, but the help no longer lists them.',
-    table(['Former name', 'Current name'], [...commands, ...options]),
+    markdownTable(['Former name', 'Current name'], [...commands, ...options]),
   ];
 }
 
-function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
+function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   return [header, header.map(() => '---'), ...rows]
     .map((cells) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
     .join('\n');
@@ -180,11 +180,11 @@ function escapeMarkdown(text: string): string {
   return text.replace(/`[^`]*`|[\\*<[]/g, (match) => (match.startsWith('`') ? match : `\\${match}`));
 }
 
-function link(text: string, heading: string): string {
+function headingLink(text: string, heading: string): string {
   return `[${text}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
 }
 
-function code(text: string): string {
+function inlineCode(text: string): string {
   return `\`${text}\``;
 }
 

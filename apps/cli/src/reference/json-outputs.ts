@@ -10,7 +10,7 @@
  */
 import path from 'node:path';
 import ts from 'typescript';
-import { addType, emptyShape, type JsonShape } from './json-shape.ts';
+import { mergeTypeIntoShape, emptyShape, type JsonShape } from './json-shape.ts';
 
 export interface JsonOutput {
   /** When the command prints this document, if it can print several. */
@@ -26,10 +26,10 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
   const outputs = new Map<string, JsonOutput[]>();
   for (const file of program.getSourceFiles()) {
     if (path.dirname(file.fileName) !== path.join(source, 'commands')) continue;
-    for (const definition of descendants(file).filter(ts.isObjectLiteralExpression)) {
+    for (const definition of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
       const [name, load] = [findProperty(definition, 'name'), findProperty(definition, 'load')];
       if (name === undefined || load === undefined || !ts.isStringLiteral(name)) continue;
-      outputs.set(name.text, collectOutputs(findReachable(load, checker, source), checker));
+      outputs.set(name.text, collectOutputs(findReachableNodes(load, checker, source), checker));
     }
   }
   return outputs;
@@ -56,9 +56,9 @@ function createProgram(root: string, entry: string): ts.Program {
   return ts.createProgram([entry], options, host);
 }
 
-function descendants(node: ts.Node, found: ts.Node[] = []): ts.Node[] {
+function listDescendants(node: ts.Node, found: ts.Node[] = []): ts.Node[] {
   found.push(node);
-  node.forEachChild((child) => void descendants(child, found));
+  node.forEachChild((child) => void listDescendants(child, found));
   return found;
 }
 
@@ -67,11 +67,11 @@ function findProperty({ properties }: ts.ObjectLiteralExpression, name: string):
 }
 
 /** Returns all nodes of `start` and of the top-level functions and variables below `folder` that it refers to. */
-function findReachable(start: ts.Node, checker: ts.TypeChecker, folder: string): ts.Node[] {
+function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folder: string): ts.Node[] {
   const declarations = new Set([start]);
   const reachable: ts.Node[] = [];
   for (const declaration of declarations) {
-    const nodes = descendants(declaration);
+    const nodes = listDescendants(declaration);
     reachable.push(...nodes);
     for (const symbol of findReferences(nodes, checker)) {
       const target = (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
@@ -113,7 +113,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
   const tagged: (readonly [at: string, node: ts.Node])[] = [];
   const add = (shape: JsonShape, node: ts.Node, type = checker.getTypeAtLocation(node)): JsonShape => {
     try {
-      addType(shape, type, checker);
+      mergeTypeIntoShape(shape, type, checker);
       return shape;
     } catch (cause) {
       throw new Error(
@@ -138,7 +138,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
       if (document === undefined) continue;
       if (findProperty(node, 'subject') !== undefined) add(thawFields, document);
       else if (findProperty(node, 'text') !== undefined)
-        add(shapeAt(streamed, '[]'), document, returnType(document));
+        add(findShapeAtPath(streamed, '[]'), document, returnType(document));
     } else if (ts.isFunctionDeclaration(node)) {
       const at = /@json (\S+)/.exec(leadingComments(node))?.[1];
       if (at !== undefined) tagged.push([at, node]);
@@ -146,7 +146,7 @@ function collectOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): Jso
   }
   // A document is added before its parts.
   for (const [at, node] of tagged.sort(([a], [b]) => a.length - b.length))
-    add(shapeAt(streamed, at), node, returnType(node));
+    add(findShapeAtPath(streamed, at), node, returnType(node));
   for (const [marker, extra] of [
     ['thaw', thawFields],
     ['plan', planFields],
@@ -168,7 +168,7 @@ function leadingComments(node: ts.Node): string {
 }
 
 /** Returns the part of a document that a `@json` tag describes: `.` for the document, `[]` or `.field[]` for array items. */
-function shapeAt(document: JsonShape, at: string): JsonShape {
+function findShapeAtPath(document: JsonShape, at: string): JsonShape {
   if (at === '.') return document;
   if (at === '[]') return (document.items ??= emptyShape());
   const items = emptyShape();

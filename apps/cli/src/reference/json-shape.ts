@@ -24,18 +24,18 @@ export function emptyShape(): JsonShape {
 }
 
 /** Adds the JSON form of a type to a shape. @throws Error if the type checker could not resolve the type */
-export function addType(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
+export function mergeTypeIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
   const scalar = describeScalar(type, checker);
   if (scalar !== undefined) {
     shape.scalars.add(scalar);
   } else if (type.isUnion()) {
-    for (const member of type.types) addType(shape, member, checker);
+    for (const member of type.types) mergeTypeIntoShape(shape, member, checker);
   } else if (checker.isArrayLikeType(type) && type.getNumberIndexType() !== undefined) {
-    addType((shape.items ??= emptyShape()), type.getNumberIndexType()!, checker);
+    mergeTypeIntoShape((shape.items ??= emptyShape()), type.getNumberIndexType()!, checker);
   } else if (type.getStringIndexType() !== undefined) {
-    addType((shape.values ??= emptyShape()), type.getStringIndexType()!, checker);
+    mergeTypeIntoShape((shape.values ??= emptyShape()), type.getStringIndexType()!, checker);
   } else if (!(type.flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never))) {
-    addObject(shape, type, checker);
+    mergeObjectIntoShape(shape, type, checker);
   }
 }
 
@@ -54,7 +54,7 @@ function describeScalar(type: ts.Type, checker: ts.TypeChecker): string | undefi
 }
 
 /** A field is optional unless every object that is merged into the shape has it. */
-function addObject(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
+function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
   const isFirst = shape.fields === undefined;
   const fields = (shape.fields ??= new Map<string, JsonField>());
   const present = new Set<string>();
@@ -69,7 +69,7 @@ function addObject(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): vo
     const field = fields.get(property.name) ?? { shape: emptyShape(), isOptional: !isFirst };
     fields.set(property.name, field);
     if (undefinedCount === 0) present.add(property.name);
-    addType(field.shape, value, checker);
+    mergeTypeIntoShape(field.shape, value, checker);
   }
   for (const [name, field] of fields) field.isOptional ||= !present.has(name);
 }
@@ -88,13 +88,13 @@ export function listFieldPaths({ fields, items, values }: JsonShape, at = ''): s
 
 /** Formats a shape as a TypeScript type. Everything is sorted, so that reordering the code does not change it. */
 export function formatShape(shape: JsonShape): string {
-  return formatAlternatives(shape).join(' | ') || 'never';
+  return formatUnionMembers(shape).join(' | ') || 'never';
 }
 
-function formatAlternatives({ scalars, fields, items, values }: JsonShape): string[] {
+function formatUnionMembers({ scalars, fields, items, values }: JsonShape): string[] {
   if (scalars.has('unknown')) return ['unknown'];
   const isOpenEnded = scalars.size > MAX_LITERALS;
-  const isCovered = (scalar: string): boolean =>
+  const isCoveredByWiderType = (scalar: string): boolean =>
     scalar === 'null' ||
     (scalar.startsWith('"') && scalars.has('string')) ||
     (/^\d/.test(scalar) && scalars.has('number'));
@@ -107,7 +107,7 @@ function formatAlternatives({ scalars, fields, items, values }: JsonShape): stri
   return [
     ...new Set(
       [...scalars]
-        .filter((scalar) => !isCovered(scalar))
+        .filter((scalar) => !isCoveredByWiderType(scalar))
         .map((scalar) => (isOpenEnded && scalar.startsWith('"') ? 'string' : scalar))
         .sort(),
     ),

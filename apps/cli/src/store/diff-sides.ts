@@ -71,7 +71,7 @@ async function openSides(
 ): Promise<ExitCode> {
   if (side === undefined) return work([]);
   const { is, name: reference, ...moment } = side;
-  const goOn = (opened: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
+  const openRemainingSides = (opened: Omit<OpenedSide, 'is'>): Promise<ExitCode> =>
     openSides(invocation, others, store, (more) => work([{ is, ...opened }, ...more]));
   if (is === 'snapshot') {
     const { cluster } = invocation.options;
@@ -82,12 +82,12 @@ async function openSides(
       invocation,
     );
     return viewNamedSnapshot(invocation, { ...store!, ...at }, (view, reading, snapshot) =>
-      goOn({ view, reading, snapshot }),
+      openRemainingSides({ view, reading, snapshot }),
     );
   }
   const view = await openView(invocation, side);
   try {
-    return await goOn({ view, reading: (_, read) => read() });
+    return await openRemainingSides({ view, reading: (_, read) => read() });
   } finally {
     await view.close();
   }

@@ -176,10 +176,10 @@ export async function readOwnerSecrets({
       (option) => given[option].length > 0 && sourceOf(option) === source,
     ),
   );
-  const filesOf = (option: 'identityFile' | 'passphraseFile'): readonly string[] =>
+  const listGivenFiles = (option: 'identityFile' | 'passphraseFile'): readonly string[] =>
     sourceOf(option) === wanted ? given[option] : [];
   const secrets = await readOwnerFiles(
-    { identityFiles: filesOf('identityFile'), passphraseFiles: filesOf('passphraseFile') },
+    { identityFiles: listGivenFiles('identityFile'), passphraseFiles: listGivenFiles('passphraseFile') },
     report.warn,
   );
   if (secrets.identities.length + secrets.passphrases.length === 0) {

@@ -1,5 +1,5 @@
 import { describeError } from '@etcd-kloset/errors';
-import { requireWantedLock, verifyLock } from '@etcd-kloset/kloset';
+import { requireRequestedLocksEnforced, testLockEnforcement } from '@etcd-kloset/kloset';
 import { isStorageError, type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
 import { plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -29,9 +29,9 @@ export async function testObjectLocks(
     isNew,
   }: { readonly report: Report; readonly signal: AbortSignal; readonly isNew: boolean },
 ): Promise<LocksDocument> {
-  const found = await lockReport(storage, signal, isNew);
+  const found = await inspectObjectLocks(storage, signal, isNew);
   if (found === undefined) return null;
-  if (isNew) requireWantedLock(storage, found);
+  if (isNew) requireRequestedLocksEnforced(storage, found);
   const wanted = storage.lock?.wanted;
   const { enforced, byDefault, enabled, versioned, reason } = found;
   if (enforced === false && wanted !== undefined) {
@@ -53,13 +53,13 @@ export async function testObjectLocks(
 /**
  * For an existing store, a failure to inspect the locks is only reported, so that it does not fail `check`.
  */
-async function lockReport(
+async function inspectObjectLocks(
   storage: Storage,
   signal: AbortSignal,
   isNew: boolean,
 ): Promise<LockReport | undefined> {
   try {
-    return await verifyLock(storage, signal);
+    return await testLockEnforcement(storage, signal);
   } catch (error) {
     if (isNew || !isStorageError(error)) throw error;
     const reason = describeError(error);

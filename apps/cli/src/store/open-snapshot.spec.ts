@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
   clusterByName,
-  newId,
+  newTimestampedId,
   encryptRecord,
   snapshotName,
   type Cluster,
@@ -31,7 +31,7 @@ async function record(minute: number, changes: Partial<SnapshotSummary>): Promis
   const time = new Date(Date.UTC(2026, 10, 24, 19, minute));
   const summary: SnapshotSummary = {
     format: 1,
-    id: newId(time),
+    id: newTimestampedId(time),
     cluster: 'prod',
     time: time.toISOString(),
     source: 'cluster',

@@ -26,7 +26,7 @@ interface Expected {
  * backup copy of that file is accepted only if it has the id given with `--store-id`, or an id seen at this
  * URL before.
  */
-export function openStoreOptions(
+export function buildStoreOpeningOptions(
   { url }: Pick<Storage, 'url'>,
   {
     storeId,
@@ -131,7 +131,7 @@ interface KnownStores {
 export function openKnownStores(environment: Environment): KnownStores {
   const folder = userFolder('state', environment);
   const file = folder && path.join(folder, 'known-stores');
-  const at = async (address: string): Promise<readonly string[]> => {
+  const findIdsAtAddress = async (address: string): Promise<readonly string[]> => {
     if (file === undefined) return [];
     const text = await readFile(file, 'utf8').catch(() => '');
     const place = normalizeLocation(address, environment);
@@ -141,12 +141,12 @@ export function openKnownStores(environment: Environment): KnownStores {
     });
   };
   return {
-    at,
+    at: findIdsAtAddress,
     async add(address, id) {
-      if (file === undefined || (await at(address)).includes(id)) return;
+      if (file === undefined || (await findIdsAtAddress(address)).includes(id)) return;
       try {
         const owner = await makeFolderForOwner(path.dirname(file), 0o700);
-        if (owner !== undefined) await createFileFor(file, owner);
+        if (owner !== undefined) await createFileWithOwner(file, owner);
         // A single write keeps lines of concurrent processes from interleaving.
         await appendFile(file, `${id} ${normalizeLocation(address, environment)}\n`, { mode: 0o600 });
       } catch {
@@ -160,7 +160,7 @@ export function openKnownStores(environment: Environment): KnownStores {
  * Creates the file for the owner of its folder. `sudo` may keep the user's home, and that user could not
  * write to a file of root.
  */
-async function createFileFor(file: string, owner: Owner): Promise<void> {
+async function createFileWithOwner(file: string, owner: Owner): Promise<void> {
   const made = await open(file, 'ax', 0o600).catch(() => undefined);
   if (made === undefined) return;
   try {

@@ -37,7 +37,7 @@ class EarlyExit extends Error {
  *
  * @param reference `latest`, an id or an id prefix
  */
-export async function withView(
+export async function withSnapshotView(
   invocation: LookInvocation,
   reference: string,
   work: ViewHandler,
@@ -108,8 +108,8 @@ export function createThawingReader(
     } catch (error) {
       if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     }
-    const plan = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
-    const exitCode = await thawIfNeeded({ ...what, storage: cluster.store.storage, plan }, invocation);
+    const planRetrieval = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
+    const exitCode = await thawIfNeeded({ ...what, storage: cluster.store.storage, plan: planRetrieval }, invocation);
     if (exitCode !== undefined) throw new EarlyExit(exitCode);
     return read();
   };

@@ -1,5 +1,5 @@
 import {
-  createRetrying,
+  createRetryRunner,
   openStorage,
   type RetryPolicy,
   describeEndpointOverride,
@@ -24,14 +24,14 @@ export async function withStorage<T>(
   use: StorageOptions,
   work: (storage: Storage) => Promise<T>,
 ): Promise<T> {
-  return whileStorageOpens(url, use, async (opening) => work(await opening));
+  return withOpeningStorage(url, use, async (opening) => work(await opening));
 }
 
 /**
  * Like `withStorage`, but starts `work` while the connection to a possibly distant server is still being set
  * up.
  */
-export async function whileStorageOpens<T>(
+export async function withOpeningStorage<T>(
   url: string,
   { report, signal, create = false, retryTimeoutMs }: StorageOptions,
   work: (opening: Promise<Storage>) => Promise<T>,
@@ -46,7 +46,7 @@ export async function whileStorageOpens<T>(
   const ended = new AbortController();
   const whileWanted: RetryPolicy = { ...policy, signal: AbortSignal.any([signal, ended.signal]) };
   // Opening is retried too, because SFTP connects at this point. Other backends send no request yet.
-  const opening = createRetrying(whileWanted)('open', {}, () => openStorage(url, { create })).then((opened) =>
+  const opening = createRetryRunner(whileWanted)('open', {}, () => openStorage(url, { create })).then((opened) =>
     withRetry(opened, policy),
   );
   opening.catch(() => undefined);
@@ -76,13 +76,13 @@ export type ServerDocument = {
 } | null;
 
 /** Call this after the store was used, because the server's capabilities are unknown before. */
-export function serverDocument({ server }: Pick<Storage, 'server'>): ServerDocument {
+export function serverCapabilitiesDocument({ server }: Pick<Storage, 'server'>): ServerDocument {
   if (server === undefined) return null;
   const { endpoint, comparesBy } = server;
   return { endpoint: endpoint ?? null, comparesBy: comparesBy ?? null };
 }
 
-export function formatServer({ endpoint, comparesBy }: NonNullable<ServerDocument>): string {
+export function formatServerCapabilities({ endpoint, comparesBy }: NonNullable<ServerDocument>): string {
   const compares = {
     'sha-256': 'verifies uploads with SHA-256',
     md5: "verifies uploads with MD5; downloads are verified against the store's digests",

@@ -11,7 +11,7 @@ import { type Storage } from '@etcd-kloset/storage';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
 import { resolveCacheFolder, remoteCacheFolder, type CacheOptions } from './cache-folder.ts';
-import { openStoreOptions, rememberStore, requireStoreId } from './store-identity.ts';
+import { buildStoreOpeningOptions, rememberStore, requireStoreId } from './store-identity.ts';
 import {
   chooseKey,
   openGivenKey,
@@ -20,7 +20,7 @@ import {
   type KeyContext,
   type KeyPurpose,
 } from './given-keys.ts';
-import { whileStorageOpens, withStorage, type StorageOptions } from './with-storage.ts';
+import { withOpeningStorage, withStorage, type StorageOptions } from './with-storage.ts';
 
 interface StoreInvocation {
   readonly options: GivenKeys &
@@ -46,7 +46,7 @@ export async function withStore<T>(
     const onRecovered = need === 'backup' ? undefined : warnOncePerRecoveredObject(report);
     const use: KeyContext = { given: options, sourceOf, environment, report, signal };
     const keyFiles = prefetchKeyFiles(storage, need, use, onRecovered);
-    const store = await openCached(storage, invocation, onRecovered);
+    const store = await openStoreWithCache(storage, invocation, onRecovered);
     const ring = await openGivenKey(store, need, { ...use, keyFiles });
     if (need === 'keep') await requireCurrentMaintenanceKey(store, ring, report.warn);
     return work(store, ring);
@@ -58,7 +58,7 @@ export async function withStore<T>(
  * `work` starts while the store is still opening. With the owner key it must wait, because the master keys
  * are in the store.
  */
-export async function whileStoreOpens<T>(
+export async function withOpeningStore<T>(
   invocation: StoreInvocation,
   work: (store: Store | Promise<Store>, ring: KeyRing) => Promise<T>,
 ): Promise<T> {
@@ -66,9 +66,9 @@ export async function whileStoreOpens<T>(
   if (chooseKey(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
   const file = options.writerKeyFile!;
   const ring = await readCredentialRing(file, 'writer', report.warn);
-  return whileStorageOpens(options.store, storageOptions(invocation), (opening) => {
+  return withOpeningStorage(options.store, storageOptions(invocation), (opening) => {
     const store = opening.then(async (storage) => {
-      const opened = await openCached(storage, invocation);
+      const opened = await openStoreWithCache(storage, invocation);
       requireStoreId(opened, options.storeId);
       requireSameStore(opened, ring, file);
       await rememberStore(opened, environment);
@@ -84,7 +84,7 @@ function storageOptions({ options, report, signal }: StoreInvocation): StorageOp
   return { report, signal, retryTimeoutMs: options.retryTimeout };
 }
 
-function openCached(
+function openStoreWithCache(
   storage: Storage,
   { options, environment, report }: StoreInvocation,
   onRecovered?: Store['onRecovered'],
@@ -94,7 +94,7 @@ function openCached(
   // A local store works equally well without a cache, so cache failures are not reported.
   const warn = isBesideStore ? () => undefined : report.warn;
   return openStore(storage, {
-    ...openStoreOptions(storage, { storeId: options.storeId, environment, report }),
+    ...buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
     cache: folder === undefined ? undefined : { folder, isBesideStore, warn },
     onRecovered,
   });

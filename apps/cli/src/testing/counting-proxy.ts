@@ -15,11 +15,11 @@ export interface CountingProxy {
  *
  * @param root the bucket and prefix to omit from the recorded requests
  */
-export async function countingProxy(target: string, root: string): Promise<CountingProxy> {
+export async function startCountingProxy(target: string, root: string): Promise<CountingProxy> {
   const { hostname, port } = new URL(target);
   const requests: string[] = [];
   const server = http.createServer((request, response) => {
-    requests.push(describe(request, root));
+    requests.push(describeRequest(request, root));
     const { method, url, headers } = request;
     const onward = http.request({ hostname, port, method, path: url, headers }, (answer) => {
       response.writeHead(answer.statusCode!, answer.headers);
@@ -41,7 +41,7 @@ export async function countingProxy(target: string, root: string): Promise<Count
   };
 }
 
-function describe({ method, url }: http.IncomingMessage, root: string): string {
+function describeRequest({ method, url }: http.IncomingMessage, root: string): string {
   const { pathname, searchParams } = new URL(url!, 'http://server');
   const prefix = searchParams.get('prefix');
   const key = prefix === null ? pathname.slice(1) : `${pathname.slice(1)}/${prefix}`;

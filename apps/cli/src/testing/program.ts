@@ -31,7 +31,7 @@ export interface Program {
  */
 export async function buildProgram(): Promise<Program> {
   const built = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-  const folder = built ?? (await buildOwn());
+  const folder = built ?? (await buildProgramForThisRun());
   const run: Program['run'] = async (words, options = {}) => {
     const { cwd, env, onStart, onStderr } = options;
     const isWatched = onStart !== undefined || onStderr !== undefined;
@@ -54,7 +54,7 @@ export async function buildProgram(): Promise<Program> {
 }
 
 /** Builds the program, for test runs in which `tools/jest.ts` has not built it already. */
-async function buildOwn(): Promise<string> {
+async function buildProgramForThisRun(): Promise<string> {
   const cache = path.join(root, '.cache');
   mkdirSync(cache, { recursive: true });
   // The folder must be inside the repository, so that the native dependency can be resolved.

@@ -11,13 +11,13 @@ export interface SnapshotFiles {
 
 /** Copies two snapshot files, saved from a real etcd, into a folder. */
 export async function saveSnapshotFiles(folder: string): Promise<SnapshotFiles> {
-  const made = await sharedFixture('snapshot-files', makeAll);
+  const made = await sharedFixture('snapshot-files', createSnapshotFiles);
   const files = { tiny: path.join(folder, 'tiny.db'), kubernetes: path.join(folder, 'kubernetes.db') };
   for (const file of Object.values(files)) await copyFile(path.join(made, path.basename(file)), file);
   return files;
 }
 
-async function makeAll(folder: string): Promise<void> {
+async function createSnapshotFiles(folder: string): Promise<void> {
   const cluster = await EtcdCluster.start();
   const save = (name: string): Promise<unknown> =>
     cluster.etcdctl(['snapshot', 'save', path.join(folder, name)], { member: 0 });

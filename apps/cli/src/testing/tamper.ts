@@ -7,7 +7,7 @@ const headers = {
 };
 
 /** @param storageClass `GLACIER` makes the object unreadable */
-export async function overwrite(
+export async function overwriteS3Object(
   endpoint: string,
   key: string,
   text: string,
@@ -18,7 +18,7 @@ export async function overwrite(
 }
 
 /** Deletes an object, which leaves a delete marker in a versioned bucket. */
-export async function hide(endpoint: string, key: string): Promise<void> {
+export async function addDeleteMarker(endpoint: string, key: string): Promise<void> {
   await requireSuccess(fetch(`${endpoint}/${key}`, { method: 'DELETE', headers }));
 }
 

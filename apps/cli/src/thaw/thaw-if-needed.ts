@@ -9,7 +9,7 @@ import {
   thaw,
   THAW_TIERS,
   type ThawPlan,
-  waitThawed,
+  waitUntilThawed,
 } from '@etcd-kloset/restore';
 import { type Storage, type ThawParameters } from '@etcd-kloset/storage';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
@@ -61,7 +61,7 @@ export async function thawIfNeeded(
   const { storage } = wanted;
   const prices = await loadPrices(options.thawPrices, storage.url);
   const days = options.thawDays ?? DEFAULT_DAYS;
-  const planned = (plan: ThawPlan, more: Partial<PlannedThaw> = {}): PlannedThaw => ({
+  const buildPlanResult = (plan: ThawPlan, more: Partial<PlannedThaw> = {}): PlannedThaw => ({
     plan,
     ready: isReady(plan),
     estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
@@ -69,7 +69,7 @@ export async function thawIfNeeded(
     next: undefined,
     ...more,
   });
-  const answer = (result: PlannedThaw): void => {
+  const printResult = (result: PlannedThaw): void => {
     // --json: with --thaw-plan, or if chunks are in cold storage
     report.answer(
       { ...wanted.document, thaw: thawDocument(result) },
@@ -79,7 +79,7 @@ export async function thawIfNeeded(
 
   const before = await wanted.plan();
   if (options.thawPlan === true) {
-    answer(planned(before, isReady(before) ? {} : { next: nextCommand(invocation, before) }));
+    printResult(buildPlanResult(before, isReady(before) ? {} : { next: nextCommand(invocation, before) }));
     return 0;
   }
   if (isReady(before)) return undefined;
@@ -90,7 +90,7 @@ export async function thawIfNeeded(
       );
       return undefined;
     }
-    answer(planned(before, { next: nextCommand(invocation, before) }));
+    printResult(buildPlanResult(before, { next: nextCommand(invocation, before) }));
     return FROZEN_EXIT;
   }
   const wish: ThawParameters = { tier: options.thaw, days };
@@ -103,13 +103,13 @@ export async function thawIfNeeded(
   const after = await wanted.plan();
   if (isReady(after)) return undefined;
   if (options.thawWait !== true) {
-    answer(planned(after, { asked, next: nextCommand(invocation, after) }));
+    printResult(buildPlanResult(after, { asked, next: nextCommand(invocation, after) }));
     return FROZEN_EXIT;
   }
   report.note(
     `waiting for the retrieval of ${plural(after.thawing.objects + after.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
   );
-  await waitThawed(storage, after, wish, { signal, progress: report.progress });
+  await waitUntilThawed(storage, after, wish, { signal, progress: report.progress });
   return undefined;
 }
 

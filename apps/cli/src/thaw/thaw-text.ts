@@ -142,11 +142,11 @@ export function formatRetrievalTime(usual: UsualTime | undefined): string {
   if (usual === undefined) return 'unknown';
   const { leastMs, mostMs } = usual;
   const isShort = mostMs < 3_600_000;
-  const scaled = (ms: number): string => formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));
+  const toMinutesOrHours = (ms: number): string => formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));
   const unit = isShort ? 'minutes' : 'hours';
   return leastMs === 0
-    ? `within ${scaled(mostMs)} ${unit}`
-    : `in ${scaled(leastMs)} to ${scaled(mostMs)} ${unit}`;
+    ? `within ${toMinutesOrHours(mostMs)} ${unit}`
+    : `in ${toMinutesOrHours(leastMs)} to ${toMinutesOrHours(mostMs)} ${unit}`;
 }
 
 /** Rounds up to a cent, so that the estimate is never below the list price. */

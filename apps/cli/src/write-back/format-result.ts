@@ -180,10 +180,10 @@ export function formatOutcome(
   { now, plan, objects }: WriteBackContext,
   { outcomes, backup, undo }: Done,
 ): string {
-  const of = (wanted: WriteOutcome): KeyPair[] =>
+  const filterByOutcome = (wanted: WriteOutcome): KeyPair[] =>
     [...outcomes].filter(([, outcome]) => outcome === wanted).map(([pair]) => pair);
-  const [written, tooLarge] = [of('written'), of('too large')];
-  const changed = [...plan.changed, ...of('changed')];
+  const [written, tooLarge] = [filterByOutcome('written'), filterByOutcome('too large')];
+  const changed = [...plan.changed, ...filterByOutcome('changed')];
   const count = (change: Change): string =>
     formatCount(written.filter((pair) => classifyChange(pair) === change).length);
   return [

@@ -6,7 +6,7 @@ import { hashApiKey } from '@etcd-kloset/platform';
 import { parseOptions } from '../options.ts';
 import { formatStartupMessage } from '../run.ts';
 import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
-import { configure, type Configured } from './configure.ts';
+import { buildConfiguration, type Configured } from './configure.ts';
 
 const KEY = hashApiKey('ek_somebody');
 const FILE = `
@@ -29,7 +29,7 @@ describe('the embedded configuration', () => {
   afterEach(() => rm(folder, { recursive: true }));
 
   const run = async (...argv: readonly string[]): Promise<Configured> =>
-    configure(parseOptions(argv), state, {});
+    buildConfiguration(parseOptions(argv), state, {});
   const withFile = async (text: string, ...argv: readonly string[]): Promise<Configured> => {
     const file = path.join(folder, 'etcd-kloset.yaml');
     await writeFile(file, text);

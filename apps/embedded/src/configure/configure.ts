@@ -9,11 +9,11 @@ import { type StateFolder } from '../state/state-folder.ts';
 import {
   type FirstKey,
   type FormerKey,
-  findFormerKey,
-  openDefinitionKeys,
-  openFirstKey,
+  findReplacedAdminKey,
+  readOrCreateDefinitionKeys,
+  readOrCreateAdminKey,
 } from './own-keys.ts';
-import { openOwnStore, type OwnStore } from './own-store.ts';
+import { openOrCreateDefaultStore, type OwnStore } from './own-store.ts';
 
 export interface Configured {
   readonly config: Configuration;
@@ -42,21 +42,21 @@ const RETENTION_POLICIES = [
  *
  * @throws EmbeddedError `start.usage`; PlatformError `config.…`
  */
-export async function configure(
+export async function buildConfiguration(
   options: Options,
   state: StateFolder,
   env: NodeJS.ProcessEnv,
 ): Promise<Configured> {
   const file = loadConfiguration(options.config, env);
-  const given = givenStore(options);
+  const given = storeFromOptions(options);
   if (given !== undefined && GIVEN_STORE in file.stores) {
     throw usageError(
       `The store from --store is named "${GIVEN_STORE}", but the configuration already has a store of that name.`,
     );
   }
   const hasStore = given !== undefined || Object.keys(file.stores).length > 0;
-  const ownStore = hasStore ? undefined : await openOwnStore(state);
-  const firstKey = file.api.keys.length > 0 ? undefined : await openFirstKey(state);
+  const ownStore = hasStore ? undefined : await openOrCreateDefaultStore(state);
+  const firstKey = file.api.keys.length > 0 ? undefined : await readOrCreateAdminKey(state);
   const config = mergeOptions(file, options, {
     ...(given === undefined ? {} : { [GIVEN_STORE]: given }),
     ...(ownStore === undefined
@@ -75,9 +75,9 @@ export async function configure(
     file.definitions.signingKeyFile === undefined && file.definitions.publicKeyFile === undefined;
   const definitions =
     ownStore !== undefined && isUnsigned
-      ? { ...file.definitions, ...(await openDefinitionKeys(state, ownStore)) }
+      ? { ...file.definitions, ...(await readOrCreateDefinitionKeys(state, ownStore)) }
       : file.definitions;
-  const formerKey = firstKey === undefined ? await findFormerKey(state, keys) : undefined;
+  const formerKey = firstKey === undefined ? await findReplacedAdminKey(state, keys) : undefined;
   return {
     config: { ...config, definitions, api: { ...config.api, keys } },
     ownStore,
@@ -94,7 +94,7 @@ function mergeOptions(file: Configuration, options: Options, added: StoresInput)
     ...Object.fromEntries(Object.values(file.stores).map(({ name, url }) => [name, { url }])),
     ...added,
   };
-  const cluster = givenCluster(options, chooseClusterStore(options, Object.keys(added), Object.keys(stores)));
+  const cluster = clusterFromOptions(options, chooseClusterStore(options, Object.keys(added), Object.keys(stores)));
   if (cluster !== undefined && cluster.name in file.clusters) {
     throw usageError(`The configuration has a cluster ${JSON.stringify(cluster.name)} already.`);
   }
@@ -134,7 +134,7 @@ function parseListen({ listen }: Options): Configuration['api']['listen'] | unde
 type StoreInput = NonNullable<ConfigurationInput['stores']>[string];
 
 /** The `--store` options as a configuration entry, or undefined without them. */
-function givenStore(options: Options): StoreInput | undefined {
+function storeFromOptions(options: Options): StoreInput | undefined {
   const keys = {
     writerKeyFile: options['writer-key-file'],
     identityFile: options['identity-file'],
@@ -168,7 +168,7 @@ const CLUSTER_OPTIONS = [
 ] as const;
 
 /** The `--cluster` options as a configuration entry, or undefined without them. */
-function givenCluster(
+function clusterFromOptions(
   options: Options,
   store: string,
 ): { readonly name: string; readonly cluster: ClusterInput } | undefined {

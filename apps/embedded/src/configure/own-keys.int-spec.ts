@@ -8,11 +8,11 @@ import {
   readDefinition,
   writeDefinition,
 } from '@etcd-kloset/kloset';
-import { sealDefinition } from '@etcd-kloset/platform/definitions';
+import { buildSignedEnvelope } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
-import { openDefinitionKeys } from './own-keys.ts';
-import { openOwnStore, type OwnStore } from './own-store.ts';
+import { readOrCreateDefinitionKeys } from './own-keys.ts';
+import { openOrCreateDefaultStore, type OwnStore } from './own-store.ts';
 
 describe('the keys for definitions in the state folder', () => {
   let parent: string;
@@ -21,7 +21,7 @@ describe('the keys for definitions in the state folder', () => {
   beforeEach(async () => {
     parent = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-definitions-'));
     state = await openStateFolder(path.join(parent, 'state'));
-    own = await openOwnStore(state);
+    own = await openOrCreateDefaultStore(state);
   });
   afterEach(() => rm(parent, { recursive: true }));
 
@@ -29,7 +29,7 @@ describe('the keys for definitions in the state folder', () => {
   async function register(name: string): Promise<void> {
     await withCluster(name, async (cluster) => {
       const definition = { name, store: 'local', endpoints: ['a:2379'] };
-      const sealed = sealDefinition(cluster.ring, name, definition);
+      const sealed = buildSignedEnvelope(cluster.ring, name, definition);
       await writeDefinition(cluster, name, { definition: sealed }, new Date());
     });
   }
@@ -54,18 +54,18 @@ describe('the keys for definitions in the state folder', () => {
 
   it('are created once, and sign existing definitions only then', async () => {
     await register('before');
-    const { signingKeyFile, publicKeyFile } = await openDefinitionKeys(state, own);
+    const { signingKeyFile, publicKeyFile } = await readOrCreateDefinitionKeys(state, own);
     expect((await stat(signingKeyFile!)).mode & 0o777).toBe(0o600);
     expect(await isSigned('before')).toBe(true);
     const made = await readFile(publicKeyFile!, 'utf8');
     await register('later');
-    await openDefinitionKeys(state, own);
+    await readOrCreateDefinitionKeys(state, own);
     expect(await isSigned('later')).toBe(false);
     expect(await readFile(publicKeyFile!, 'utf8')).toBe(made);
 
     // Simulate an interrupted start.
     await rm(publicKeyFile!);
-    await openDefinitionKeys(state, own);
+    await readOrCreateDefinitionKeys(state, own);
     expect([await readFile(publicKeyFile!, 'utf8'), await isSigned('later')]).toEqual([made, true]);
   });
 });

@@ -7,7 +7,7 @@ import {
   newDefinitionKeys,
   signDefinition,
   parseSigningKey,
-  unsignedDefinitions,
+  listUnsignedDefinitions,
 } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { type StateFolder } from '../state/state-folder.ts';
@@ -23,9 +23,9 @@ export interface FirstKey {
 
 const NAME = 'first';
 
-export async function openFirstKey(state: StateFolder): Promise<FirstKey> {
+export async function readOrCreateAdminKey(state: StateFolder): Promise<FirstKey> {
   const { file, found } = await readKey(state);
-  if (found !== '') return { config: adminKey(hashApiKey(found)), file, token: undefined };
+  if (found !== '') return { config: adminKeyConfig(hashApiKey(found)), file, token: undefined };
   const { token, hash } = newApiKey(NAME);
   const handle = await open(file, 'w', 0o600);
   try {
@@ -34,7 +34,7 @@ export async function openFirstKey(state: StateFolder): Promise<FirstKey> {
   } finally {
     await handle.close();
   }
-  return { config: adminKey(hash), file, token };
+  return { config: adminKeyConfig(hash), file, token };
 }
 
 export interface FormerKey {
@@ -47,7 +47,7 @@ export interface FormerKey {
  * Finds a generated key that the configured API keys have replaced. Configured keys are exclusive, so a key
  * file must not grant access beside them.
  */
-export async function findFormerKey(
+export async function findReplacedAdminKey(
   state: StateFolder,
   keys: readonly Pick<ApiKeyConfig, 'hash'>[],
 ): Promise<FormerKey | undefined> {
@@ -67,7 +67,7 @@ async function readKey(state: StateFolder): Promise<{ readonly file: string; rea
 }
 
 /** This API key is the only one at first, so it has the permissions to handle a whole incident. */
-function adminKey(hash: string): ApiKeyConfig {
+function adminKeyConfig(hash: string): ApiKeyConfig {
   return { name: NAME, role: ['admin', 'reader'], showSecrets: true, hash, clusters: undefined };
 }
 
@@ -75,7 +75,7 @@ function adminKey(hash: string): ApiKeyConfig {
  * Opens or creates the key pair that signs cluster definitions in the default store. Existing definitions are
  * signed once, when the keys are created. Unsigned definitions that appear later are ignored.
  */
-export async function openDefinitionKeys(
+export async function readOrCreateDefinitionKeys(
   state: StateFolder,
   ownStore: OwnStore,
 ): Promise<Configuration['definitions']> {
@@ -90,7 +90,7 @@ export async function openDefinitionKeys(
   try {
     const store = await openStore(storage);
     const ring = await openCredentialFile(store, ownStore.writerKeyFile, 'writer', () => undefined);
-    for (const found of await unsignedDefinitions(store, ring, [known]))
+    for (const found of await listUnsignedDefinitions(store, ring, [known]))
       await signDefinition(store, ring, found, key, new Date());
   } finally {
     await storage.close();

@@ -32,7 +32,7 @@ export interface OwnStore {
 }
 
 /** Opens the default store. It creates the store, its owner key and a writer key if they are missing. */
-export async function openOwnStore(state: StateFolder): Promise<OwnStore> {
+export async function openOrCreateDefaultStore(state: StateFolder): Promise<OwnStore> {
   const folder = state.file('store');
   const identityFile = state.file('identity.txt');
   const writerKeyFile = state.file('writer.key');
@@ -43,7 +43,7 @@ export async function openOwnStore(state: StateFolder): Promise<OwnStore> {
       ? await makeStore(storage, identityFile)
       : existsSync(writerKeyFile)
         ? undefined
-        : await openBundle(storage, identityFile);
+        : await openMasterKeys(storage, identityFile);
     if (bundle !== undefined) await writeCredentialFile(writerKeyFile, issueWriterCredential(bundle));
     return { folder, identityFile, writerKeyFile, isNew };
   } finally {
@@ -59,14 +59,14 @@ async function hasClusters(storage: Storage): Promise<boolean> {
 
 async function makeStore(storage: Storage, identityFile: string): Promise<MasterBundle> {
   const bundle = createMasterBundle();
-  const recipient = await ownRecipient(identityFile, bundle.store);
+  const recipient = await readOrCreateRecipient(identityFile, bundle.store);
   const bytes = await wrapBundle(bundle, { recipient });
   await createStore(storage, bundle.store, [{ name: KEY_FOLDER + keyFileName('identity', bytes), bytes }]);
   return bundle;
 }
 
 /** The public key of a new identity, or of the one that an interrupted start left behind. */
-async function ownRecipient(identityFile: string, store: string): Promise<string> {
+async function readOrCreateRecipient(identityFile: string, store: string): Promise<string> {
   if (!existsSync(identityFile)) {
     const identity = await generateIdentity('hybrid');
     await writeIdentityFile(identityFile, { ...identity, store });
@@ -86,7 +86,7 @@ async function ownRecipient(identityFile: string, store: string): Promise<string
   );
 }
 
-export async function openBundle(storage: Storage, identityFile: string): Promise<MasterBundle> {
+export async function openMasterKeys(storage: Storage, identityFile: string): Promise<MasterBundle> {
   const store = await openStore(storage);
   const { identities } = await readIdentityFile(identityFile);
   return openOwnerKeys(store, { identities, passphrases: [] });

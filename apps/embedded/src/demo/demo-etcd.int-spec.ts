@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { describeWith, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
-import { freePort } from '../redis/own-redis.ts';
+import { findFreePort } from '../redis/own-redis.ts';
 import { startDemoEtcd } from './demo-etcd.ts';
 
 const folder = temporaryFolder();
@@ -18,10 +18,10 @@ await describeWith(requireEtcd(), 'the demo’s etcd', ({ etcd }) => {
 
   it('waits until the processes of a killed run have released its ports', async () => {
     const taken = new Set<number>();
-    const client = await freePort(taken);
+    const client = await findFreePort(taken);
     taken.add(client);
     const left = createServer().listen(client, '127.0.0.1');
-    const starting = startDemoEtcd(folder, [{ client, peer: await freePort(taken) }]);
+    const starting = startDemoEtcd(folder, [{ client, peer: await findFreePort(taken) }]);
     setTimeout(() => left.close(), 300);
     const started = await starting;
     await started.stop();
@@ -33,6 +33,6 @@ await describeWith(requireEtcd(), 'the demo’s etcd', ({ etcd }) => {
     const taken = new Set(
       Array.from({ length: 5000 }, (_, at) => 10_000 + at).filter((port) => !free.includes(port)),
     );
-    expect(free).toContain(await freePort(taken));
+    expect(free).toContain(await findFreePort(taken));
   });
 });

@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EmbeddedError } from '../errors.ts';
-import { isFree } from '../redis/own-redis.ts';
+import { isPortFree } from '../redis/own-redis.ts';
 import { terminateWithParent } from '../redis/redis-process.ts';
 import { type Change } from './simulated-kubernetes.ts';
 
@@ -142,7 +142,7 @@ async function isHealthy(endpoint: string): Promise<boolean> {
 /** The members of a killed run need a moment to exit. */
 async function waitForFreePort(port: number): Promise<void> {
   const limit = Date.now() + PORT_TIMEOUT_MS;
-  while (!(await isFree(port))) {
+  while (!(await isPortFree(port))) {
     if (Date.now() > limit)
       throw etcdStartError(`Another program is using port ${port}, which an etcd member of the demo needs`);
     await sleep(POLL_MS);

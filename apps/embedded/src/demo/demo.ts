@@ -7,10 +7,10 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { writeSecretFile } from '@etcd-kloset/kloset';
 import { type ConfigurationInput, loadConfiguration, newApiKey } from '@etcd-kloset/platform';
-import { openDefinitionKeys } from '../configure/own-keys.ts';
-import { openOwnStore, type OwnStore } from '../configure/own-store.ts';
+import { readOrCreateDefinitionKeys } from '../configure/own-keys.ts';
+import { openOrCreateDefaultStore, type OwnStore } from '../configure/own-store.ts';
 import { EmbeddedError } from '../errors.ts';
-import { freePort } from '../redis/own-redis.ts';
+import { findFreePort } from '../redis/own-redis.ts';
 import { type StateFolder } from '../state/state-folder.ts';
 import { CLUSTERS, MINUTE, RETENTION } from './clusters.ts';
 import { fillHistory } from './fill-history.ts';
@@ -41,7 +41,7 @@ const READER = 'reader-key';
  * Starts the demo's clusters. The first start also creates their backup history.
  * @throws EmbeddedError `start.folder`, `start.no-etcd`
  */
-export async function openDemo(state: StateFolder, note: (sentence: string) => void): Promise<Demo> {
+export async function startDemo(state: StateFolder, note: (sentence: string) => void): Promise<Demo> {
   let saved = await readDemoState(state);
   const isNew = saved?.isFilled !== true;
   if (isNew) saved = await resetFolder(state);
@@ -74,11 +74,11 @@ export async function openDemo(state: StateFolder, note: (sentence: string) => v
     await stop();
     throw error;
   }
-  const begin = async (address: string, redis: RedisHandle): Promise<string> => {
+  const seedAfterStartup = async (address: string, redis: RedisHandle): Promise<string> => {
     for (const day of sizes) await recordDailySizes(redis, 'main', day);
     return startFirstBackups(state, address, isNew);
   };
-  return { config: state.file(CONFIG), begin, stop };
+  return { config: state.file(CONFIG), begin: seedAfterStartup, stop };
 }
 
 /**
@@ -99,15 +99,15 @@ async function resetFolder(state: StateFolder): Promise<DemoState> {
   for (const name of names) if (name !== STATE_FILE) await rm(state.file(name), { recursive: true });
   const ports: Record<string, Ports[]> = {};
   const taken = new Set<number>();
-  const takePort = async (): Promise<number> => {
-    const port = await freePort(taken);
+  const reservePort = async (): Promise<number> => {
+    const port = await findFreePort(taken);
     taken.add(port);
     return port;
   };
   for (const [name, { members = 1 }] of Object.entries(CLUSTERS)) {
     ports[name] = [];
     for (let member = 0; member < members; member++)
-      ports[name].push({ client: await takePort(), peer: await takePort() });
+      ports[name].push({ client: await reservePort(), peer: await reservePort() });
   }
   const saved = { ports, isFilled: false };
   await writeDemoState(state, saved);
@@ -132,11 +132,11 @@ async function writeDemoState(state: StateFolder, saved: DemoState): Promise<voi
  * folder can be moved.
  */
 async function createStores(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
-  const ownStore = await openOwnStore(state);
-  const inFolder = (file: string | undefined): string | undefined => file && path.relative(state.path, file);
-  const writerKeyFile = inFolder(ownStore.writerKeyFile);
-  const identityFile = inFolder(ownStore.identityFile);
-  const definitions = await openDefinitionKeys(state, ownStore);
+  const ownStore = await openOrCreateDefaultStore(state);
+  const toRelativePath = (file: string | undefined): string | undefined => file && path.relative(state.path, file);
+  const writerKeyFile = toRelativePath(ownStore.writerKeyFile);
+  const identityFile = toRelativePath(ownStore.identityFile);
+  const definitions = await readOrCreateDefinitionKeys(state, ownStore);
   const admin = newApiKey('demo');
   const reader = newApiKey('demo-reader');
   await writeSecretFile(state.file(ADMIN), `${admin.token}\n`);
@@ -170,8 +170,8 @@ async function createStores(state: StateFolder, ports: DemoState['ports']): Prom
       ],
     },
     definitions: {
-      signingKeyFile: inFolder(definitions.signingKeyFile),
-      publicKeyFile: inFolder(definitions.publicKeyFile),
+      signingKeyFile: toRelativePath(definitions.signingKeyFile),
+      publicKeyFile: toRelativePath(definitions.publicKeyFile),
     },
   };
   // JSON is valid YAML.

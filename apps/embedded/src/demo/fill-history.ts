@@ -3,10 +3,10 @@ import path from 'node:path';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { clusterByName, openStore, ownerRing, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
-import { drill, findDrillTools } from '@etcd-kloset/drill';
+import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { type Configuration } from '@etcd-kloset/platform';
 import { type ObjectInfo, openStorage, type Storage, wrapStorage } from '@etcd-kloset/storage';
-import { openBundle, type OwnStore } from '../configure/own-store.ts';
+import { openMasterKeys, type OwnStore } from '../configure/own-store.ts';
 import { CLUSTERS, type DemoCluster, MINUTE, BACKUP_HOURS } from './clusters.ts';
 import { SimulatedKubernetes } from './simulated-kubernetes.ts';
 import { writeChanges } from './demo-etcd.ts';
@@ -45,7 +45,7 @@ export async function fillHistory(
   const backups: Backup[] = [];
   const storage = await openStorage(folder);
   try {
-    const ring = ownerRing(await openBundle(storage, identityFile));
+    const ring = ownerRing(await openMasterKeys(storage, identityFile));
     const tools = await findDrillTools();
     const minute = MINUTE * 60_000;
     const startedAt = Date.now();
@@ -90,7 +90,7 @@ export async function fillHistory(
           }
           if (hoursAgo !== Math.max(DRILL_HOURS, lastBackup)) continue;
           const { probe } = cluster;
-          await drill(clusterByName(store, ring, name), id, {
+          await drillSnapshot(clusterByName(store, ring, name), id, {
             tools,
             now,
             ...(probe !== undefined && { probe: { command: probe } }),
@@ -105,7 +105,7 @@ export async function fillHistory(
     await copyStore('archive');
     await simulateHours(BACKUP_HOURS.filter((hoursAgo) => hoursAgo < LAGGING_HOURS));
     await copyStore('second-site');
-    return await measureDays(storage, backups);
+    return await measureDailySizes(storage, backups);
   } finally {
     await storage.close();
   }
@@ -113,7 +113,7 @@ export async function fillHistory(
 
 type Backup = Pick<SnapshotSummary, 'time' | 'bytes'>;
 
-async function measureDays(storage: Storage, backups: readonly Backup[]): Promise<DailySizes[]> {
+async function measureDailySizes(storage: Storage, backups: readonly Backup[]): Promise<DailySizes[]> {
   const objects: ObjectInfo[] = [];
   for await (const object of storage.list('')) objects.push(object);
   return [...new Set(backups.map(({ time }) => time.slice(0, 10)))].map((day) => {

@@ -51,12 +51,12 @@ export async function simulateChangeLog({
       if (!isLast && (revision !== revisions[minute] || (minute + 1) % SEGMENT_MINUTES !== 0)) continue;
       await putSegment(
         await openCluster(times[minute]!),
-        await segment.describe(),
+        await segment.buildHeader(),
         segment.rows,
         segment.receivedAt,
       );
       if (isLast) return;
-      segment = segment.successor();
+      segment = segment.createNextSegment();
     }
   } finally {
     client.close();

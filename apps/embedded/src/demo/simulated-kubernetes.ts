@@ -62,9 +62,9 @@ export class SimulatedKubernetes {
       const metadata = { name, namespace: 'kube-node-lease' };
       this.#put(`leases/kube-node-lease/${name}`, 'coordination.k8s.io/v1', 'Lease', metadata, { spec });
     }
-    const isOver = ({ until }: { readonly until: number }): boolean => until <= +now;
-    for (const { key } of this.#events.filter(isOver)) this.#delete(key);
-    this.#events = this.#events.filter((event) => !isOver(event));
+    const isExpired = ({ until }: { readonly until: number }): boolean => until <= +now;
+    for (const { key } of this.#events.filter(isExpired)) this.#delete(key);
+    this.#events = this.#events.filter((event) => !isExpired(event));
     const apps = [...this.#apps.values()];
     for (let left = rollouts; left >= 1 || (left > 0 && this.#random() < left); left--) {
       const app = apps[Math.floor(this.#random() * apps.length)]!;
@@ -74,9 +74,9 @@ export class SimulatedKubernetes {
   }
 
   deleteNamespace(namespace: string): void {
-    const isIn = (key: string): boolean =>
+    const isInNamespace = (key: string): boolean =>
       key.includes(`/${namespace}/`) || key.endsWith(`/namespaces/${namespace}`);
-    for (const key of [...this.#keys.keys()].filter(isIn)) this.#delete(key);
+    for (const key of [...this.#keys.keys()].filter(isInNamespace)) this.#delete(key);
     for (const [at, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(at);
   }
 
@@ -145,7 +145,7 @@ export class SimulatedKubernetes {
         status: { replicas: REPLICAS, readyReplicas: REPLICAS, observedGeneration: release + 1 },
       },
     );
-    this.#keepRelease(namespace, name, release + 1, image);
+    this.#storeHelmRelease(namespace, name, release + 1, image);
     const pods = `/registry/pods/${namespace}/${name}-`;
     for (const key of [...this.#keys.keys()].filter((each) => each.startsWith(pods))) this.#delete(key);
     for (let replica = 0; replica < REPLICAS; replica++) {
@@ -172,8 +172,8 @@ export class SimulatedKubernetes {
   }
 
   /** Stores a release as Helm does, which keeps the last ten of each chart. */
-  #keepRelease(namespace: string, chart: string, version: number, image: string): void {
-    const place = (at: number): string => `secrets/${namespace}/sh.helm.release.v1.${chart}.v${at}`;
+  #storeHelmRelease(namespace: string, chart: string, version: number, image: string): void {
+    const releaseKey = (at: number): string => `secrets/${namespace}/sh.helm.release.v1.${chart}.v${at}`;
     const text = `${image}\n`.repeat(20) + this.#randomHex(64).repeat(20);
     const release = Buffer.from(text).toString('base64');
     const metadata = {
@@ -181,8 +181,8 @@ export class SimulatedKubernetes {
       namespace,
       labels: { owner: 'helm' },
     };
-    this.#put(place(version), 'v1', 'Secret', metadata, { type: 'helm.sh/release.v1', data: { release } });
-    if (version > 10) this.#delete(`/registry/${place(version - 10)}`);
+    this.#put(releaseKey(version), 'v1', 'Secret', metadata, { type: 'helm.sh/release.v1', data: { release } });
+    if (version > 10) this.#delete(`/registry/${releaseKey(version - 10)}`);
   }
 
   #emitEvent(namespace: string, pod: string, reason: string, message: string, hours = 1): void {

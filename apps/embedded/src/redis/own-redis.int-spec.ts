@@ -9,7 +9,7 @@ import { assertRedisPolicy, connectRedis, type RedisHandle } from '@etcd-kloset/
 import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
 import { identifyProcess } from '../state/process-identity.ts';
 import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
-import { type OwnRedis, startOwnRedis } from './own-redis.ts';
+import { type OwnRedis, startEmbeddedRedis } from './own-redis.ts';
 import { redisUrl, startRedisProcess } from './redis-process.ts';
 
 await describeWith(requireRedis(), 'the embedded Redis', (program) => {
@@ -19,7 +19,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
   const started: OwnRedis[] = [];
   const handles: RedisHandle[] = [];
   const start = async (): Promise<OwnRedis> => {
-    const redis = await startOwnRedis(state, program, (note) => notes.push(note));
+    const redis = await startEmbeddedRedis(state, program, (note) => notes.push(note));
     started.push(redis);
     return redis;
   };
@@ -103,7 +103,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
   });
 
   it('reports the output of redis-server if it cannot start', async () => {
-    await expect(startOwnRedis(state, '/bin/false', () => undefined)).rejects.toMatchObject({
+    await expect(startEmbeddedRedis(state, '/bin/false', () => undefined)).rejects.toMatchObject({
       code: 'start.redis-failed',
     });
   });

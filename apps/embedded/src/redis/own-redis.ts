@@ -39,14 +39,14 @@ const END_LIMIT_MS = 60_000;
  * @param note receives progress messages
  * @throws EmbeddedError `start.redis-failed`
  */
-export async function startOwnRedis(
+export async function startEmbeddedRedis(
   state: StateFolder,
   program: string,
   note: (sentence: string) => void,
 ): Promise<OwnRedis> {
   await stopOrphanedRedis(state, note);
   await mkdir(state.file(DATA), { recursive: true, mode: 0o700 });
-  const access: RedisAccess = { port: await freePort(), password: randomBytes(24).toString('base64url') };
+  const access: RedisAccess = { port: await findFreePort(), password: randomBytes(24).toString('base64url') };
   const stopping = new AbortController();
   const isStopping = (): boolean => stopping.signal.aborted;
   const start = async (): Promise<RedisProcess> => {
@@ -134,14 +134,14 @@ async function writeRedisRecord(state: StateFolder, noted: RedisRecord): Promise
  *
  * @param taken ports that are reserved but not yet in use
  */
-export async function freePort(taken: ReadonlySet<number> = new Set()): Promise<number> {
+export async function findFreePort(taken: ReadonlySet<number> = new Set()): Promise<number> {
   for (;;) {
     const port = randomInt(10_000, 15_000);
-    if (!taken.has(port) && (await isFree(port))) return port;
+    if (!taken.has(port) && (await isPortFree(port))) return port;
   }
 }
 
-export async function isFree(port: number): Promise<boolean> {
+export async function isPortFree(port: number): Promise<boolean> {
   const probe = createServer();
   return new Promise<boolean>((resolve, reject) => {
     probe.once('error', (error: NodeJS.ErrnoException) => {
@@ -161,7 +161,7 @@ const NAMES = ['redis-server', 'valkey-server'];
 export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
   const named = env[REDIS_SERVER_VARIABLE];
   if (named !== undefined && named !== '') {
-    if (await isProgram(named)) return named;
+    if (await isExecutable(named)) return named;
     throw new EmbeddedError(
       'start.no-redis',
       `${REDIS_SERVER_VARIABLE} is not an executable file: ${named}.`,
@@ -173,7 +173,7 @@ export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
   for (const folder of (env['PATH'] ?? '').split(path.delimiter)) {
     for (const name of NAMES) {
       const program = path.join(folder, name);
-      if (path.isAbsolute(folder) && (await isProgram(program))) return program;
+      if (path.isAbsolute(folder) && (await isExecutable(program))) return program;
     }
   }
   throw new EmbeddedError(
@@ -187,7 +187,7 @@ export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
   );
 }
 
-async function isProgram(file: string): Promise<boolean> {
+async function isExecutable(file: string): Promise<boolean> {
   try {
     await access(file, constants.X_OK);
     return true;

@@ -1,8 +1,8 @@
 /** Starts a Redis in the given state folder, prints its URL, and waits to be killed. */
-import { startOwnRedis } from '../redis/own-redis.ts';
+import { startEmbeddedRedis } from '../redis/own-redis.ts';
 import { openStateFolder } from '../state/state-folder.ts';
 
 const [, , folder, program] = process.argv;
-const redis = await startOwnRedis(await openStateFolder(folder!), program!, () => undefined);
+const redis = await startEmbeddedRedis(await openStateFolder(folder!), program!, () => undefined);
 process.stdout.write(`${redis.url}\n`);
 setInterval(() => undefined, 60_000);

@@ -21,8 +21,8 @@ export interface StateFolder {
  * @throws EmbeddedError `start.in-use`, `start.folder`
  */
 export async function openStateFolder(folder: string): Promise<StateFolder> {
-  const file = (name: string): string => path.join(folder, name);
-  const lock = file('lock');
+  const pathInFolder = (name: string): string => path.join(folder, name);
+  const lock = pathInFolder('lock');
   try {
     await makeFolder(folder);
     await chmod(folder, 0o700);
@@ -36,7 +36,7 @@ export async function openStateFolder(folder: string): Promise<StateFolder> {
   }
   return {
     path: folder,
-    file,
+    file: pathInFolder,
     async release() {
       await rm(lock, { force: true });
       // Hand files that root created back to the folder's owner. After a failure, the next shutdown tries
@@ -65,9 +65,9 @@ async function takeLock(lock: string, folder: string): Promise<void> {
   await writeFile(own, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
     while (!(await tryLink(own, lock))) {
-      const holder = await readHolder(lock);
+      const holder = await readLockHolder(lock);
       if (holder === 'gone') continue;
-      if (isHeld(holder)) throw folderInUseError(folder, holder);
+      if (isLockHolderAlive(holder)) throw folderInUseError(folder, holder);
       await removeStaleLock(lock);
     }
   } finally {
@@ -96,14 +96,14 @@ async function removeStaleLock(lock: string): Promise<void> {
   try {
     if (!(await tryLink(own, guard))) {
       await sleep(10);
-      const dropping = await readHolder(guard);
+      const dropping = await readLockHolder(guard);
       // The holder of the guard died while holding it.
-      if (dropping !== 'gone' && !isHeld(dropping)) await rm(guard, { force: true });
+      if (dropping !== 'gone' && !isLockHolderAlive(dropping)) await rm(guard, { force: true });
       return;
     }
-    const holder = await readHolder(lock);
+    const holder = await readLockHolder(lock);
     // If the lock is gone, another process has just removed it and may already be linking its own.
-    if (holder !== 'gone' && !isHeld(holder)) await rm(lock, { force: true });
+    if (holder !== 'gone' && !isLockHolderAlive(holder)) await rm(lock, { force: true });
     await rm(guard, { force: true });
   } finally {
     await rm(own, { force: true });
@@ -113,11 +113,11 @@ async function removeStaleLock(lock: string): Promise<void> {
 /** `nobody` is a lock file that a power failure truncated. */
 type Holder = ProcessIdentity | 'nobody';
 
-function isHeld(holder: Holder): holder is ProcessIdentity {
+function isLockHolderAlive(holder: Holder): holder is ProcessIdentity {
   return holder !== 'nobody' && isAlive(holder);
 }
 
-async function readHolder(lock: string): Promise<Holder | 'gone'> {
+async function readLockHolder(lock: string): Promise<Holder | 'gone'> {
   try {
     return JSON.parse(await readFile(lock, 'utf8')) as ProcessIdentity;
   } catch (error) {

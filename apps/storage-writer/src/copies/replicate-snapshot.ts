@@ -61,7 +61,7 @@ export async function replicateSnapshot(
 async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortSignal): Promise<CopyResult> {
   const { log, stores } = context;
   const { from, to, folder, snapshot } = job.data;
-  const progress = reportProgress(context, job);
+  const progress = createProgressReporter(context, job);
   let source: Store | undefined;
   try {
     source = await stores.openWithoutKey(from);
@@ -75,7 +75,7 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
     await replicateKeyFiles(context, job.data, source, target, signal);
     return { outcome: 'copied', ...copied };
   } catch (error) {
-    if (source !== undefined && (await isGone(source, job.data, error, signal))) {
+    if (source !== undefined && (await isSnapshotGone(source, job.data, error, signal))) {
       return { outcome: 'gone', objects: 0, bytes: 0, present: 0 };
     }
     if (!isStoreOutage(error)) throw error;
@@ -86,7 +86,7 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
 }
 
 /** Whether the snapshot's record itself was removed, as opposed to an object that it needs. */
-async function isGone(
+async function isSnapshotGone(
   { storage }: Store,
   { folder, snapshot }: CopyJob,
   error: unknown,
@@ -99,7 +99,7 @@ async function isGone(
 const REPORT_INTERVAL_MS = 1000;
 
 /** Writes the copy's progress to its job about once a second. */
-function reportProgress(
+function createProgressReporter(
   { log }: Pick<CopyContext, 'log'>,
   job: CopiesJob,
 ): { observe: (now: CopyProgress) => void; end: () => Promise<void> } {

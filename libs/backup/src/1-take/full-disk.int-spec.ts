@@ -1,6 +1,6 @@
 import { readdirSync, statfsSync } from 'node:fs';
 import { mountSmallDisk, type SmallDisk } from '@etcd-kloset/testing';
-import { bboltFile, etcdFile, ID_KEY, type Row, encodeRow } from '@etcd-kloset/pipeline/testing';
+import { buildBboltFile, buildEtcdFile, ID_KEY, type Row, encodeRow } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { StreamIntake } from './stream-intake.ts';
 
@@ -89,7 +89,7 @@ describeDisk(
         key[8] = 0x5f;
         return [key, value];
       });
-      const file = bboltFile({ key: rows });
+      const file = buildBboltFile({ key: rows });
       mount(Math.ceil(file.length / MIB) + 2);
       const intake = open();
       let failure: unknown;
@@ -106,7 +106,7 @@ describeDisk(
     });
 
     it('causes no error when the stream just fits', async () => {
-      const file = etcdFile(
+      const file = buildEtcdFile(
         Array.from({ length: 100 }, (_, i) => ({ main: 2 + i, key: 'k', value: 'v'.repeat(5000) })),
       );
       mount(2);

@@ -58,14 +58,14 @@ const V2_ADVICE =
  * never throws, because a failed check must not prevent a backup.
  */
 export async function checkV2Data(
-  client: Pick<EtcdClient, 'v2Data'>,
+  client: Pick<EtcdClient, 'checkV2Data'>,
   { member, status }: RankedMember,
 ): Promise<string | undefined> {
   // etcd 3.6 has removed the v2 API.
   if (!/^3\.[0-5]\./.test(status?.version ?? '')) return undefined;
   let found: V2Data = 'none';
   try {
-    found = await client.v2Data(member);
+    found = await client.checkV2Data(member);
   } catch {
     // If the member has a real problem, reading its stream will report it.
   }

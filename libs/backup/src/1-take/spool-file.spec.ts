@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readFully } from '@etcd-kloset/mvcc';
-import { type PageCache, SpoolFile, spoolFolder } from './spool-file.ts';
+import { type PageCache, SpoolFile, chooseSpoolFolder } from './spool-file.ts';
 
 const MIB = 1024 * 1024;
 const SIZE = 8 * MIB;
@@ -64,9 +64,9 @@ describe('the spool file', () => {
 
   it('goes to shared memory if plenty is free, and otherwise to the temporary folder', () => {
     // Any folder can stand in for /dev/shm, because only its free space and the free memory matter.
-    expect(spoolFolder(1, folder)).toBe(folder);
-    expect(spoolFolder(2 ** 50, folder)).toBe(tmpdir());
-    expect(spoolFolder(1, path.join(folder, 'not-there'))).toBe(tmpdir());
+    expect(chooseSpoolFolder(1, folder)).toBe(folder);
+    expect(chooseSpoolFolder(2 ** 50, folder)).toBe(tmpdir());
+    expect(chooseSpoolFolder(1, path.join(folder, 'not-there'))).toBe(tmpdir());
   });
 
   it('can be closed while writes are pending', async () => {

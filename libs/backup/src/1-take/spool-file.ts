@@ -19,7 +19,7 @@ const TMPFS = 0x01021994;
  * Chooses the default folder for a spool file of this size: shared memory if plenty is free, because it never
  * waits for other programs' disk writes, and otherwise the temporary folder.
  */
-export function spoolFolder(bytes: number, memory = '/dev/shm'): string {
+export function chooseSpoolFolder(bytes: number, memory = '/dev/shm'): string {
   try {
     accessSync(memory, constants.W_OK);
     const { bavail, bsize } = statfsSync(memory);
@@ -63,7 +63,7 @@ export class SpoolFile {
     this.descriptor = descriptor;
     this.#cache = cache;
     this.#toDisk = reopenForSyncWrites(descriptor);
-    this.#late = setTimeout(() => void this.#writeKept(), cache.keepsMs).unref();
+    this.#late = setTimeout(() => void this.#flushCachedBytes(), cache.keepsMs).unref();
   }
 
   static open(folder: string, cache: PageCache = pageCacheForFolder(folder)): SpoolFile {
@@ -117,7 +117,7 @@ export class SpoolFile {
   }
 
   /** Writes the cached bytes to disk slowly, shortly before the kernel would flush them at full speed. */
-  async #writeKept(): Promise<void> {
+  async #flushCachedBytes(): Promise<void> {
     if (this.#toDisk === undefined) return;
     this.#isKeeping = false;
     // Wait for pending writes, or their old content would be read back and written over them.
@@ -125,12 +125,12 @@ export class SpoolFile {
     const piece = Buffer.allocUnsafe(PIECE_BYTES);
     for (let at = 0; at < this.#kept && !this.#isClosed; at += PIECE_BYTES) {
       const length = Math.min(PIECE_BYTES, this.#kept - at);
-      const again = async (): Promise<Uint8Array> => {
+      const rereadPiece = async (): Promise<Uint8Array> => {
         const { bytesRead } = await readFile(this.descriptor, piece, 0, length, at);
         return piece.subarray(0, bytesRead);
       };
       // Ignore disk errors here. Every later read of the file is verified, and reports them.
-      await this.#writePiece(again, at).catch(() => undefined);
+      await this.#writePiece(rereadPiece, at).catch(() => undefined);
     }
   }
 }
@@ -171,10 +171,10 @@ function systemPageCache(): PageCache {
 
 function hasFewDirtyPages(): boolean {
   const all = readProcFile('/proc/vmstat');
-  const pages = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(all)?.[1]);
-  const most = pages('nr_dirty_background_threshold');
+  const readPageCount = (name: string): number => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(all)?.[1]);
+  const most = readPageCount('nr_dirty_background_threshold');
   // The threshold is unknown on other systems, and on kernels that do not report it.
-  return Number.isNaN(most) || pages('nr_dirty') < most * DIRTY_PAGE_SHARE;
+  return Number.isNaN(most) || readPageCount('nr_dirty') < most * DIRTY_PAGE_SHARE;
 }
 
 function readProcNumber(file: string): number | undefined {

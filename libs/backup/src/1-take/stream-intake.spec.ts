@@ -4,9 +4,9 @@ import path from 'node:path';
 import { jest } from '@jest/globals';
 import fc from 'fast-check';
 import {
-  etcdFile,
+  buildEtcdFile,
   ID_KEY,
-  openFiles,
+  listOpenFiles,
   listScannedRows,
   Scratch,
   walkBuckets,
@@ -81,7 +81,7 @@ describe('a received stream', () => {
   });
 
   it('yields the rows, checksum and trailer of the database, and reports its revision early', async () => {
-    const file = etcdFile(writes(1500));
+    const file = buildEtcdFile(writes(1500));
     const sha256 = hash('sha256', file);
     const order: string[] = [];
     const intake = open({
@@ -169,10 +169,10 @@ describe('a received stream', () => {
     const intake = open();
     await give(intake, noise(3 * MIB), [MIB]);
     expect(readdirSync(scratch.folder)).toEqual([]);
-    expect(openFiles(scratch.folder)).toHaveLength(1);
+    expect(listOpenFiles(scratch.folder)).toHaveLength(1);
     const taken = await intake.finish(false);
     await taken.close();
-    expect(openFiles(scratch.folder)).toEqual([]);
+    expect(listOpenFiles(scratch.folder)).toEqual([]);
   });
 });
 
@@ -188,7 +188,7 @@ describe('an aborted stream', () => {
         await intake.abort();
         await own.close();
         await giving.catch(() => undefined);
-        expect(openFiles(scratch.folder)).toEqual([]);
+        expect(listOpenFiles(scratch.folder)).toEqual([]);
         expect(readdirSync(scratch.folder)).toEqual([]);
         await expect(Promise.resolve(intake.write(Buffer.alloc(1)))).rejects.toThrow('was aborted');
         await expect(intake.finish(true)).rejects.toThrow('was aborted');
@@ -204,7 +204,7 @@ describe('an aborted stream', () => {
     await expect(give(intake, noise(20 * MIB), [MIB])).rejects.toThrow('closed');
     await expect(intake.finish(false)).rejects.toThrow('closed');
     await intake.abort();
-    expect(openFiles(scratch.folder)).toEqual([]);
+    expect(listOpenFiles(scratch.folder)).toEqual([]);
   });
 
   it('fails while waiting for a slab or for the scan result if its threads are closed', async () => {
@@ -233,7 +233,7 @@ describe('an aborted stream', () => {
     await threads.close();
     await expect(finishing).rejects.toThrow('closed');
     await other.abort();
-    expect(openFiles(scratch.folder)).toEqual([]);
+    expect(listOpenFiles(scratch.folder)).toEqual([]);
   });
 
   it('closes its spool file even if it had already finished', async () => {
@@ -241,7 +241,7 @@ describe('an aborted stream', () => {
     await give(intake, noise(1000), [1000]);
     await intake.finish(true);
     await intake.abort();
-    expect(openFiles(scratch.folder)).toEqual([]);
+    expect(listOpenFiles(scratch.folder)).toEqual([]);
   });
 });
 
@@ -256,7 +256,7 @@ describe('a stream that cannot be spooled', () => {
         context: expect.objectContaining({ folder: scratch.folder, expected: 2 ** 50 }) as object,
       }) as Error,
     );
-    expect(openFiles(scratch.folder)).toEqual([]);
+    expect(listOpenFiles(scratch.folder)).toEqual([]);
   });
 
   it('is rejected if it would exceed the limit of this process, counting the other streams', async () => {
@@ -295,12 +295,12 @@ describe('a stream that cannot be spooled', () => {
       for (let turn = 0; turn < 4; turn++) await give(intake, noise(16 * MIB), [MIB]);
     };
     await expect(taking()).rejects.toMatchObject({ code: 'backup.spool-full', retryable: false });
-    expect(openFiles(scratch.folder).length).toBeGreaterThan(0);
+    expect(listOpenFiles(scratch.folder).length).toBeGreaterThan(0);
     await intake.abort();
   });
 
   it('is rejected at the start if the folder does not exist', () => {
-    for (const folder of [path.join(scratch.folder, 'missing'), scratch.named('file', Buffer.alloc(0))])
+    for (const folder of [path.join(scratch.folder, 'missing'), scratch.writeNamedFile('file', Buffer.alloc(0))])
       expect(opening({ folder })).toThrow(expect.objectContaining({ code: 'backup.spool-failed' }) as Error);
   });
 });

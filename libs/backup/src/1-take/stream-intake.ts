@@ -11,13 +11,13 @@ import {
   type ToThread,
   MIN_BYTES_FOR_HASH_THREAD,
 } from '@etcd-kloset/pipeline';
-import { SpoolFile, spoolFolder } from './spool-file.ts';
+import { SpoolFile, chooseSpoolFolder } from './spool-file.ts';
 
 export interface IntakeOptions {
   readonly threads: PipelineThreads;
   /** The 32-byte key of the keyed row hash. */
   readonly idKey: Uint8Array;
-  /** Where the spool file goes. Default: see {@link spoolFolder}. */
+  /** Where the spool file goes. Default: see {@link chooseSpoolFolder}. */
   readonly folder?: string | undefined;
   /** The limit for all private files of this process together. Default: the free space in the folder. */
   readonly maxBytes?: number | undefined;
@@ -95,12 +95,12 @@ export class StreamIntake {
     onRevision?: (revision: number) => void,
   ): { tell: (message: ToThread) => void; found: Promise<Partial<ScanResult>> } {
     const found = Promise.withResolvers<Partial<ScanResult>>();
-    const take = (message: FromThread): void => {
-      if (message.kind === 'free') this.#release(message.slab);
+    const handleThreadMessage = (message: FromThread): void => {
+      if (message.kind === 'free') this.#releaseSlab(message.slab);
       else if (message.kind === 'revision') onRevision?.(message.revision);
       else if (message.kind === 'scanned') found.resolve(message.result);
     };
-    const tell = threads.startStream(setup, take, (error) => {
+    const tell = threads.startStream(setup, handleThreadMessage, (error) => {
       // The scan thread can fill the folder too, with row metadata that does not fit in memory.
       const failure = isDiskFull(error) ? spoolError(this.#folder, error) : error;
       this.#fail(failure);
@@ -113,7 +113,7 @@ export class StreamIntake {
   static open(options: IntakeOptions): StreamIntake {
     const { expected = 0 } = options;
     const others = [...StreamIntake.#running].reduce((sum, other) => sum + other.#unwrittenBytes(), 0);
-    const folder = options.folder ?? spoolFolder(others + expected + HEADROOM);
+    const folder = options.folder ?? chooseSpoolFolder(others + expected + HEADROOM);
     requireSpace(folder, expected, options.maxBytes, others);
     try {
       return new StreamIntake(options, folder, SpoolFile.open(folder));
@@ -129,7 +129,7 @@ export class StreamIntake {
 
   /** Copies the next bytes. If it returns a promise, the caller must await it before writing more. */
   write(bytes: Uint8Array): Promise<void> | undefined {
-    if (this.#failure !== undefined) return rejectLater(this.#failure);
+    if (this.#failure !== undefined) return rejectAsync(this.#failure);
     const room = SLAB_BYTES - this.#filled;
     if (bytes.length < room) {
       this.#bytes.set(bytes, this.#current * SLAB_BYTES + this.#filled);
@@ -138,7 +138,7 @@ export class StreamIntake {
     }
     this.#bytes.set(bytes.subarray(0, room), this.#current * SLAB_BYTES + this.#filled);
     this.#filled = SLAB_BYTES;
-    this.#send();
+    this.#dispatchSlab();
     const rest = bytes.subarray(room);
     const next = this.#free.pop();
     if (next === undefined) return this.#waitForSlab().then(() => this.write(rest));
@@ -152,8 +152,8 @@ export class StreamIntake {
    * @param trailer whether the last 32 bytes are the SHA-256 that etcd appends
    */
   async finish(trailer: boolean): Promise<Intake> {
-    if (this.#filled > 0) this.#send();
-    while (this.#writing > 0 && this.#failure === undefined) await this.#nextChange();
+    if (this.#filled > 0) this.#dispatchSlab();
+    while (this.#writing > 0 && this.#failure === undefined) await this.#waitForChange();
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
     for (const tell of this.#threads) tell({ kind: 'end', trailer });
@@ -167,7 +167,7 @@ export class StreamIntake {
     StreamIntake.#running.delete(this);
     this.#fail(new Error('the intake was aborted'));
     await this.#spool.close();
-    while (this.#writing > 0) await this.#nextChange();
+    while (this.#writing > 0) await this.#waitForChange();
     // A thread may still read them, but its result is discarded.
     this.#returnSlabs();
   }
@@ -177,7 +177,7 @@ export class StreamIntake {
     this.#ownsSlabs = false;
   }
 
-  #send(): void {
+  #dispatchSlab(): void {
     const slab = this.#current;
     const length = this.#filled;
     const position = this.#position;
@@ -190,7 +190,7 @@ export class StreamIntake {
       measurePrivateFiles() > this.#maxBytes
     )
       this.#fail(
-        overLimitError(
+        spoolLimitError(
           this.#folder,
           this.#maxBytes,
           'the files grew past this limit while a database was being read',
@@ -198,10 +198,10 @@ export class StreamIntake {
         ),
       );
     for (const tell of this.#threads) tell({ kind: 'slab', slab, length });
-    void this.#spoolOut(slab, length, position);
+    void this.#writeSlabToSpool(slab, length, position);
   }
 
-  async #spoolOut(slab: number, length: number, position: number): Promise<void> {
+  async #writeSlabToSpool(slab: number, length: number, position: number): Promise<void> {
     this.#writing++;
     try {
       await this.#spool.write(this.#bytes.subarray(slab * SLAB_BYTES, slab * SLAB_BYTES + length), position);
@@ -209,10 +209,10 @@ export class StreamIntake {
       this.#fail(spoolError(this.#folder, error));
     }
     this.#writing--;
-    this.#release(slab);
+    this.#releaseSlab(slab);
   }
 
-  #release(slab: number): void {
+  #releaseSlab(slab: number): void {
     if (--this.#users[slab]! === 0) this.#free.push(slab);
     this.#wake?.();
   }
@@ -220,12 +220,12 @@ export class StreamIntake {
   async #waitForSlab(): Promise<void> {
     while (this.#free.length === 0) {
       if (this.#failure !== undefined) throw this.#failure;
-      await this.#nextChange();
+      await this.#waitForChange();
     }
     this.#current = this.#free.pop()!;
   }
 
-  #nextChange(): Promise<void> {
+  #waitForChange(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {
         this.#wake = undefined;
@@ -240,7 +240,7 @@ export class StreamIntake {
   }
 }
 
-async function rejectLater(error: Error): Promise<void> {
+async function rejectAsync(error: Error): Promise<void> {
   await Promise.resolve();
   throw error;
 }
@@ -262,7 +262,7 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
   const needed = expected + Math.min(HEADROOM, expected);
   if (maxBytes !== undefined && needed > maxBytes - measurePrivateFiles() - others) {
     const why = `the next database needs ${formatExactBytes(needed)}: it has about ${formatExactBytes(expected)} and may grow`;
-    throw overLimitError(folder, maxBytes, why, needed <= maxBytes);
+    throw spoolLimitError(folder, maxBytes, why, needed <= maxBytes);
   }
   if (free < needed) {
     throw new PipelineError(
@@ -277,7 +277,7 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
 }
 
 /** @param isRetryable whether other streams are using the space, so that a retry can succeed */
-function overLimitError(folder: string, maxBytes: number, why: string, isRetryable: boolean): PipelineError {
+function spoolLimitError(folder: string, maxBytes: number, why: string, isRetryable: boolean): PipelineError {
   return new PipelineError(
     'backup.spool-full',
     `temporary files in the spool folder ${folder} are limited to ${formatExactBytes(maxBytes)} bytes in total, but ${why}`,

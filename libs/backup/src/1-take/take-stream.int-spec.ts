@@ -2,7 +2,7 @@ import { connectEtcd, type EtcdClient, type Member } from '@etcd-kloset/etcd';
 import { describeWith, EtcdCluster, type EtcdMember, requireEtcd } from '@etcd-kloset/testing';
 import { ID_KEY } from '@etcd-kloset/pipeline/testing';
 import { createBackupThreads } from '../draft-snapshot.ts';
-import { takeStream, type TakenStream } from './take-stream.ts';
+import { spoolSnapshotStream, type TakenStream } from './take-stream.ts';
 
 await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before it is read', () => {
   let cluster: EtcdCluster;
@@ -61,7 +61,7 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
       },
       snapshot: (member: Member, ...rest: [never, never]) => {
         streams.push(member.name);
-        return client.snapshot(member, ...rest);
+        return client.streamSnapshot(member, ...rest);
       },
     };
     return new Proxy(client, {
@@ -73,7 +73,7 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
   }
 
   async function take(whenBehind: () => void): Promise<TakenStream> {
-    taken = await takeStream({
+    taken = await spoolSnapshotStream({
       client: heldUp(whenBehind),
       idKey: ID_KEY,
       makeThreads: createBackupThreads,

@@ -1,5 +1,5 @@
 import { unlessAborted } from '@etcd-kloset/timing';
-import { chooseMembers, type EtcdClient, EtcdError, type Member, type RankedMember } from '@etcd-kloset/etcd';
+import { rankSnapshotSources, type EtcdClient, EtcdError, type Member, type RankedMember } from '@etcd-kloset/etcd';
 import {
   type Observer,
   PipelineError,
@@ -48,9 +48,9 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
  *
  * @throws PipelineError `backup.no-member`; the error of the only candidate; EtcdError
  */
-export async function takeStream(options: TakeStreamOptions): Promise<TakenStream> {
+export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<TakenStream> {
   const { client, warn, note } = options;
-  const [atLeast, ranked] = await Promise.all([quorumRevision(client, warn), chooseMembers(client)]);
+  const [atLeast, ranked] = await Promise.all([readQuorumRevision(client, warn), rankSnapshotSources(client)]);
   warnAboutSkippedMembers(options, ranked);
   const candidates = ranked.filter(({ excluded }) => excluded === undefined);
   const failures: unknown[] = [];
@@ -61,7 +61,7 @@ export async function takeStream(options: TakeStreamOptions): Promise<TakenStrea
       const time = options.now();
       // Runs in parallel with the stream, and finishes long before it.
       const v2 = checkV2Data(client, source);
-      const { intake, threads } = await readMember(options, source, ranked, atLeast);
+      const { intake, threads } = await spoolFromMember(options, source, ranked, atLeast);
       warnAboutSourceMember(options, source, await v2);
       return { intake, threads, source, ranked, atLeast, time };
     } catch (error) {
@@ -98,7 +98,7 @@ export function memberLabel({ name, id }: Member): string {
 }
 
 /** Reads the current revision. Without a quorum the backup continues, but its recency cannot be checked. */
-async function quorumRevision(client: EtcdClient, warn: Observer['warn']): Promise<bigint | undefined> {
+async function readQuorumRevision(client: EtcdClient, warn: Observer['warn']): Promise<bigint | undefined> {
   try {
     return await client.linearizableRevision();
   } catch (error) {
@@ -109,7 +109,7 @@ async function quorumRevision(client: EtcdClient, warn: Observer['warn']): Promi
   }
 }
 
-async function readMember(
+async function spoolFromMember(
   options: TakeStreamOptions,
   { member, status }: RankedMember,
   ranked: readonly RankedMember[],
@@ -134,7 +134,7 @@ async function readMember(
     intake = opened;
     let bytes = 0;
     let expected = status?.dbSize;
-    const streaming = client.snapshot(
+    const streaming = client.streamSnapshot(
       member,
       (blob) => {
         bytes += blob.length;
@@ -151,7 +151,7 @@ async function readMember(
     );
     await timeStage(options, 'stream', streaming);
     const taken = await timeStage(options, 'walk', unlessAborted(opened.finish(true), signal));
-    verify(taken, member, atLeast);
+    verifyChecksumAndRevision(taken, member, atLeast);
     return { intake: taken, threads };
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
@@ -165,7 +165,7 @@ async function readMember(
  * Makes two checks that etcdctl omits: it recomputes the checksum, and compares the revision with the
  * cluster's.
  */
-function verify({ sha256, trailer, analysis }: Intake, member: Member, atLeast: bigint | undefined): void {
+function verifyChecksumAndRevision({ sha256, trailer, analysis }: Intake, member: Member, atLeast: bigint | undefined): void {
   if (trailer === undefined) {
     throw new PipelineError('backup.empty-stream', `member ${memberLabel(member)} sent no database`, {
       retryable: true,

@@ -1,6 +1,6 @@
 import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
-import { etcdFile, scan, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, scanInSlices, Scratch } from '@etcd-kloset/pipeline/testing';
 import { type MemberAnswer } from './member-hashes.ts';
 import { compareHashes, unprovenVerdict, type ProofBasis } from './compare-hashes.ts';
 
@@ -9,9 +9,9 @@ afterAll(() => scratch.remove());
 
 // `a` is written at 2, 4 and 8, `b` at 3 and deleted at 6, and `c` at 7. So each compaction revision gives a
 // different hash.
-const { analysis } = scan(
+const { analysis } = scanInSlices(
   scratch,
-  etcdFile(
+  buildEtcdFile(
     [
       { main: 2, key: 'a', value: '1' },
       { main: 3, key: 'b', value: '1' },

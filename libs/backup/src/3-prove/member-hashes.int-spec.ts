@@ -1,4 +1,4 @@
-import { chooseMembers, connectEtcd, EtcdError } from '@etcd-kloset/etcd';
+import { rankSnapshotSources, connectEtcd, EtcdError } from '@etcd-kloset/etcd';
 import { describeWith, EtcdCluster, requireEtcd, TcpProxy } from '@etcd-kloset/testing';
 import { requestMemberHashes } from './member-hashes.ts';
 
@@ -18,7 +18,7 @@ await describeWith(requireEtcd('3.5'), 'a member that is asked for its hash', ()
     const revision = await (await cluster.client()).put('key', 'value');
     const client = await connectEtcd({ endpoints: [`127.0.0.1:${proxy.port}`], onlyEndpoints: true });
     try {
-      const ranked = await chooseMembers(client);
+      const ranked = await rankSnapshotSources(client);
       // Simulate a firewall that has forgotten an idle connection and resets it when the next bytes arrive.
       proxy.resetAfter(1);
       const [asked] = await requestMemberHashes({
@@ -52,7 +52,7 @@ await describeWith(requireEtcd('3.5'), 'the voters of a cluster', () => {
     await writer.compact(revision, true);
     const client = await connectEtcd({ endpoints: cluster.endpoints });
     try {
-      const ranked = await chooseMembers(client);
+      const ranked = await rankSnapshotSources(client);
       const leader = ranked.find(({ member, status }) => status!.leader === member.id)!.member;
       const source = ranked[1]!.member;
       const order: string[] = [];

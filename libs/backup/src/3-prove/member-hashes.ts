@@ -82,13 +82,13 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     });
   };
   const revision = BigInt(Math.max(FIRST_REVISION, options.revision));
-  const atRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
-  await askAll(asked, atRevision);
+  const requestAtRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
+  await askAll(asked, requestAtRevision);
 
   const level = await compacted();
   const askedForPresent = new Set<Member>();
-  const again: HashRequest = async (member) => {
-    if (isLagging(answers.get(member)) || askedForPresent.has(member)) return atRevision(member);
+  const requestAgain: HashRequest = async (member) => {
+    if (isLagging(answers.get(member)) || askedForPresent.has(member)) return requestAtRevision(member);
     // At exactly its compaction revision, a member returns a stored hash for the previous compaction (3.5 and
     // later) or an error (3.4). Asked for its current revision it computes a new hash, which is usable if
     // that is still our revision. Try this only once, because it scans the whole database.
@@ -97,16 +97,16 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     const isOurs = !(present instanceof EtcdError) && present.revision === revision;
     return isOurs && isFinalAnswer(present, level) ? present : undefined;
   };
-  const isDone = (member: Member): boolean => {
+  const needsNoRetry = (member: Member): boolean => {
     const answer = answers.get(member);
     return isFinalAnswer(answer, level) || (isCompacted(answer) && askedForPresent.has(member));
   };
   const end = Date.now() + CATCH_UP_MS;
   for (let pause = 0; signal?.aborted !== true && Date.now() <= end; pause = pause * 2 || PAUSE_MS) {
-    const late = asked.filter((member) => !isDone(member));
+    const late = asked.filter((member) => !needsNoRetry(member));
     if (late.length === 0) break;
     await new Promise((resolve) => setTimeout(resolve, pause));
-    await askAll(late, again);
+    await askAll(late, requestAgain);
   }
   return asked.flatMap((member) => {
     const answer = answers.get(member);
@@ -131,7 +131,7 @@ export class PendingHashes {
     this.#answers.catch(() => undefined);
   }
 
-  answers(compactRevision: number): Promise<MemberAnswer[]> {
+  waitForAnswers(compactRevision: number): Promise<MemberAnswer[]> {
     this.#compacted.resolve(compactRevision);
     return this.#answers;
   }
@@ -148,11 +148,11 @@ export class PendingHashes {
  */
 function selectVoters({ scope, ranked, source }: AskOptions): Member[] {
   if (scope === 'none') return [];
-  const placeOf = ({ member, status }: RankedMember): number =>
+  const askingOrder = ({ member, status }: RankedMember): number =>
     status?.leader === member.id ? 2 : member.id === source.id ? 0 : 1;
   return ranked
     .filter(({ member }) => !member.isLearner && (scope === 'all' || member.id === source.id))
-    .toSorted((one, other) => placeOf(one) - placeOf(other))
+    .toSorted((one, other) => askingOrder(one) - askingOrder(other))
     .map(({ member }) => member);
 }
 

@@ -1,8 +1,8 @@
 import { ownerRing, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
-  boundStorage,
-  etcdFile,
+  bindStorageMethods,
+  buildEtcdFile,
   makeTestStore,
   Scratch,
   type TestStore,
@@ -11,7 +11,7 @@ import {
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { draftFile, FACTS, STARTED_AT } from '../spec-support/drafted-file.ts';
-import { localSink } from './chunk-sink.ts';
+import { createLocalSink } from './chunk-sink.ts';
 
 let scratch: Scratch;
 let threads: PipelineThreads;
@@ -52,11 +52,11 @@ async function backUp(
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
   const now = (): Date => time;
-  const storage = { ...boundStorage(test.storage), now: () => Promise.resolve(time) };
+  const storage = { ...bindStorageMethods(test.storage), now: () => Promise.resolve(time) };
   const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
   const warnings: string[] = [];
-  const sink = localSink(cluster, threads);
-  const { draft, loadTable } = await draftFile(cluster, scratch, etcdFile(writes), sink, {
+  const sink = createLocalSink(cluster, threads);
+  const { draft, loadTable } = await draftFile(cluster, scratch, buildEtcdFile(writes), sink, {
     startedAt: time,
     isNewCluster,
     warnings,

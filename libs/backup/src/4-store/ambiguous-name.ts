@@ -2,16 +2,16 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import {
   isObjectError,
   isBackdatedId,
-  liveRows,
-  matchRows,
+  iterateLiveRows,
+  matchRowsAgainstParent,
   readSummary,
-  tableReader,
+  createTableLoader,
   timeOfId,
   type Cluster,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
-import { createYielder, type Observer } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type Observer } from '@etcd-kloset/pipeline';
 import { selectReusableParts, readFirstReadable, type Parent, type ReadParent } from './parent.ts';
 
 /*
@@ -38,7 +38,7 @@ export interface OwnParent extends ReadParent {
  * Chooses a better parent if the latest snapshot is from another cluster: the last unambiguous snapshot, or
  * else this cluster's own latest. Two clusters that alternate under one name are then still deduplicated.
  */
-export async function chooseOwnParent(
+export async function chooseParentFromSameCluster(
   cluster: Cluster,
   read: ReadParent,
   clusterId: string | undefined,
@@ -95,7 +95,7 @@ export function findLastUnambiguous(
     const isByTurns = rival.parent !== undefined && rival.parent < parent.id;
     return parent.insteadOf !== undefined || isByTurns ? rival.id : undefined;
   }
-  if (!isRelated(newcomer, parent)) return parent.insteadOf ?? parent.id;
+  if (!mayDescendFromParent(newcomer, parent)) return parent.insteadOf ?? parent.id;
   const { insteadOf } = parent;
   const isSilent =
     insteadOf !== undefined && newcomer.time.getTime() - timeOfId(insteadOf).getTime() > CLAIM_EXPIRY_MS;
@@ -121,8 +121,8 @@ export async function isRestoredFrom(
   );
   if (summary === undefined || map === undefined) return false;
   let shared = 0;
-  const yieldIfDue = createYielder(signal);
-  for await (const { batch, chunk } of matchRows(rows, liveRows(chunks, tableReader(cluster, map.tables)))) {
+  const yieldIfDue = createEventLoopYielder(signal);
+  for await (const { batch, chunk } of matchRowsAgainstParent(rows, iterateLiveRows(chunks, createTableLoader(cluster, map.tables)))) {
     await yieldIfDue();
     for (let at = 0; at < batch.count; at++) if (chunk[at]! >= 0) shared++;
   }
@@ -138,7 +138,7 @@ function hasSignificantRowOverlap(
 }
 
 /** Whether the new snapshot may be from the parent's cluster, or from a cluster that was restored from it. */
-function isRelated(
+function mayDescendFromParent(
   { clusterId, revision, compactRevision, rows, known }: Newcomer,
   parent: SnapshotSummary,
 ): boolean {

@@ -19,7 +19,7 @@ export function isRebuiltBucket({ name }: Pick<PlainBucket, 'name'>): boolean {
 }
 
 /** @param buckets all buckets except `key` */
-export function buildBasis(buckets: readonly PlainBucket[]): Basis {
+export function buildIncrementalBasis(buckets: readonly PlainBucket[]): Basis {
   const meta = buckets.find(({ name }) => toLatin1(name) === META)?.rows ?? [];
   return {
     crcs: Object.fromEntries(
@@ -40,15 +40,15 @@ export function rebuildBuckets(
   compactRevision: number,
   leases: ReadonlyMap<bigint, number>,
 ): PlainBucket[] {
-  const sequenceOf = (wanted: string): bigint =>
+  const findBucketSequence = (wanted: string): bigint =>
     BigInt(buckets.find(({ name }) => name === wanted)?.sequence ?? '0');
   return [
     {
       name: Buffer.from(LEASE),
-      sequence: sequenceOf(LEASE),
+      sequence: findBucketSequence(LEASE),
       rows: sortByKey(Array.from(leases, ([id, ttl]) => leaseRow(id, ttl))),
     },
-    { name: Buffer.from(META), sequence: sequenceOf(META), rows: metaRows(basis, compactRevision) },
+    { name: Buffer.from(META), sequence: findBucketSequence(META), rows: metaRows(basis, compactRevision) },
   ];
 }
 
@@ -84,16 +84,16 @@ export function summarizeBuckets(
   const status = new StatusHash();
   const buckets = parent.buckets.map((before) => {
     const { name, sequence } = before;
-    status.bucket(Buffer.from(name, 'latin1'));
+    status.addBucket(Buffer.from(name, 'latin1'));
     const rows = made.find((each) => toLatin1(each.name) === name)?.rows;
     if (rows !== undefined) {
-      for (const row of rows) status.row(row.key, row.value);
+      for (const row of rows) status.addRow(row.key, row.value);
       const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0);
       return { name, rows: rows.length, bytes, sequence };
     }
     const isKey = name === 'key';
     const { rows: count, bytes } = isKey ? key : before;
-    status.crc(isKey ? key.crc : parent.basis.crcs[name]!, bytes);
+    status.addRowByCrc(isKey ? key.crc : parent.basis.crcs[name]!, bytes);
     return { name, rows: count, bytes, sequence };
   });
   return { buckets, statusHash: status.value() };

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { BLOCK_SIZE, rowHasher } from '@etcd-kloset/kloset';
+import { BLOCK_SIZE, createRowHasher } from '@etcd-kloset/kloset';
 import { CRC, crc32c, FLAGS, HASH, LENGTH, LOCATION, MAIN, ROW_F64, ROW_U32, SUB } from '@etcd-kloset/mvcc';
 import { ID_KEY, Scratch } from '@etcd-kloset/pipeline/testing';
 import { blocksAsRows } from './blocks-as-rows.ts';
@@ -14,11 +14,11 @@ describe('an opaque file', () => {
     async (size) => {
       const file = Buffer.from(Array.from({ length: size }, (_, i) => (i * 31) % 253));
       // The trailer follows the file in the spool, and must be excluded.
-      const spool = scratch.file(Buffer.concat([file, Buffer.alloc(32, 0xff)]));
+      const spool = scratch.openUnlinkedFile(Buffer.concat([file, Buffer.alloc(32, 0xff)]));
       const spooled = { spool, size, sha256: hash('sha256', file) };
       const { rows, close } = await blocksAsRows(spooled, ID_KEY, scratch.folder);
       expect(rows.count).toBe(Math.ceil(size / BLOCK_SIZE));
-      const rowHash = rowHasher(ID_KEY);
+      const rowHash = createRowHasher(ID_KEY);
       let number = 0;
       for (const { f64, u32, bytes, count } of rows.batches()) {
         for (let i = 0; i < count; i++, number++) {
@@ -47,7 +47,7 @@ describe('an opaque file', () => {
     const file = Buffer.alloc(3 * BLOCK_SIZE, 'x');
     const sha256 = hash('sha256', file);
     file.fill(0, BLOCK_SIZE, BLOCK_SIZE + 4096);
-    const spooled = { spool: scratch.file(file), size: file.length, sha256 };
+    const spooled = { spool: scratch.openUnlinkedFile(file), size: file.length, sha256 };
     await expect(blocksAsRows(spooled, ID_KEY, scratch.folder)).rejects.toMatchObject({
       code: 'backup.spool-failed',
     });

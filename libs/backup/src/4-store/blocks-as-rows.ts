@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { BLOCK_SIZE, rowHasher } from '@etcd-kloset/kloset';
+import { BLOCK_SIZE, createRowHasher } from '@etcd-kloset/kloset';
 import {
   CRC,
   crc32c,
@@ -17,7 +17,7 @@ import {
   SUB,
   type RowSequence,
 } from '@etcd-kloset/mvcc';
-import { createYielder, corruptSpoolError } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, corruptSpoolError } from '@etcd-kloset/pipeline';
 import { type Intake } from '../1-take/stream-intake.ts';
 
 type SpooledFile = Pick<Intake, 'spool' | 'size' | 'sha256'>;
@@ -57,8 +57,8 @@ async function addBlocks(
   idKey: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const yieldIfDue = createYielder(signal);
-  const hash = rowHasher(idKey);
+  const yieldIfDue = createEventLoopYielder(signal);
+  const hash = createRowHasher(idKey);
   const whole = createHash('sha256');
   const block = Buffer.allocUnsafe(BLOCK_SIZE);
   for (let number = 0; number * BLOCK_SIZE < size; number++) {

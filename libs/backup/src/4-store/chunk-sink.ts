@@ -58,7 +58,7 @@ const MAX_CONCURRENT_UPLOADS = 12;
 const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 
 /** A sink that creates chunks in this process's threads and uploads them to the store. */
-export function localSink({ store, id }: Cluster, threads: PipelineThreads): LocalSink {
+export function createLocalSink({ store, id }: Cluster, threads: PipelineThreads): LocalSink {
   const stored: (StoredChunk | undefined)[] = [];
   const underWay = new Set<Promise<void>>();
   let making = 0;
@@ -70,19 +70,19 @@ export function localSink({ store, id }: Cluster, threads: PipelineThreads): Loc
 
   const isFull = (): boolean =>
     making >= MAX_CONCURRENT_BUILDS || sending >= MAX_CONCURRENT_UPLOADS || sendingBytes >= MAX_UPLOAD_BYTES;
-  const makeRoom = (): void => {
+  const wakeWaitingWriters = (): void => {
     room.resolve(undefined);
     room = Promise.withResolvers();
   };
 
-  const make = async (job: ChunkJob): Promise<StoredChunk> => {
+  const buildChunk = async (job: ChunkJob): Promise<StoredChunk> => {
     making += 1;
     let made: MadeChunk;
     try {
       made = await threads.makeChunk(job);
     } finally {
       making -= 1;
-      makeRoom();
+      wakeWaitingWriters();
     }
     // A waiting `put` resumes only after the counters below have been updated.
     const { digest, bytes } = made;
@@ -97,7 +97,7 @@ export function localSink({ store, id }: Cluster, threads: PipelineThreads): Loc
     } finally {
       sending -= 1;
       sendingBytes -= size;
-      makeRoom();
+      wakeWaitingWriters();
     }
     return { digest, size };
   };
@@ -105,7 +105,7 @@ export function localSink({ store, id }: Cluster, threads: PipelineThreads): Loc
     async put(job) {
       if (failure !== undefined) throw failure.error;
       const sequence = stored.push(undefined) - 1;
-      const storing = make(job);
+      const storing = buildChunk(job);
       const settled = storing.then(
         (chunk) => {
           stored[sequence] = chunk;

@@ -4,7 +4,7 @@ import {
   addEpoch,
   chunkName,
   clusterByName,
-  newId,
+  newTimestampedId,
   ownerRing,
   putMarker,
   putDamageNote,
@@ -46,7 +46,7 @@ afterAll(async () => {
 const at = (minute: number): Date => new Date(Date.UTC(2026, 10, 24, 19, minute));
 /** Stores a record with the shared map, dated at the given minute. */
 async function record(minute: number, changes: Partial<SnapshotSummary> = {}): Promise<string> {
-  const id = newId(at(minute));
+  const id = newTimestampedId(at(minute));
   const summary = sampleSummary({ id, ...changes });
   const parts = encryptRecord(test.ring, test.cluster.id, summary, map, listNeededObjects(map));
   await test.storage.put(snapshotName(test.cluster.id, id), parts);

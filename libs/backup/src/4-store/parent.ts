@@ -70,7 +70,7 @@ export async function readParent(
   const damaged = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
-  const candidates = await sortByCloseness(cluster, listing, madeAt);
+  const candidates = await sortByClosenessInTime(cluster, listing, madeAt);
   return readFirstReadable(cluster, candidates, { listing, damaged }, warn);
 }
 
@@ -111,14 +111,14 @@ export async function readFirstReadable(
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
         return { ...nothing, snapshot, isOfOurEpoch: false };
       }
-      const intact = (kind: NeededObject['kind']) =>
+      const findIntact = (kind: NeededObject['kind']) =>
         findIntactObjects(snapshot.record.needs, kind, listing, damaged);
       return {
         ...nothing,
         snapshot,
         isOfOurEpoch: true,
-        intactChunks: intact('chunk'),
-        intactTables: intact('table'),
+        intactChunks: findIntact('chunk'),
+        intactTables: findIntact('table'),
       };
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -146,7 +146,7 @@ async function applyReplacements(
  * Orders the candidates: newest first, or for a given time, those before it (newest first) and then those
  * after it.
  */
-async function sortByCloseness(
+async function sortByClosenessInTime(
   cluster: Cluster,
   { snapshots, arrivals }: ClusterListing,
   time: Date | undefined,

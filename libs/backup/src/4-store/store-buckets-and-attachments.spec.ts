@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { ATTACHMENT_BLOCK_SIZE, decodeBlocksPayload, listCluster, readChunk } from '@etcd-kloset/kloset';
-import { type AttachmentFile, openJob } from '@etcd-kloset/pipeline';
+import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/pipeline';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { storeAttachments } from './store-buckets-and-attachments.ts';
 import { type Parent } from './parent.ts';
@@ -27,7 +27,7 @@ describe('attachments of a snapshot', () => {
   async function content(chunks: readonly string[]): Promise<Buffer> {
     const parts: Uint8Array[] = [];
     for (const digest of chunks) {
-      const { kind, index, values } = openJob({
+      const { kind, index, values } = decryptAndDecompressChunk({
         kind: 'open',
         bytes: await readChunk(test.cluster, digest),
         digest,

@@ -3,11 +3,11 @@ import {
   type Cluster,
   markLive,
   type RowChunk,
-  tableReader,
+  createTableLoader,
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LENGTH, LOCATION, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
-import { createYielder, type ChunkJob, type Observer } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/pipeline';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget } from './chunk-sink.ts';
 import { type Parent, findChunksInMinimumStorage } from './parent.ts';
 import {
@@ -27,15 +27,15 @@ interface StoreDecodedOptions extends Observer {
 }
 
 /** Stores the decoded rows of a database. */
-export function storeDecoded(
+export function storeDecodedRows(
   options: StoreDecodedOptions,
   rows: RowSequence,
   parent: Parent,
 ): Promise<StoredRowsResult> {
-  const told = storeProgress(options);
+  const told = createStoreProgressTracker(options);
   return storeRows({
     ...options,
-    ...{ rows, jobOf: rowsJob(options), onMatched: told.matched, onChunk: told.chunk },
+    ...{ rows, jobOf: createRowsJobFactory(options), onMatched: told.matched, onChunk: told.chunk },
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
     young: findChunksInMinimumStorage(parent.listing),
@@ -61,12 +61,12 @@ export async function storeAddedRows(
   { rows, known }: { readonly rows: RowSequence; readonly known: number },
   parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
 ): Promise<StoredRowsResult> {
-  const told = storeProgress(options);
+  const told = createStoreProgressTracker(options);
   const newRows = rows.count - known;
   told.matched({ newRows, knownRows: known, rowsToStore: newRows });
   const uses = createChunkUses(parent.chunks);
-  const writer = new ChunkWriter({ ...options, jobOf: rowsJob(options), onChunk: told.chunk });
-  const yieldIfDue = createYielder(options.signal);
+  const writer = new ChunkWriter({ ...options, jobOf: createRowsJobFactory(options), onChunk: told.chunk });
+  const yieldIfDue = createEventLoopYielder(options.signal);
   let position = 0;
   for (const batch of rows.batches()) {
     await yieldIfDue();
@@ -84,11 +84,11 @@ export async function storeAddedRows(
     ...(await writer.finish()),
     kept: uses.filter((use) => use.rows > 0).map(withLiveMap),
     ...{ newRows, knownRows: known, rewrittenRows: 0, sawAll: true },
-    loadTable: tableReader(options.cluster, parent.tables),
+    loadTable: createTableLoader(options.cluster, parent.tables),
   };
 }
 
-function rowsJob({
+function createRowsJobFactory({
   cluster,
   intake: { spool },
 }: Pick<StoreDecodedOptions, 'cluster' | 'intake'>): (cut: CutChunk) => ChunkJob {
@@ -105,22 +105,22 @@ function rowsJob({
   });
 }
 
-function storeProgress({ progress }: Observer): {
+function createStoreProgressTracker({ progress }: Observer): {
   readonly matched: (found: MatchedCounts) => void;
   readonly chunk: (stored: { rows: number; bytes: number }) => void;
 } {
   let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
   const done = { rows: 0, bytes: 0 };
-  const tell = (): void => progress?.({ stage: 'store', ...counts, ...done });
+  const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...done });
   return {
     matched(found) {
       counts = found;
-      tell();
+      emitProgress();
     },
     chunk({ rows, bytes }) {
       done.rows += rows;
       done.bytes += bytes;
-      tell();
+      emitProgress();
     },
   };
 }

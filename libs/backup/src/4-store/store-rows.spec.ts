@@ -3,7 +3,7 @@ import path from 'node:path';
 import { chunkName, listCluster, tableName } from '@etcd-kloset/kloset';
 import { type Storage, StorageError } from '@etcd-kloset/storage';
 import {
-  boundStorage,
+  bindStorageMethods,
   makeTestStore,
   Scratch,
   type TestStore,
@@ -154,7 +154,7 @@ describe('stored rows', () => {
   ] as const)('are stored again when their table %s', async (_, code) => {
     const first = await store(makeWrites(500));
     const storage: Storage = {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       get: (name, ...rest) =>
         name === tableName(test.cluster.id, first.map.tables[0]!.digest)
           ? Promise.reject(new StorageError(code, 'It cannot be read.'))
@@ -173,7 +173,7 @@ describe('a store that fails while rows are stored', () => {
   it('fails the backup with its own error after only a few more uploads', async () => {
     let puts = 0;
     const storage = {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       put: () => {
         puts++;
         return Promise.reject(new Error('the disk is full'));
@@ -190,7 +190,7 @@ describe('a store that fails while rows are stored', () => {
 
   it('also fails the backup if a table cannot be written', async () => {
     const storage = {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       put: (name: string, parts: Uint8Array | readonly Uint8Array[]) =>
         name.includes('/tables/')
           ? Promise.reject(new Error('no tables today'))

@@ -7,14 +7,14 @@ import {
   DEFAULT_REWRITE,
   encodeColumns,
   KlosetStoreError,
-  liveRows,
+  iterateLiveRows,
   type LoadTable,
   markLive,
-  matchRows,
+  matchRowsAgainstParent,
   newRowColumns,
   type RowChunk,
   type RowColumns,
-  tableReader,
+  createTableLoader,
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import {
@@ -32,7 +32,7 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { createYielder, type ChunkJob } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type ChunkJob } from '@etcd-kloset/pipeline';
 import { type DraftSection } from './snapshot-draft.ts';
 import { type ChunkSink, type StoredChunk } from './chunk-sink.ts';
 import { FULL_TABLE_ROWS, FullTables } from './store-tables.ts';
@@ -80,7 +80,7 @@ export interface StoredRowsResult extends WrittenChunks {
  */
 export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsResult> {
   const { cluster, rows } = options;
-  const loadTable = treatUnreadableAsCorrupt(tableReader(cluster, options.parentTables));
+  const loadTable = treatUnreadableAsCorrupt(createTableLoader(cluster, options.parentTables));
   const { parent, uses, newRows, newBytes } = await findRowsInParent(options, loadTable);
   const policy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
   const rewrite = chunksToRewrite(uses, newBytes, policy, (digest) => options.young?.has(digest) === true);
@@ -89,9 +89,9 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   options.onMatched?.({ newRows, knownRows, rowsToStore: newRows + rewrittenRows });
 
   const writer = new ChunkWriter(options);
-  const yieldIfDue = createYielder(options.signal);
+  const yieldIfDue = createEventLoopYielder(options.signal);
   if (newRows > 0 || rewrite.includes(true)) {
-    for await (const { batch, chunk } of matchRows(rows, liveRows(parent, loadTable))) {
+    for await (const { batch, chunk } of matchRowsAgainstParent(rows, iterateLiveRows(parent, loadTable))) {
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
         if (chunk[i]! >= 0 && !rewrite[chunk[i]!]) continue;
@@ -143,7 +143,7 @@ async function findRowsInParent(options: StoreRowsOptions, loadTable: LoadTable)
   let parent = options.parent;
   for (;;) {
     try {
-      return await matchOnce(options, parent, loadTable);
+      return await matchRowsWithParent(options, parent, loadTable);
     } catch (error) {
       const table = error instanceof KlosetStoreError ? error.context['table'] : undefined;
       const intact = parent.filter((chunk) => chunk.table !== table);
@@ -157,7 +157,7 @@ async function findRowsInParent(options: StoreRowsOptions, loadTable: LoadTable)
   }
 }
 
-async function matchOnce(
+async function matchRowsWithParent(
   { rows, signal }: StoreRowsOptions,
   parent: readonly RowChunk[],
   loadTable: LoadTable,
@@ -165,8 +165,8 @@ async function matchOnce(
   const uses = createChunkUses(parent);
   let newRows = 0;
   let newBytes = 0;
-  const yieldIfDue = createYielder(signal);
-  for await (const { batch, chunk, index } of matchRows(rows, liveRows(parent, loadTable))) {
+  const yieldIfDue = createEventLoopYielder(signal);
+  for await (const { batch, chunk, index } of matchRowsAgainstParent(rows, iterateLiveRows(parent, loadTable))) {
     await yieldIfDue();
     for (let i = 0; i < batch.count; i++) {
       const size = batch.u32[i * ROW_U32 + LENGTH]!;
@@ -264,7 +264,7 @@ export class ChunkWriter {
       tabled: this.#tables.rowChunks,
       tables: this.#tables.tables,
       // Return copies, because results that arrive later go to the worker that commits the draft.
-      sections: [...this.#tables.rest, ...this.#pending.map((section) => ({ ...section }))],
+      sections: [...this.#tables.remainingSections, ...this.#pending.map((section) => ({ ...section }))],
     };
   }
 
@@ -289,7 +289,7 @@ export class ChunkWriter {
     this.#pendingRows += section.rows;
     stored.then(
       (chunk) => {
-        this.#isStored(section, chunk);
+        this.#onChunkStored(section, chunk);
       },
       (error: unknown) => {
         this.#fail(error);
@@ -297,19 +297,19 @@ export class ChunkWriter {
     );
     while (this.#pendingRows > MAX_PENDING_ROWS) {
       this.#throwFailure();
-      await unlessAborted(this.#nextChange(), signal);
+      await unlessAborted(this.#waitForChange(), signal);
     }
   }
 
-  #isStored(section: Pending, chunk: StoredChunk): void {
+  #onChunkStored(section: Pending, chunk: StoredChunk): void {
     section.stored = chunk;
     if (this.#closed) return;
     this.#options.onChunk?.({ rows: section.rows, bytes: chunk.size });
-    if (!this.#isTabling) this.#tabling = this.#table();
+    if (!this.#isTabling) this.#tabling = this.#moveStoredChunksToTables();
   }
 
   /** Moves stored chunks into tables, up to the first chunk that is not stored yet. */
-  async #table(): Promise<void> {
+  async #moveStoredChunksToTables(): Promise<void> {
     this.#isTabling = true;
     try {
       for (;;) {
@@ -327,7 +327,7 @@ export class ChunkWriter {
     }
   }
 
-  #nextChange(): Promise<void> {
+  #waitForChange(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import {
   encodeColumns,
-  liveRows,
+  iterateLiveRows,
   newRowColumns,
   readTable,
   type RowChunk,
@@ -55,7 +55,7 @@ const store = (
 /** Reads the main revisions of all live rows, which fails unless every table lists its chunks. */
 async function mains({ rowChunks }: Stored): Promise<number[]> {
   const all: number[] = [];
-  for await (const { main, count } of liveRows(rowChunks, load)) all.push(...main.subarray(0, count));
+  for await (const { main, count } of iterateLiveRows(rowChunks, load)) all.push(...main.subarray(0, count));
   return all;
 }
 const count = (from: number, length: number): number[] => Array.from({ length }, (_, i) => from + i);
@@ -164,7 +164,7 @@ describe('tables that are written as they fill', () => {
     expect(tables.rowChunks.map(({ digest, section: place }) => [digest, place])).toEqual(
       sections.slice(0, 3).map(({ digest }, i) => [digest, i]),
     );
-    expect(tables.rest).toEqual([drafted[3]]);
+    expect(tables.remainingSections).toEqual([drafted[3]]);
     const [[table, bytes]] = [...tables.tables] as [[string, number]];
     expect((await test.storage.get(`clusters/${test.cluster.id}/tables/${table}`)).length).toBe(bytes);
     expect(await mains({ rowChunks: tables.rowChunks, tables: [] })).toEqual(count(1, 3 * third));

@@ -6,7 +6,7 @@ import {
   encryptTable,
   tableName,
   type TableSection,
-  tiersToMerge,
+  chooseItemsToMerge,
 } from '@etcd-kloset/kloset';
 import { type DraftSection } from './snapshot-draft.ts';
 import { type StoredChunk } from './chunk-sink.ts';
@@ -40,7 +40,7 @@ export async function storeTables(
   }));
   const newRows = written.reduce((sum, section) => sum + section.rows, 0);
   const sizes = tables.map(({ rows }) => rows);
-  const merge = new Set(tiersToMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS));
+  const merge = new Set(chooseItemsToMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS));
 
   const merged = await Promise.all(
     tables
@@ -118,7 +118,7 @@ export class FullTables {
     this.#sections.push(section);
     this.#rows += section.rows;
     if (this.#rows < FULL_TABLE_ROWS) return;
-    const sections = this.#sections.map((each) => tableSection(each, each.stored!));
+    const sections = this.#sections.map((each) => toTableSection(each, each.stored!));
     this.#sections = [];
     this.#rows = 0;
     const { digest, size, parts } = encryptTable(this.#cluster, sections);
@@ -140,13 +140,13 @@ export class FullTables {
   }
 
   /** The sections that are left over for a smaller table. */
-  get rest(): readonly DraftSection[] {
+  get remainingSections(): readonly DraftSection[] {
     return this.#sections;
   }
 }
 
 /** Builds the table section of a stored chunk. */
-export function tableSection(
+export function toTableSection(
   { sequence: _, stored: __, ...section }: DraftSection,
   { digest, size }: StoredChunk,
 ): TableSection {

@@ -11,13 +11,13 @@ import {
   snapshotName,
   type Cluster,
 } from '@etcd-kloset/kloset';
-import { clockedStorage } from '@etcd-kloset/kloset/testing';
+import { withTestClock } from '@etcd-kloset/kloset/testing';
 import { openStorage } from '@etcd-kloset/storage';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import {
-  boundStorage,
+  bindStorageMethods,
   Crash,
-  etcdFile,
+  buildEtcdFile,
   faultyStorage,
   makeTestStore,
   Scratch,
@@ -53,7 +53,7 @@ const makeWrites = (count: number, from = 10): Write[] =>
 const now = () => new Date(TAKEN_AT.getTime() + 60_000);
 /** Sets the store's clock to the tests' fixed time. By default it is this machine's clock. */
 const withClock = (cluster: Cluster): Cluster =>
-  withStorage(cluster, clockedStorage(cluster.store.storage, { now: now() }));
+  withStorage(cluster, withTestClock(cluster.store.storage, { now: now() }));
 
 interface Drafted {
   readonly draft: SnapshotDraft;
@@ -67,7 +67,7 @@ beforeEach(() => (taken = 0));
 /** Drafts a snapshot with all its chunks in staging, and then stores them unless `store` is false. */
 async function draft(writes: readonly Write[], { store = true } = {}): Promise<Drafted> {
   const sink = stagedSink(test.cluster, packers, { workers });
-  const made = await draftFile(test.cluster, scratch, etcdFile(writes), sink, {
+  const made = await draftFile(test.cluster, scratch, buildEtcdFile(writes), sink, {
     facts: { ...FACTS, time: new Date(TAKEN_AT.getTime() + taken++ * 1000) },
   });
   if (store) await sink.storeAll();
@@ -131,7 +131,7 @@ describe('a committed draft', () => {
     const drafted = await draft(makeWrites(10));
     const behind = new Date(STARTED_AT.getTime() - 1000);
     const cluster = withStorage(test.cluster, {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       now: () => Promise.resolve(behind),
     });
     const summary = await commitDraft(cluster, drafted.draft, (n) => drafted.sink.storedOf(n), {
@@ -258,7 +258,7 @@ describe('a draft is not committed', () => {
         {
           ...test.cluster.store,
           storage: {
-            ...boundStorage(test.storage),
+            ...bindStorageMethods(test.storage),
             now: () => Promise.resolve(new Date(now().getTime() - minutesAgo * 60_000)),
           },
         },

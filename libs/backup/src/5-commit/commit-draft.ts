@@ -5,7 +5,7 @@ import {
   type LoadTable,
   recheckEpochBeforeCommit,
   type SnapshotSummary,
-  tableReader,
+  createTableLoader,
   type TableSection,
 } from '@etcd-kloset/kloset';
 import {
@@ -18,8 +18,8 @@ import {
 } from '@etcd-kloset/pipeline';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
-import { confirmExistingSnapshot, commit } from './commit.ts';
-import { storeTables, tableSection } from '../4-store/store-tables.ts';
+import { confirmExistingSnapshot, commitSnapshotRecord } from './commit.ts';
+import { storeTables, toTableSection } from '../4-store/store-tables.ts';
 
 interface CommitOptions extends Observer {
   readonly signal?: AbortSignal | undefined;
@@ -53,19 +53,19 @@ export async function commitDraft(
   try {
     signal?.throwIfAborted();
     requireMatchingKeys(cluster, draft);
-    return await commitTo(abortableCluster(cluster, signal), draft, stored, options);
+    return await writeTablesAndRecord(abortableCluster(cluster, signal), draft, stored, options);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
 }
 
-async function commitTo(
+async function writeTablesAndRecord(
   cluster: Cluster,
   draft: SnapshotDraft,
   stored: (sequence: number) => StoredChunk | undefined,
   options: CommitOptions,
 ): Promise<SnapshotSummary> {
-  const { now = () => new Date(), loadTable = tableReader(cluster, draft.tables) } = options;
+  const { now = () => new Date(), loadTable = createTableLoader(cluster, draft.tables) } = options;
   const { startedAt, bucketChunks, attachmentChunks } = draft;
   if (options.isNew !== true) {
     const before = await confirmExistingSnapshot(cluster, draft.summary.id);
@@ -97,7 +97,7 @@ async function commitTo(
   ]);
   const chunkBytes = sections.reduce((sum, { objectSize }) => sum + objectSize, 0);
   const { bytes } = draft.summary;
-  const committing = commit({
+  const committing = commitSnapshotRecord({
     cluster,
     summary: {
       ...draft.summary,
@@ -122,7 +122,7 @@ function resolveSections(
   return draft.sections.map((section) => {
     const stored = section.stored ?? storedOf(section.sequence);
     if (stored === undefined) throw missingChunkError(draft, section.sequence);
-    return tableSection(section, stored);
+    return toTableSection(section, stored);
   });
 }
 

@@ -9,11 +9,11 @@ import {
   tableName,
   type SnapshotMap,
 } from '@etcd-kloset/kloset';
-import { clockedStorage } from '@etcd-kloset/kloset/testing';
+import { withTestClock } from '@etcd-kloset/kloset/testing';
 import { type Storage } from '@etcd-kloset/storage';
-import { boundStorage, makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { requireSaneClock } from '@etcd-kloset/pipeline';
-import { commit, type CommitInput } from './commit.ts';
+import { commitSnapshotRecord, type CommitInput } from './commit.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -59,7 +59,7 @@ function input(changes: Partial<CommitInput> = {}, storage: Partial<Storage> = {
   const now = new Date('2026-11-24T20:00:00.000Z');
   const store = {
     ...test.cluster.store,
-    storage: { ...boundStorage(clockedStorage(test.storage, { now })), ...storage },
+    storage: { ...bindStorageMethods(withTestClock(test.storage, { now })), ...storage },
   };
   return {
     cluster: { ...test.cluster, store },
@@ -76,7 +76,7 @@ const recorded = async (): Promise<number> => (await listCluster(test.cluster)).
 describe('a snapshot is acknowledged', () => {
   it('when its record is written and all its objects exist', async () => {
     await putObjects();
-    const committed = await commit(input());
+    const committed = await commitSnapshotRecord(input());
     expect(await readSummary(test.cluster, summary.id)).toEqual(committed);
     const record = await readPlainRecord(test.cluster, summary.id);
     const needed = record.needs.map(({ kind, digest: each, size }) => [kind, each, size]);
@@ -96,7 +96,7 @@ describe('a snapshot is acknowledged', () => {
 
   it('with each shared object listed once', async () => {
     await putObjects();
-    await commit(input({ attachmentSizes: new Map([[digest('buckets'), 50]]) }));
+    await commitSnapshotRecord(input({ attachmentSizes: new Map([[digest('buckets'), 50]]) }));
     expect((await readPlainRecord(test.cluster, summary.id)).needs).toHaveLength(3);
   });
 
@@ -111,7 +111,7 @@ describe('a snapshot is acknowledged', () => {
       put: (name, parts) => (order.push(`put ${name.split('/')[2]!}`), storage.put(name, parts)),
       list: (prefix) => (order.push('list'), storage.list(prefix)),
     };
-    await commit({ ...rest, cluster: { ...cluster, store: { ...cluster.store, storage: watched } } });
+    await commitSnapshotRecord({ ...rest, cluster: { ...cluster, store: { ...cluster.store, storage: watched } } });
     expect(order).toEqual(['now', 'put snapshots', 'list']);
   });
 });
@@ -119,7 +119,7 @@ describe('a snapshot is acknowledged', () => {
 describe('a snapshot is not acknowledged', () => {
   it.each(['rows', 'buckets', 'attachment', 'table'])('when its %s is not in the store', async (missing) => {
     await putObjects(missing);
-    await expect(commit(input())).rejects.toMatchObject({
+    await expect(commitSnapshotRecord(input())).rejects.toMatchObject({
       code: 'store.incomplete',
       retryable: true,
       message: expect.stringContaining(digest(missing)) as string,
@@ -129,13 +129,13 @@ describe('a snapshot is not acknowledged', () => {
   it('when an object has a different size than was written', async () => {
     await putObjects('rows');
     await test.storage.put(chunkName(test.cluster.id, digest('rows')), Buffer.alloc(99));
-    await expect(commit(input())).rejects.toMatchObject({ code: 'store.incomplete' });
+    await expect(commitSnapshotRecord(input())).rejects.toMatchObject({ code: 'store.incomplete' });
   });
 
   it('when its record is missing after it was written', async () => {
     await putObjects();
     const lossy = { put: () => Promise.resolve('created' as const) };
-    await expect(commit(input({}, lossy))).rejects.toMatchObject({
+    await expect(commitSnapshotRecord(input({}, lossy))).rejects.toMatchObject({
       code: 'store.incomplete',
       message: expect.stringContaining('record') as string,
     });
@@ -145,12 +145,12 @@ describe('a snapshot is not acknowledged', () => {
     await putObjects();
     const { now } = input();
     const started = (hours: number, more = 0): Date => new Date(now().getTime() - hours * HOUR - more);
-    await expect(commit(input({ startedAt: started(24, 1) }))).rejects.toMatchObject({
+    await expect(commitSnapshotRecord(input({ startedAt: started(24, 1) }))).rejects.toMatchObject({
       code: 'store.backup-too-long',
       retryable: true,
     });
     expect(await recorded()).toBe(0);
-    await commit(input({ startedAt: started(24) }));
+    await commitSnapshotRecord(input({ startedAt: started(24) }));
     expect(await recorded()).toBe(1);
   });
 
@@ -164,7 +164,7 @@ describe('a snapshot is not acknowledged', () => {
     await putObjects();
     const { now } = input();
     const clock = { now: () => Promise.resolve(new Date(now().getTime() + skew)) };
-    await expect(commit(input({}, clock))).rejects.toMatchObject({
+    await expect(commitSnapshotRecord(input({}, clock))).rejects.toMatchObject({
       code: 'store.clock-skew',
       message: expect.stringContaining(words) as string,
       advice: expect.stringContaining('NTP') as string,
@@ -176,7 +176,7 @@ describe('a snapshot is not acknowledged', () => {
 it.each([0, 5 * MINUTE, -5 * MINUTE])('a clock skew of %d ms is accepted', async (skew) => {
   const now = new Date();
   const storage = {
-    ...boundStorage(test.storage),
+    ...bindStorageMethods(test.storage),
     now: () => Promise.resolve(new Date(now.getTime() + skew)),
   };
   await requireSaneClock(storage, () => now);

@@ -37,7 +37,7 @@ export interface CommitInput {
  * @throws KlosetStoreError `store.clock-skew` and `store.backup-too-long` before anything is written;
  * `store.incomplete`
  */
-export async function commit(input: CommitInput): Promise<SnapshotSummary> {
+export async function commitSnapshotRecord(input: CommitInput): Promise<SnapshotSummary> {
   const { cluster, summary, map, attachmentSizes, startedAt, now } = input;
   await (input.clock ?? requireSaneClock(cluster.store.storage, now));
   const elapsed = now().getTime() - startedAt.getTime();

@@ -67,10 +67,10 @@ function writeDraft(draft: SnapshotDraft): Uint8Array {
     .varint(draft.epoch)
     .varint(draft.startedAt.getTime())
     .varint(draft.newestConfig === undefined ? 0 : Number(draft.newestConfig))
-    .sized(encodeSummary(draft.summary));
+    .lengthPrefixed(encodeSummary(draft.summary));
   for (const objects of [draft.tables, draft.bucketChunks, draft.attachmentChunks]) {
     out.varint(objects.length);
-    for (const object of objects) writeStored(out, object);
+    for (const object of objects) writeDigestAndSize(out, object);
   }
   const tables = new Map(draft.tables.map(({ digest }, i) => [digest, i]));
   out.varint(draft.rowChunks.length);
@@ -82,19 +82,19 @@ function writeDraft(draft: SnapshotDraft): Uint8Array {
 
 function readDraft(plain: Uint8Array): SnapshotDraft {
   const reader = new ByteReader(plain, 'a draft');
-  const store = hex(reader.raw(16));
-  const cluster = hex(reader.raw(16));
+  const store = toHex(reader.raw(16));
+  const cluster = toHex(reader.raw(16));
   const epoch = reader.varint();
   const startedAt = new Date(reader.varint());
-  if (Number.isNaN(startedAt.getTime())) throw reader.malformed('its start time is invalid');
+  if (Number.isNaN(startedAt.getTime())) throw reader.malformedError('its start time is invalid');
   const config = reader.varint();
-  const summary = decodeSummary(reader.sized());
+  const summary = decodeSummary(reader.lengthPrefixed());
   const [tables, bucketChunks, attachmentChunks] = [0, 1, 2].map(() =>
-    Array.from({ length: reader.count(33) }, () => readStored(reader)),
+    Array.from({ length: reader.itemCount(33) }, () => readDigestAndSize(reader)),
   ) as [StoredChunk[], StoredChunk[], StoredChunk[]];
-  const rowChunks = Array.from({ length: reader.count(40) }, () => readRowChunk(reader, tables));
-  const sections = Array.from({ length: reader.count(7) }, () => readSection(reader));
-  reader.end();
+  const rowChunks = Array.from({ length: reader.itemCount(40) }, () => readRowChunk(reader, tables));
+  const sections = Array.from({ length: reader.itemCount(7) }, () => readSection(reader));
+  reader.requireEnd();
   return {
     store,
     cluster,
@@ -114,19 +114,19 @@ function writeRowChunk(out: ByteWriter, chunk: RowChunk, tables: ReadonlyMap<str
   const table = tables.get(chunk.table);
   if (table === undefined)
     throw new RangeError(`chunk ${chunk.digest} has a table that the draft does not list`);
-  writeStored(out, { digest: chunk.digest, size: chunk.objectSize });
+  writeDigestAndSize(out, { digest: chunk.digest, size: chunk.objectSize });
   out.varint(table).varint(chunk.section);
-  writePlace(out, chunk);
+  writeChunkExtent(out, chunk);
   if (chunk.live === undefined) out.u8(0);
   else out.u8(1).raw(chunk.live);
 }
 
 function readRowChunk(reader: ByteReader, tables: readonly StoredChunk[]): RowChunk {
-  const { digest, size: objectSize } = readStored(reader);
+  const { digest, size: objectSize } = readDigestAndSize(reader);
   const table = tables[reader.varint()]?.digest;
-  if (table === undefined) throw reader.malformed('a chunk has a table that it does not list');
+  if (table === undefined) throw reader.malformedError('a chunk has a table that it does not list');
   const section = reader.varint();
-  const place = readPlace(reader);
+  const place = readChunkExtent(reader);
   const live = readFlag(reader) ? reader.raw(Math.ceil(place.rows / 8)) : undefined;
   return { digest, objectSize, table, section, ...place, live };
 }
@@ -134,45 +134,45 @@ function readRowChunk(reader: ByteReader, tables: readonly StoredChunk[]): RowCh
 function writeSection(out: ByteWriter, section: DraftSection): void {
   out.varint(section.sequence);
   if (section.stored === undefined) out.u8(0);
-  else writeStored(out.u8(1), section.stored);
-  writePlace(out, section);
-  out.sized(section.columns);
+  else writeDigestAndSize(out.u8(1), section.stored);
+  writeChunkExtent(out, section);
+  out.lengthPrefixed(section.columns);
 }
 
 function readSection(reader: ByteReader): DraftSection {
   const sequence = reader.varint();
-  const stored = readFlag(reader) ? readStored(reader) : undefined;
-  return { sequence, stored, ...readPlace(reader), columns: reader.sized() };
+  const stored = readFlag(reader) ? readDigestAndSize(reader) : undefined;
+  return { sequence, stored, ...readChunkExtent(reader), columns: reader.lengthPrefixed() };
 }
 
 /** The properties of a chunk's rows that are known without its table. */
 type Place = Pick<RowChunk, 'rows' | 'plainBytes' | 'firstMain' | 'firstSub'>;
 
-function writePlace(out: ByteWriter, { rows, plainBytes, firstMain, firstSub }: Place): void {
+function writeChunkExtent(out: ByteWriter, { rows, plainBytes, firstMain, firstSub }: Place): void {
   out.varint(rows).varint(plainBytes).varint(firstMain).varint(firstSub);
 }
 
-function readPlace(reader: ByteReader): Place {
+function readChunkExtent(reader: ByteReader): Place {
   const rows = reader.varint();
-  if (rows > MAX_CHUNK_ROWS) throw reader.malformed(`a chunk claims ${rows} rows`);
+  if (rows > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rows} rows`);
   return { rows, plainBytes: reader.varint(), firstMain: reader.varint(), firstSub: reader.varint() };
 }
 
-function writeStored(out: ByteWriter, { digest, size }: StoredChunk): void {
+function writeDigestAndSize(out: ByteWriter, { digest, size }: StoredChunk): void {
   out.raw(Buffer.from(digest, 'hex')).varint(size);
 }
 
-function readStored(reader: ByteReader): StoredChunk {
-  return { digest: hex(reader.raw(32)), size: reader.varint() };
+function readDigestAndSize(reader: ByteReader): StoredChunk {
+  return { digest: toHex(reader.raw(32)), size: reader.varint() };
 }
 
 function readFlag(reader: ByteReader): boolean {
   const flag = reader.u8();
-  if (flag > 1) throw reader.malformed('a flag is neither 0 nor 1');
+  if (flag > 1) throw reader.malformedError('a flag is neither 0 nor 1');
   return flag === 1;
 }
 
-function hex(bytes: Uint8Array): string {
+function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
 }
 

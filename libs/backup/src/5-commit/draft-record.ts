@@ -3,7 +3,7 @@ import {
   isObjectError,
   idBetween,
   newBackdatedId,
-  newId,
+  newTimestampedId,
   putRetraction,
   readSummary,
   type SnapshotSummary,
@@ -16,7 +16,7 @@ import {
   findDifferingSegments,
   type ChangeLogGap,
   detectTimeline,
-  findRow,
+  findFirstRowChecksums,
   type ObservedState,
   readStoredHistory,
 } from '@etcd-kloset/change-log';
@@ -109,7 +109,7 @@ export async function draftRecord(
     addTimeline(options, parent, found),
   ]);
   const clockOffsetMs = await options.clockOffset;
-  const lastRowCrc = found.sequence && findRow(found.sequence, found.revision)?.crc;
+  const lastRowCrc = found.sequence && findFirstRowChecksums(found.sequence, found.revision)?.crc;
   const insteadOf = await resolveUnambiguousSnapshot(options, parent, stored, found);
   if (options.isFollowed === true) await verifyChangeLog(options, etcd, found);
   if (options.judgedBefore !== true) {
@@ -327,7 +327,7 @@ async function newSnapshotId(
   listed: readonly string[],
   { time, revision, isDoubted = false }: NewSnapshot,
 ): Promise<string> {
-  const id = isDoubted ? newBackdatedId(time) : newId(time);
+  const id = isDoubted ? newBackdatedId(time) : newTimestampedId(time);
   const sameTime = listed.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
   if (sameTime.length === 0) return id;
   const revisions = await Promise.all(sameTime.map((each) => tryReadRevision(cluster, each)));

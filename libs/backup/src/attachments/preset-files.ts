@@ -8,7 +8,7 @@ import {
   badAttachmentError,
   type PresetPaths,
   presetPaths,
-  requireNoIdentity,
+  requireNoAgeIdentity,
   requireOrdinaryFolder,
   requireWithinSizeLimit,
 } from '@etcd-kloset/pipeline';
@@ -70,7 +70,7 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
 
 async function readFoundFile({ name, file, mode, linkTo }: FoundFile): Promise<AttachmentFile> {
   const bytes = await withReadErrors(file, () => readFile(file));
-  requireNoIdentity(file, bytes);
+  requireNoAgeIdentity(file, bytes);
   return { name, mode, bytes, wholePath: true, linkTo };
 }
 

@@ -8,8 +8,8 @@ import { findSnapshot, isBackdatedId, listCluster, type SnapshotSummary } from '
 import { temporaryFolder } from '@etcd-kloset/testing';
 import { openSnapshot, readAttachments } from '@etcd-kloset/restore';
 import {
-  bboltFile,
-  etcdFile,
+  buildBboltFile,
+  buildEtcdFile,
   compressLzw,
   makeTestStore,
   OTHER_BUCKETS,
@@ -41,7 +41,7 @@ const writes = (count: number): Write[] =>
 
 /** Builds a file as `etcdctl snapshot save` writes it. */
 function saved(count: number): Buffer {
-  const file = etcdFile(writes(count));
+  const file = buildEtcdFile(writes(count));
   return Buffer.concat([file, createHash('sha256').update(file).digest()]);
 }
 
@@ -49,7 +49,7 @@ const optionsFor = (name: string, bytes: Uint8Array, more: Partial<ImportOptions
   store: test.cluster.store,
   ring: test.ring,
   cluster: 'prod',
-  file: scratch.named(name, bytes),
+  file: scratch.writeNamedFile(name, bytes),
   ...more,
 });
 const take = (name: string, bytes: Uint8Array, more?: Partial<ImportOptions>): Promise<SnapshotSummary> =>
@@ -110,7 +110,7 @@ describe('an imported file', () => {
   it('is rejected if it is not an etcd database', async () => {
     const others = {
       text: Buffer.from('x^ is a text\n'.repeat(100)),
-      bbolt: bboltFile(OTHER_BUCKETS),
+      bbolt: buildBboltFile(OTHER_BUCKETS),
       'text.gz': gzipSync('some text'),
       'none.zip': createZip({ a: Buffer.from('a') }),
       'two.zip': createZip({ a: saved(10), b: saved(11) }),
@@ -159,7 +159,7 @@ describe('an imported archive', () => {
   const state = Buffer.from('{"certificates":{}}');
   /** Builds an archive with the system's tar. */
   function createTar(files: Readonly<Record<string, Uint8Array>>): Buffer {
-    const paths = Object.entries(files).map(([name, bytes]) => scratch.named(name, bytes));
+    const paths = Object.entries(files).map(([name, bytes]) => scratch.writeNamedFile(name, bytes));
     const args = paths.flatMap((each) => ['-C', path.dirname(each), path.basename(each)]);
     return execFileSync('tar', ['-c', ...args], { maxBuffer: Infinity });
   }
@@ -189,7 +189,7 @@ describe('an imported archive', () => {
       '../outside': state,
       token: state,
     });
-    const summary = await take('archive', zip, { attach: [scratch.named('token', state)] });
+    const summary = await take('archive', zip, { attach: [scratch.writeNamedFile('token', state)] });
     expect(summary.attachments.map(({ name }) => name).sort()).toEqual([
       'etc/kubernetes/a.rkestate',
       'token',

@@ -25,7 +25,7 @@ import {
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type AttachOptions, readAttachedFiles } from '../attachments/read-attachments.ts';
 import { unprovenVerdict } from '../3-prove/compare-hashes.ts';
-import { localSink } from '../4-store/chunk-sink.ts';
+import { createLocalSink } from '../4-store/chunk-sink.ts';
 import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
 import { renewKeyFileCopies, readParent } from '../4-store/parent.ts';
 import { commitDraft } from '../5-commit/commit-draft.ts';
@@ -124,7 +124,7 @@ export async function importSnapshot(
       warn(`${doubt}. It is stored, but never counts as the latest snapshot: restore it by its id`);
     const { analysis } = intake;
     const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
-    const sink = localSink(cluster, threads);
+    const sink = createLocalSink(cluster, threads);
     const parent = readParent(cluster, warn, made.time);
     // Awaited after the commit, so that a failure of the draft is reported first.
     const keeping = renewKeyFileCopies(Promise.resolve(cluster), parent);
@@ -186,7 +186,7 @@ async function ingestFile(
   let intake: StreamIntake | undefined;
   try {
     const { head } = await splitHead(parts, HEAD_BYTES);
-    const least = minimumSize(head, file);
+    const least = minimumDatabaseSize(head, file);
     // Fail before reading gigabytes. For a compressed file, the size is known only at the end.
     if (size !== undefined) requireNotTruncated(size, least, file, skipHashCheck);
     const expected = size ?? least + TRAILER_BYTES;
@@ -202,7 +202,7 @@ async function ingestFile(
       progress({ stage: 'stream', bytes, expected: Math.max(bytes, expected) });
     }
     requireNotTruncated(bytes, least, file, skipHashCheck);
-    return await unlessAborted(intake.finish(hasTrailer(bytes)), signal);
+    return await unlessAborted(intake.finish(sizeImpliesTrailer(bytes)), signal);
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
@@ -219,7 +219,7 @@ async function nextPart(parts: AsyncGenerator<Uint8Array, void, undefined>): Pro
 }
 
 /** @returns the minimum size of the database according to its meta pages */
-function minimumSize(head: Uint8Array, file: string): number {
+function minimumDatabaseSize(head: Uint8Array, file: string): number {
   const found = inspectDatabaseHead(head);
   switch (found.is) {
     case 'database':
@@ -233,13 +233,13 @@ function minimumSize(head: Uint8Array, file: string): number {
   }
 }
 
-function hasTrailer(bytes: number): boolean {
+function sizeImpliesTrailer(bytes: number): boolean {
   return bytes % ALIGNMENT === TRAILER_BYTES;
 }
 
 function requireNotTruncated(bytes: number, least: number, file: string, skipHashCheck = false): void {
   if (bytes < least) throw truncatedFileError(file, `it has ${bytes} bytes, but its database needs ${least}`);
-  if (!hasTrailer(bytes) && !skipHashCheck) throw noTrailerError(file);
+  if (!sizeImpliesTrailer(bytes) && !skipHashCheck) throw noTrailerError(file);
 }
 
 /** Describes a checksum mismatch. A file without a trailing checksum has none. */

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { etcdFile, makeTestStore, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, makeTestStore, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { importFolder, type FileOutcome, type ImportFolderOptions } from './import-folder.ts';
 
 let scratch: Scratch;
@@ -17,7 +17,7 @@ afterEach(async () => {
 });
 
 function saved(count: number): Buffer {
-  const file = etcdFile(
+  const file = buildEtcdFile(
     Array.from({ length: count }, (_, i) => ({ main: 10 + i, key: `/k/${i}`, value: `${i}` })),
   );
   return Buffer.concat([file, createHash('sha256').update(file).digest()]);

@@ -46,7 +46,7 @@ export interface ImportFolderOptions extends Omit<ImportOptions, 'file' | 'time'
 export async function importFolder(options: ImportFolderOptions): Promise<FileOutcome[]> {
   const { folder, store, ring, signal, now = () => new Date(), onOutcome, onFile } = options;
   const outcomes: FileOutcome[] = [];
-  const tell = (outcome: FileOutcome): void => {
+  const recordOutcome = (outcome: FileOutcome): void => {
     outcomes.push(outcome);
     onOutcome?.(outcome);
   };
@@ -54,7 +54,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     throw new PipelineError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
   });
   for (const { folder: below, cause } of closed) {
-    tell({ file: below, state: 'failed', error: badFileError(`the folder ${below} cannot be read`, cause) });
+    recordOutcome({ file: below, state: 'failed', error: badFileError(`the folder ${below} cannot be read`, cause) });
   }
   if (files.length === 0 && closed.length === 0) {
     throw new PipelineError('import.bad-file', `there is no file in the folder ${folder}`, {
@@ -67,7 +67,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     try {
       found.push(await inspectFile(file, now()));
     } catch (error) {
-      tell(classifyFailure(file, error));
+      recordOutcome(classifyFailure(file, error));
     }
   }
   found.sort((a, b) => +a.madeAt.time - +b.madeAt.time);
@@ -75,7 +75,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
   const stored = snapshots.map(({ summary }) => summary);
   // A snapshot that lacks the other files of an archive does not count, because the user may delete the archive next.
-  const findPresent = (sha256: string, names: readonly string[]): string | undefined =>
+  const findAlreadyImported = (sha256: string, names: readonly string[]): string | undefined =>
     stored.findLast(
       ({ stream, attachments }) =>
         stream.sha256 === sha256 && names.every((name) => attachments.some((each) => each.name === name)),
@@ -84,19 +84,19 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     signal?.throwIfAborted();
     onFile?.(file, { at: index + 1, of: found.length });
     try {
-      const present = digest === undefined ? undefined : findPresent(digest, []);
+      const present = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
-        present === undefined ? await importSnapshot({ ...options, file }, findPresent) : { present };
+        present === undefined ? await importSnapshot({ ...options, file }, findAlreadyImported) : { present };
       if ('present' in result) {
-        tell({ file, state: 'present', snapshot: result.present });
+        recordOutcome({ file, state: 'present', snapshot: result.present });
         continue;
       }
       const { summary } = result;
       stored.push(summary);
-      tell({ file, state: 'imported', summary, madeAt });
+      recordOutcome({ file, state: 'imported', summary, madeAt });
     } catch (error) {
       signal?.throwIfAborted();
-      tell(classifyFailure(file, error));
+      recordOutcome(classifyFailure(file, error));
     }
   }
   return outcomes;

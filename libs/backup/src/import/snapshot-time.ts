@@ -53,7 +53,7 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
     const times = at === 2 ? past.filter(({ isDay }) => !isDay) : past;
     if (times.length > 0)
-      return resolveNamedTime(chooseNamedTime(times, modified, file), whose, modified, now);
+      return resolveTimeInFileName(chooseTimeInFileName(times, modified, file), whose, modified, now);
   }
   if (kept !== undefined && kept >= EARLIEST_SNAPSHOT_TIME && kept.getTime() <= latest) {
     return { time: pickEarlierDate(kept, now), from: 'archive', how: 'as recorded in the archive' };
@@ -78,7 +78,7 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
   };
 }
 
-function resolveNamedTime(
+function resolveTimeInFileName(
   found: NamedTime,
   whose: string,
   modified: Date | undefined,
@@ -94,7 +94,7 @@ function resolveNamedTime(
 }
 
 /** Chooses the only time, or the only one that agrees with the modification time. */
-function chooseNamedTime(times: readonly NamedTime[], modified: Date | undefined, file: string): NamedTime {
+function chooseTimeInFileName(times: readonly NamedTime[], modified: Date | undefined, file: string): NamedTime {
   const [only, ...more] = times;
   if (more.length === 0) return only!;
   const [likely, ...others] = times.filter(
@@ -187,26 +187,26 @@ export function findTimesInName(name: string): readonly NamedTime[] {
   const found: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
   let rest = name;
-  const read = (pattern: RegExp, toTimes: (match: Groups, text: string) => readonly NamedTime[]): void => {
+  const extractTimes = (pattern: RegExp, toTimes: (match: Groups, text: string) => readonly NamedTime[]): void => {
     rest = rest.replace(pattern, (text, ...more) => {
       const times = toTimes(more.at(-1) as Groups, text);
       found.push(...times);
       return times.length > 0 ? '/' : text;
     });
   };
-  read(DATE_TIME, parseDateTime);
-  read(YEAR_FIRST, ({ year, month, day }, text) => parseDate(text, year!, month!, day!));
-  read(YEAR_LAST, ({ first, second, year }, text) => [
+  extractTimes(DATE_TIME, parseDateTime);
+  extractTimes(YEAR_FIRST, ({ year, month, day }, text) => parseDate(text, year!, month!, day!));
+  extractTimes(YEAR_LAST, ({ first, second, year }, text) => [
     ...parseDate(text, year!, second!, first!),
     ...(first === second ? [] : parseDate(text, year!, first!, second!)),
   ]);
-  read(EPOCH, ({ seconds, ms }, text) => [fromEpoch(text, Number(seconds) * 1000 + Number(ms ?? 0))]);
+  extractTimes(EPOCH, ({ seconds, ms }, text) => [fromEpoch(text, Number(seconds) * 1000 + Number(ms ?? 0))]);
   return removeDuplicates(found);
 }
 
 function parseDateTime({ year, month, day, hour, minute, second, zone }: Groups, text: string): NamedTime[] {
   const date = `${year!}-${month!}-${day!}`;
-  if (!isDate(date)) return [];
+  if (!isValidDate(date)) return [];
   const offset = zone === undefined || /z/i.test(zone) ? 'Z' : `${zone.slice(0, 3)}:${zone.slice(-2)}`;
   const time = new Date(`${date}T${hour!}:${minute!}:${second ?? '00'}${offset}`);
   return Number.isNaN(time.getTime()) ? [] : [{ time, text, hasZone: zone !== undefined, isDay: false }];
@@ -214,7 +214,7 @@ function parseDateTime({ year, month, day, hour, minute, second, zone }: Groups,
 
 function parseDate(text: string, year: string, month: string, day: string): NamedTime[] {
   const date = `${year}-${month}-${day}`;
-  return isDate(date) ? [{ time: new Date(date), text, hasZone: false, isDay: true }] : [];
+  return isValidDate(date) ? [{ time: new Date(date), text, hasZone: false, isDay: true }] : [];
 }
 
 function fromEpoch(text: string, ms: number): NamedTime {
@@ -222,7 +222,7 @@ function fromEpoch(text: string, ms: number): NamedTime {
 }
 
 /** Needed because JavaScript parses 31 February as 3 March. */
-function isDate(date: string): boolean {
+function isValidDate(date: string): boolean {
   const time = new Date(date);
   return !Number.isNaN(time.getTime()) && time.toISOString().startsWith(date);
 }
@@ -230,12 +230,12 @@ function isDate(date: string): boolean {
 /** Removes duplicate times, and dates for which a full timestamp on that day was also found. */
 function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
   const moments = times.filter(({ isDay }) => !isDay);
-  const isWithin = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
+  const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
     const into = time.getTime() - day.time.getTime();
     // The date may be in any time zone.
     const slack = hasZone ? 14 * HOUR_MS : 0;
     return into >= -slack && into < 24 * HOUR_MS + slack;
   };
-  const kept = times.filter((each) => !each.isDay || !moments.some((moment) => isWithin(each, moment)));
+  const kept = times.filter((each) => !each.isDay || !moments.some((moment) => isWithinDay(each, moment)));
   return kept.filter((each, at) => kept.findIndex(({ time }) => +time === +each.time) === at);
 }

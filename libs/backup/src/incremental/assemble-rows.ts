@@ -42,7 +42,7 @@ export interface AssembledRows {
 }
 
 export interface AssembleRowsOptions {
-  readonly client: Pick<EtcdClient, 'oldestRevision' | 'watch' | 'listPage' | 'readEach'>;
+  readonly client: Pick<EtcdClient, 'oldestRevision' | 'watch' | 'listPage' | 'readIndividualKeys'>;
   /** A member's HashKV at a revision. */
   readonly hashAt: (revision: number) => Promise<number>;
   readonly parent: {
@@ -109,17 +109,17 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
 
   const [rows, added] = [new RowRuns(spooled.log), new RowRuns(spooled.log)];
   const newest = new Positions(kept.states.length + first);
-  const add = (place: number, isNewest: boolean): void => {
-    if (isNewest) newest.add(rows.count);
+  const addRow = (place: number, isNewest: boolean): void => {
+    if (isNewest) newest.addRow(rows.count);
     rows.add(place, 1);
     if (place < first) added.add(place, 1);
   };
   kept.states.forEach((state, row) => {
-    if (state !== GONE) add(first + row, state === NEWEST);
+    if (state !== GONE) addRow(first + row, state === NEWEST);
   });
-  for (const { place, key } of listed) add(place, !written.keys.has(key));
+  for (const { place, key } of listed) addRow(place, !written.keys.has(key));
   const last = new Set(written.keys.values());
-  for (const place of written.places) add(place, last.has(place));
+  for (const place of written.places) addRow(place, last.has(place));
   return {
     ...{ rows, newest, added, keepsParentRows, keptOfKubernetes, beginning },
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
@@ -179,7 +179,7 @@ async function listKeys(
   const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
   let keptOfKubernetes = 0;
   const waiting: KeyPage[] = [];
-  const takeWaiting = ({ keys }: Written): void => {
+  const processBufferedPages = ({ keys }: Written): void => {
     for (const { bytes, count, places, revisions } of waiting.splice(0)) {
       for (let i = 0; i < count; i++) {
         if (revisions[i]! > parent.revision) continue;
@@ -191,12 +191,12 @@ async function listKeys(
   };
   const listed: ListedRow[] = [];
   for await (const page of listLiveKeys(client, listedAt, parent.rowBytes, signal)) {
-    if (waiting.push(page) > MAX_BUFFERED_PAGES) takeWaiting(await watching);
+    if (waiting.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await watching);
     const later: Uint8Array[] = [];
     // Keys written after `since` come from the watch.
     for (let i = 0; i < page.count; i++)
       if (page.revisions[i]! > parent.revision && page.revisions[i]! <= since) later.push(keyAt(page, i));
-    for await (const keys of client.readEach(later, BigInt(listedAt))) {
+    for await (const keys of client.readIndividualKeys(later, BigInt(listedAt))) {
       for (const stored of keys) {
         const sub = placeOf(stored);
         const { key, value } = encodeKeyAsRow(stored, sub);
@@ -210,7 +210,7 @@ async function listKeys(
       if (spooled.bytes > maxBytes) throw tooManyChangesError();
     }
   }
-  takeWaiting(await watching);
+  processBufferedPages(await watching);
   listed.sort((a, b) => a.main - b.main || a.sub - b.sub);
   if (listed.some(({ main, sub }, i) => main === listed[i - 1]?.main && sub === listed[i - 1]!.sub))
     throw new UnknownOrder(
@@ -227,7 +227,7 @@ class Positions implements PositionSet {
     this.#bits = new Uint8Array(Math.ceil(most / 8));
   }
 
-  add(position: number): void {
+  addRow(position: number): void {
     this.#bits[position >>> 3]! |= 1 << (position & 7);
     this.count++;
   }
@@ -253,7 +253,7 @@ async function resolveMixedTransactions(
     const doubtful = Array.from({ length: page.count }, (_, i) => i)
       .filter((i) => mixed.has(page.revisions[i]!))
       .map((i) => keyAt(page, i));
-    for await (const keys of client.readEach(doubtful, BigInt(revision))) {
+    for await (const keys of client.readIndividualKeys(doubtful, BigInt(revision))) {
       for (const key of keys) {
         read += key.value.length;
         const row = findRowByHash(spooled, mixed.get(Number(key.modRevision))!, key);
@@ -267,7 +267,7 @@ async function resolveMixedTransactions(
 
 /** Finds the log position of a key's row among the rows of its transaction. */
 function findRowByHash(
-  { log, hashOf }: SpooledRows,
+  { log, computeRowHash: hashOf }: SpooledRows,
   { from, count }: MixedRows,
   key: StoredKey,
 ): number | undefined {

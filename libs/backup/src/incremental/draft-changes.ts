@@ -33,7 +33,7 @@ export async function draftChanges(options: DraftChangesOptions, changes: ReadCh
     storeBuckets(cluster, made),
   ]);
   const bytes = totalRowBytes(rows);
-  const key = { rows: rows.count, bytes, crc: new StatusHash().rows(rows).value() };
+  const key = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
   const { buckets, statusHash } = summarizeBuckets({ basis, buckets: before.buckets }, made, key);
   const intake = { size: changes.databaseBytes, sha256: '', trailer: undefined };
   const draft = await draftRecord({ ...options, intake }, chosen, stored, {
@@ -44,7 +44,7 @@ export async function draftChanges(options: DraftChangesOptions, changes: ReadCh
     total: rows.count,
     buckets,
     statusHash,
-    kubernetes: mergeKubernetesFindings(before.kubernetes, spooled.findings(changes.added), changes),
+    kubernetes: mergeKubernetesFindings(before.kubernetes, spooled.summarizeKubernetesObjects(changes.added), changes),
     bucketChunks: [bucketChunk],
     keptBucketChunks: map.bucketChunks.slice(0, -1),
     basis: { ...basis, full: basis.full ?? before.id },
@@ -83,13 +83,13 @@ function mergeKubernetesFindings(
 ): KubernetesFindings | undefined {
   const keys = (keepsParentRows ? (before?.keys ?? 0) : keptOfKubernetes) + (added?.keys ?? 0);
   if (keys === 0) return undefined;
-  const idOf = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
+  const encryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
   const encrypted = new Map(
-    before?.encrypted.map((each) => [idOf(each), keepsParentRows ? each : { ...each, values: 0 }]),
+    before?.encrypted.map((each) => [encryptionKeyId(each), keepsParentRows ? each : { ...each, values: 0 }]),
   );
   for (const each of added?.encrypted ?? []) {
-    const known = encrypted.get(idOf(each));
-    encrypted.set(idOf(each), {
+    const known = encrypted.get(encryptionKeyId(each));
+    encrypted.set(encryptionKeyId(each), {
       ...each,
       resources: [...new Set([...(known?.resources ?? []), ...each.resources])],
       values: known?.values === 0 ? 0 : (known?.values ?? 0) + each.values,

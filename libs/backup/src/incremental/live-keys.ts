@@ -21,16 +21,16 @@ export async function* listLiveKeys(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<KeyPage> {
   const limit = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
-  const pageFrom = (key: Uint8Array): Promise<KeyPage> => {
+  const requestPageFrom = (key: Uint8Array): Promise<KeyPage> => {
     const page = client.listPage({ key, rangeEnd: NO_END, revision: BigInt(revision), limit });
     // If the consumer stops early, the prefetched page is never awaited.
     page.catch(() => undefined);
     return page;
   };
-  for (let next: Promise<KeyPage> | undefined = pageFrom(NO_END); next !== undefined;) {
+  for (let next: Promise<KeyPage> | undefined = requestPageFrom(NO_END); next !== undefined;) {
     signal?.throwIfAborted();
     const page: KeyPage = await next;
-    next = page.more ? pageFrom(Buffer.concat([keyAt(page, page.count - 1), NO_END])) : undefined;
+    next = page.more ? requestPageFrom(Buffer.concat([keyAt(page, page.count - 1), NO_END])) : undefined;
     yield page;
   }
 }

@@ -1,4 +1,4 @@
-import { liveRows, type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
+import { iterateLiveRows, type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
 import {
   CRC,
   FLAG_TOMBSTONE,
@@ -12,7 +12,7 @@ import {
   type RowLog,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { createYielder } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder } from '@etcd-kloset/pipeline';
 import { encodeParentRowPosition } from '../4-store/store-decoded.ts';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 
@@ -106,9 +106,9 @@ export async function matchParentRows(
     if (values === to - from) states.fill(state, from, to);
     else for (let row = from; row < to; row++) if (!isTombstone(log, first + row)) states[row] = state;
   };
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   let rows = 0;
-  for await (const block of liveRows(chunks, loadTable)) {
+  for await (const block of iterateLiveRows(chunks, loadTable)) {
     await yieldIfDue();
     if (rows + block.count > total) break;
     for (let i = 0; i < block.count; i++, rows++) {

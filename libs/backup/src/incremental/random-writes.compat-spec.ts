@@ -12,7 +12,7 @@ import {
   RestoredEtcd,
 } from '@etcd-kloset/testing';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
-import { makeTestStore, RandomWrites, seeded, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, RandomWrites, createSeededRandom, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { backupCluster } from '../backup.ts';
 
 const ROUNDS = 12;
@@ -52,7 +52,7 @@ for (const version of ETCD_VERSIONS) {
     ])(
       `can each be restored, with a share of $transactions multi-key transactions (ETCD_KLOSET_SEED=${SEED})`,
       async ({ transactions, light }) => {
-        const chance = seeded(SEED);
+        const chance = createSeededRandom(SEED);
         const below = (most: number): number => Math.floor(chance() * most);
         const writes = new RandomWrites(client, { chance, transactions });
         await writes.write(500);

@@ -1,6 +1,6 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { chooseMembers, type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
-import { type Cluster, isObjectError, type SnapshotSummary, tableReader } from '@etcd-kloset/kloset';
+import { rankSnapshotSources, type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
+import { type Cluster, isObjectError, type SnapshotSummary, createTableLoader } from '@etcd-kloset/kloset';
 import { hashKVInSteps } from '@etcd-kloset/mvcc';
 import {
   runWithYields,
@@ -11,7 +11,7 @@ import {
 } from '@etcd-kloset/pipeline';
 import { LEASE_SECONDS } from '@etcd-kloset/restore';
 import { describeSource } from '../1-take/describe-source.ts';
-import { spoolFolder } from '../1-take/spool-file.ts';
+import { chooseSpoolFolder } from '../1-take/spool-file.ts';
 import { checkV2Data } from '../1-take/source-warnings.ts';
 import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/take-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
@@ -21,7 +21,7 @@ import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
 import { ASSUME_SINGLE_WRITE, readSubRevisions, type SubRevisionLookup } from './sub-revisions.ts';
-import { type BasisSnapshot, requireBasis, requireSameState } from './require-basis.ts';
+import { type BasisSnapshot, requireIncrementalParent, requireUnchangedClusterState } from './require-basis.ts';
 import { SpooledRows } from './spooled-rows.ts';
 
 interface ReadChangesOptions extends Observer {
@@ -70,14 +70,14 @@ const MIN_SIZE_LIMIT = 16 * 1024 * 1024;
 export async function readChanges(options: ReadChangesOptions): Promise<ReadChanges | undefined> {
   const { parent, signal, note, warn } = options;
   try {
-    const basis = requireBasis(parent, options.fullEveryMs, options.now());
+    const basis = requireIncrementalParent(parent, options.fullEveryMs, options.now());
     let placeOf = ASSUME_SINGLE_WRITE;
     for (let attempt = 1; ; attempt++) {
-      const folder = options.spoolFolder ?? spoolFolder(MIN_SIZE_LIMIT);
+      const folder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
       const spooled = new SpooledRows(ring.idKey(id, ring.epoch), folder);
       try {
-        return await readOnce(options, basis, spooled, placeOf);
+        return await attemptReadChanges(options, basis, spooled, placeOf);
       } catch (error) {
         spooled.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
@@ -103,7 +103,7 @@ export async function readChanges(options: ReadChangesOptions): Promise<ReadChan
   }
 }
 
-async function readOnce(
+async function attemptReadChanges(
   options: ReadChangesOptions,
   parent: BasisSnapshot,
   spooled: SpooledRows,
@@ -111,13 +111,13 @@ async function readOnce(
 ): Promise<ReadChanges> {
   const { client, cluster, signal, now } = options;
   const { summary, map } = parent;
-  const ranked = await chooseMembers(client);
+  const ranked = await rankSnapshotSources(client);
   const source = ranked.find(({ excluded }) => excluded === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
   const etcd = describeSource(client, source, ranked);
-  await requireSameState(client, parent, etcd, ranked);
+  await requireUnchangedClusterState(client, parent, etcd, ranked);
 
-  const received = client.received;
+  const received = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
   const leases = await client.leases(source.member);
   requireFewLeases(leases.length);
@@ -137,17 +137,17 @@ async function readOnce(
     scope: 'all',
   });
   const threads = options.makeThreads();
-  if (reached > summary.revision) threads.prepare();
+  if (reached > summary.revision) threads.prestartThread();
   try {
     const reading = assembleRows({
       ...{ client, reached, spooled, placeOf, signal },
       parent: describeParent(parent),
       hashAt: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
-      loadTable: tableReader(cluster, map.tables),
+      loadTable: createTableLoader(cluster, map.tables),
     });
     const changed = await timeStage(options, 'stream', reading);
-    const receivedBytes = client.received - received;
+    const receivedBytes = client.receivedBytes - received;
     const [verdict, lifetimes, ofV2] = await Promise.all([
       timeStage(options, 'prove', verifyRows(asking, ranked, summary, changed, signal)),
       readLeaseTtls(client, new Set([...leases, ...spooled.leases])),
@@ -198,7 +198,7 @@ async function verifyRows(
   const { keepsParentRows, rows, newest, revision, compacted } = changed;
   const voters = ranked.filter(({ member }) => !member.isLearner).length;
   const basis = { rows, newest, revision, compactRevision: compacted, voters, scope: 'all' } as const;
-  const verdict = await compareHashes(await asking.answers(compacted), basis, signal);
+  const verdict = await compareHashes(await asking.waitForAnswers(compacted), basis, signal);
   if (verdict.decodingIsWrong) {
     const sentence = 'the members report a different hash, which can be caused by a restore of the cluster';
     // All new rows came from the watch, so their order is certain.

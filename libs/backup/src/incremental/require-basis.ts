@@ -19,7 +19,7 @@ const MAX_ROWS = 2 ** 26;
  * Returns the previous snapshot if it is verified and intact, and the last full snapshot is recent enough.
  * @throws NoUsableParent
  */
-export function requireBasis(
+export function requireIncrementalParent(
   { snapshot, isOfOurEpoch, intactChunks, intactTables }: ReadParent,
   fullEveryMs: number,
   now: Date,
@@ -49,23 +49,23 @@ export function requireBasis(
  * are stored in buckets that only a full snapshot can read.
  * @throws NoUsableParent
  */
-export async function requireSameState(
+export async function requireUnchangedClusterState(
   client: { readonly hasUsers: () => Promise<boolean> },
   { summary: { id, etcd, buckets } }: BasisSnapshot,
   now: SnapshotSummary['etcd'],
   ranked: readonly RankedMember[],
 ): Promise<void> {
-  const changed = (what: string): NoUsableParent => new NoUsableParent(`${what} since snapshot ${id}`);
-  const isThere = (...names: string[]): boolean =>
+  const stateChangedError = (what: string): NoUsableParent => new NoUsableParent(`${what} since snapshot ${id}`);
+  const hasRowsInBuckets = (...names: string[]): boolean =>
     buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
   if (etcd.clusterId !== now.clusterId) throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
   if (memberFingerprint(etcd) !== memberFingerprint(now))
-    throw changed('the members of the cluster have changed');
+    throw stateChangedError('the members of the cluster have changed');
   if (etcd.version !== now.version || etcd.storageVersion !== now.storageVersion)
-    throw changed('the etcd version has changed');
-  if (isThere('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
+    throw stateChangedError('the etcd version has changed');
+  if (hasRowsInBuckets('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
     throw new NoUsableParent('the cluster has an alarm, or had one');
-  if (isThere('authUsers', 'authRoles') || (await client.hasUsers()))
+  if (hasRowsInBuckets('authUsers', 'authRoles') || (await client.hasUsers()))
     throw new NoUsableParent('the cluster has users');
 }
 

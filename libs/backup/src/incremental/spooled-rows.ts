@@ -1,6 +1,6 @@
 import { closeSync } from 'node:fs';
 import { fileSource } from '@etcd-kloset/bbolt';
-import { rowHasher } from '@etcd-kloset/kloset';
+import { createRowHasher } from '@etcd-kloset/kloset';
 import {
   CRC,
   crc32c,
@@ -13,9 +13,9 @@ import {
   LOCATION,
   MAIN,
   openPrivateFile,
-  parseCanonical,
-  readMain,
-  readSub,
+  parseCanonicalKeyValue,
+  readMainRevision,
+  readSubRevision,
   ROW_F64,
   ROW_U32,
   RowLog,
@@ -24,7 +24,7 @@ import {
   TOMBSTONE_KEY_SIZE,
   writeFully,
 } from '@etcd-kloset/mvcc';
-import { type KubernetesFindings, kubernetesFindings, RowDigester } from '@etcd-kloset/pipeline';
+import { type KubernetesFindings, summarizeKubernetesData, RowDigester } from '@etcd-kloset/pipeline';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 
 const BUFFER_BYTES = 1024 * 1024;
@@ -43,14 +43,14 @@ export class SpooledRows {
   /** The leases of all spooled keys. */
   readonly leases = new Set<bigint>();
   readonly #fields = emptyFields();
-  readonly #hashRow: ReturnType<typeof rowHasher>;
+  readonly #hashRow: ReturnType<typeof createRowHasher>;
   readonly #digester: RowDigester;
   readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   #buffered = 0;
 
   /** @param idKey the key of the keyed row hash */
   constructor(idKey: Uint8Array, folder: string) {
-    this.#hashRow = rowHasher(idKey);
+    this.#hashRow = createRowHasher(idKey);
     this.#digester = new RowDigester(this.#hashRow);
     this.log = new RowLog({ openSpill: () => openPrivateFile(folder) });
     this.spool = openPrivateFile(folder);
@@ -61,14 +61,14 @@ export class SpooledRows {
     const place = this.log.count;
     const row = Buffer.concat([key, value]);
     const isTombstone = key.length === TOMBSTONE_KEY_SIZE;
-    if (!parseCanonical(value, 0, value.length, this.#fields))
+    if (!parseCanonicalKeyValue(value, 0, value.length, this.#fields))
       throw new FullSnapshotNeeded('etcd encodes its rows in an unknown format');
     if (this.#fields.lease !== 0n) this.leases.add(this.#fields.lease);
     const { batch, index } = this.log.append();
     const u = index * ROW_U32;
-    batch.f64[index * ROW_F64 + MAIN] = readMain(key, 0);
+    batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
     batch.f64[index * ROW_F64 + LOCATION] = this.bytes;
-    batch.u32[u + SUB] = readSub(key, 0);
+    batch.u32[u + SUB] = readSubRevision(key, 0);
     batch.u32[u + LENGTH] = row.length;
     batch.u32[u + CRC] = crc32c(row);
     batch.u32[u + FLAGS] =
@@ -79,7 +79,7 @@ export class SpooledRows {
   }
 
   /** Computes the keyed hash of a row without adding it. */
-  readonly hashOf = (row: Uint8Array): Buffer => {
+  readonly computeRowHash = (row: Uint8Array): Buffer => {
     const hash = Buffer.alloc(ROW_HASH_BYTES);
     this.#hashRow(row, 0, row.length, hash, 0);
     return hash;
@@ -92,11 +92,11 @@ export class SpooledRows {
   }
 
   /** Summarises the Kubernetes objects in the given rows. */
-  findings(rows: RowSequence): KubernetesFindings | undefined {
+  summarizeKubernetesObjects(rows: RowSequence): KubernetesFindings | undefined {
     const counts = new Uint32Array(this.#digester.kubernetes.classes.length);
     for (const { u32, count } of rows.batches())
       for (let i = 0; i < count; i++) counts[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
-    return kubernetesFindings(counts, rows, this.#digester, fileSource(this.spool, this.bytes));
+    return summarizeKubernetesData(counts, rows, this.#digester, fileSource(this.spool, this.bytes));
   }
 
   close(): void {

@@ -78,7 +78,7 @@ export async function probeCluster(connection: EtcdConnection, signal?: AbortSig
   let client: EtcdClient | undefined;
   try {
     client = await connectEtcd({ ...connection, signal: signal ?? connection.signal });
-    return await probe(client);
+    return await probeWithClient(client);
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
@@ -86,7 +86,7 @@ export async function probeCluster(connection: EtcdConnection, signal?: AbortSig
   }
 }
 
-async function probe(client: EtcdClient): Promise<ClusterProbe> {
+async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   const [members, alarms, revision, users] = await Promise.all([
     client.members(),
     valueOrError(client.alarms()),

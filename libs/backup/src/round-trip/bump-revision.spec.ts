@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import {
-  bboltFile,
+  buildBboltFile,
   type Buckets,
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
   encodeRow,
@@ -29,7 +29,7 @@ describe('a revision bump in the restored file', () => {
   async function stored(name: string, file: Buffer): Promise<OpenedSnapshot> {
     const { store } = test.cluster;
     const options = { store, ring: test.ring, cluster: name, skipHashCheck: true };
-    const { id } = await importFile({ ...options, file: scratch.named(`${name}.db`, file) });
+    const { id } = await importFile({ ...options, file: scratch.writeNamedFile(`${name}.db`, file) });
     return openSnapshot(store, test.ring, id, name);
   }
   const written = (): string[] => readdirSync(scratch.folder).filter((name) => name.includes('out'));
@@ -37,7 +37,7 @@ describe('a revision bump in the restored file', () => {
 
   it('is rejected for an opaque snapshot, and nothing is written', async () => {
     const key: Buckets[string] = [[Buffer.from('no revision'), Buffer.from('x')]];
-    const snapshot = await stored('opaque', bboltFile({ ...OTHER_BUCKETS, key }));
+    const snapshot = await stored('opaque', buildBboltFile({ ...OTHER_BUCKETS, key }));
     expect(snapshot.summary.encoding).toBe('opaque');
     const refused = { code: 'restore.opaque', advice: expect.stringContaining('etcdutl') as string };
     await expect(restoreToFile(snapshot, output(), { bumpRevision: 5 })).rejects.toMatchObject(refused);
@@ -48,8 +48,8 @@ describe('a revision bump in the restored file', () => {
   it('is rejected if etcd could not start from the file, or the amount is invalid', async () => {
     const writes = [{ main: 5, key: '/k', value: 'v' }];
     const { meta: _, ...others } = OTHER_BUCKETS;
-    const headless = await stored('headless', bboltFile({ ...others, key: writes.map(encodeRow) }));
-    const whole = await stored('whole', etcdFile(writes));
+    const headless = await stored('headless', buildBboltFile({ ...others, key: writes.map(encodeRow) }));
+    const whole = await stored('whole', buildEtcdFile(writes));
     for (const [snapshot, bumpRevision] of [
       [headless, 5],
       [whole, Number.MAX_SAFE_INTEGER],

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import {
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
   sampleSummary,
   Scratch,
@@ -56,7 +56,7 @@ describe('a snapshot at an earlier revision', () => {
       value: `${i}`,
     }));
     for (const count of [200, 300]) {
-      const file = scratch.named(`${count}.db`, etcdFile(writes.slice(0, count)));
+      const file = scratch.writeNamedFile(`${count}.db`, buildEtcdFile(writes.slice(0, count)));
       await importFile({
         store: test.cluster.store,
         ring: test.ring,

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { jest } from '@jest/globals';
-import { addEpoch, credentialRing, issueWriterCredential, ownerRing } from '@etcd-kloset/kloset';
+import { addEpoch, createCredentialRing, issueWriterCredential, ownerRing } from '@etcd-kloset/kloset';
 import {
-  boundStorage,
-  etcdFile,
+  bindStorageMethods,
+  buildEtcdFile,
   makeTestStore,
   Scratch,
   type TestStore,
@@ -30,7 +30,7 @@ beforeAll(async () => {
     store: test.cluster.store,
     ring: test.ring,
     cluster: 'prod',
-    file: scratch.named('some.db', etcdFile(writes)),
+    file: scratch.writeNamedFile('some.db', buildEtcdFile(writes)),
     skipHashCheck: true,
   });
   const snapshot = await openSnapshot(test.cluster.store, test.ring, 'latest');
@@ -97,7 +97,7 @@ describe('a streamed snapshot', () => {
     const controller = new AbortController();
     const asked = Promise.withResolvers<undefined>();
     const storage = {
-      ...boundStorage(test.storage),
+      ...bindStorageMethods(test.storage),
       get: () => {
         asked.resolve(undefined);
         return new Promise<never>(() => undefined);
@@ -113,7 +113,7 @@ describe('a streamed snapshot', () => {
 
   it('is rejected without the owner key, or if the snapshot does not exist', async () => {
     const { store } = test.cluster;
-    const writer = credentialRing(issueWriterCredential(test.bundle));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle));
     await expect(streamSnapshot(store, writer, 'latest', 'prod')).rejects.toMatchObject({
       code: 'key.needs-owner',
     });

@@ -1,5 +1,5 @@
 import { type Cluster } from '@etcd-kloset/kloset';
-import { scan, type Scratch } from '@etcd-kloset/pipeline/testing';
+import { scanInSlices, type Scratch } from '@etcd-kloset/pipeline/testing';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { makeDraft, type MakeDraftOptions } from '../make-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
@@ -29,10 +29,10 @@ export function draftFile(
   options: Partial<MakeDraftOptions> = {},
 ): Promise<MadeDraft> {
   const idKey = cluster.ring.idKey(cluster.id, cluster.ring.epoch);
-  const spool = scratch.file(file);
+  const spool = scratch.openUnlinkedFile(file);
   return makeDraft({
     cluster,
-    intake: { ...scan(scratch, file, undefined, { idKey, spool }), spool, close: () => Promise.resolve() },
+    intake: { ...scanInSlices(scratch, file, undefined, { idKey, spool }), spool, close: () => Promise.resolve() },
     sink,
     facts: FACTS,
     prove: () => Promise.resolve(unprovenVerdict('there is no cluster', [])),

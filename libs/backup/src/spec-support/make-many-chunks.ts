@@ -39,7 +39,7 @@ const chunk = {
 };
 for (let left = Number(process.argv[2]); left > 0; left--) {
   const bytes = await threads.packChunk({ chunk, ...secret });
-  await threads.sealPacked({ bytes, target, level: 1, ...secret });
+  await threads.encryptPackedChunk({ bytes, target, level: 1, ...secret });
 }
 await threads.close();
 rmSync(folder, { recursive: true });

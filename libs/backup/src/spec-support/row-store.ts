@@ -1,7 +1,7 @@
 import {
   type DecodedRows,
   decodeRowsPayload,
-  liveRows,
+  iterateLiveRows,
   type NeededObject,
   readChunk,
   readTable,
@@ -10,17 +10,17 @@ import {
   type TableSection,
 } from '@etcd-kloset/kloset';
 import { RowLog, RowRuns } from '@etcd-kloset/mvcc';
-import { openJob, type PipelineThreads } from '@etcd-kloset/pipeline';
+import { decryptAndDecompressChunk, type PipelineThreads } from '@etcd-kloset/pipeline';
 import {
-  etcdFile,
+  buildEtcdFile,
   encodeRow,
-  scan,
+  scanInSlices,
   type Scratch,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
-import { localSink } from '../4-store/chunk-sink.ts';
-import { storeTables, tableSection } from '../4-store/store-tables.ts';
+import { createLocalSink } from '../4-store/chunk-sink.ts';
+import { storeTables, toTableSection } from '../4-store/store-tables.ts';
 import { type StoredRowsResult, storeRows } from '../4-store/store-rows.ts';
 
 /** The result of storing the rows of one snapshot. */
@@ -38,7 +38,7 @@ export interface StoredSnapshot {
 const files = new WeakMap<readonly Write[], Buffer>();
 
 function cachedEtcdFile(writes: readonly Write[]): Buffer {
-  const file = files.get(writes) ?? etcdFile(writes);
+  const file = files.get(writes) ?? buildEtcdFile(writes);
   files.set(writes, file);
   return file;
 }
@@ -52,11 +52,11 @@ export async function storeWrites(
   parent?: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
 ): Promise<StoredSnapshot> {
   const file = cachedEtcdFile(writes);
-  const { analysis } = scan(scratch, file);
+  const { analysis } = scanInSlices(scratch, file);
   if (!analysis.decoded) throw new Error(analysis.reason);
-  const spool = scratch.file(file);
+  const spool = scratch.openUnlinkedFile(file);
   const warnings: string[] = [];
-  const sink = localSink(test.cluster, threads);
+  const sink = createLocalSink(test.cluster, threads);
   const result = await storeRows({
     cluster: test.cluster,
     rows: RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs),
@@ -75,7 +75,7 @@ export async function storeWrites(
     }),
     warn: (warning) => warnings.push(warning),
   });
-  const written = result.sections.map((section) => tableSection(section, sink.storedOf(section.sequence)!));
+  const written = result.sections.map((section) => toTableSection(section, sink.storedOf(section.sequence)!));
   const added = [
     ...[...result.tabled, ...written].map(({ objectSize }) => objectSize),
     ...result.tables.values(),
@@ -99,14 +99,14 @@ export async function storedContent(
 ): Promise<Buffer[]> {
   const opened = new Map<string, DecodedRows>();
   const rows: Buffer[] = [];
-  for await (const { count, chunk, index } of liveRows(rowChunks, (digest) => readTable(cluster, digest))) {
+  for await (const { count, chunk, index } of iterateLiveRows(rowChunks, (digest) => readTable(cluster, digest))) {
     for (let i = 0; i < count; i++) {
       const { digest } = rowChunks[chunk[i]!]!;
       let decoded = opened.get(digest);
       if (decoded === undefined) {
         const bytes = await readChunk(cluster, digest);
         const key = [1, ring.dataPrivateKey(1)] as const;
-        const plain = openJob({
+        const plain = decryptAndDecompressChunk({
           kind: 'open',
           bytes,
           digest,

@@ -52,7 +52,7 @@ export function stagedSink(
     },
     drain: () => Promise.resolve(),
     async store(sequence) {
-      const { digest, bytes } = await workers.sealPacked({
+      const { digest, bytes } = await workers.encryptPackedChunk({
         bytes: waiting.get(sequence)!,
         key,
         aad: aad(sequence),

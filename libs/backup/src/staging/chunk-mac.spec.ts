@@ -2,7 +2,7 @@ import { createHmac, hkdfSync } from 'node:crypto';
 import {
   addEpoch,
   createMasterBundle,
-  credentialRing,
+  createCredentialRing,
   issueWriterCredential,
   ownerRing,
 } from '@etcd-kloset/kloset';
@@ -24,7 +24,7 @@ describe('the MAC of a stored chunk', () => {
 
   it('is accepted by every key that may back up the cluster', () => {
     for (const credential of [issueWriterCredential(bundle), issueWriterCredential(bundle, 'prod')]) {
-      const theirs = { ...owner, ring: credentialRing(credential) };
+      const theirs = { ...owner, ring: createCredentialRing(credential) };
       expect(verifyChunkMac(theirs, place, { ...stored, mac })).toEqual(stored);
     }
   });

@@ -2,7 +2,7 @@ import { hkdfSync, randomBytes } from 'node:crypto';
 import {
   addEpoch,
   createMasterBundle,
-  credentialRing,
+  createCredentialRing,
   issueWriterCredential,
   ownerRing,
 } from '@etcd-kloset/kloset';
@@ -30,8 +30,8 @@ describe('the staging key', () => {
 
   it('is the same for every key that may back up the cluster', () => {
     const key = stagingKey(owner, prod);
-    expect(stagingKey(credentialRing(issueWriterCredential(bundle)), prod)).toEqual(key);
-    expect(stagingKey(credentialRing(issueWriterCredential(bundle, 'prod')), prod)).toEqual(key);
+    expect(stagingKey(createCredentialRing(issueWriterCredential(bundle)), prod)).toEqual(key);
+    expect(stagingKey(createCredentialRing(issueWriterCredential(bundle, 'prod')), prod)).toEqual(key);
   });
 
   it('differs for another cluster, store or key epoch', () => {
@@ -49,7 +49,7 @@ describe('the staging key', () => {
   });
 
   it('is not available to the writer key of another cluster', () => {
-    const ring = credentialRing(issueWriterCredential(bundle, 'test'));
+    const ring = createCredentialRing(issueWriterCredential(bundle, 'test'));
     expect(() => stagingKey(ring, prod)).toThrow(
       expect.objectContaining({ code: 'key.wrong-cluster' }) as Error,
     );

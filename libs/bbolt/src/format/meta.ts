@@ -48,7 +48,7 @@ type Slot = Omit<BoltMeta, 'slot' | 'otherMetaValid'>;
  * the older one.
  */
 export function readMeta(bytes: Uint8Array): BoltMeta {
-  const first = readSlot(bytes, 0);
+  const first = readMetaPage(bytes, 0);
   if (first === undefined) return readSecondMetaOnly(bytes);
   requirePageSize(first.pageSize);
   if (first.pageSize + PAGE_HEADER_BYTES + META_BYTES > bytes.length) {
@@ -56,7 +56,7 @@ export function readMeta(bytes: Uint8Array): BoltMeta {
       length: bytes.length,
     });
   }
-  const second = readSlot(bytes, first.pageSize);
+  const second = readMetaPage(bytes, first.pageSize);
   if (second?.pageSize !== first.pageSize) return validateMeta({ ...first, slot: 0, otherMetaValid: false });
   return validateMeta(
     second.txid > first.txid
@@ -67,7 +67,7 @@ export function readMeta(bytes: Uint8Array): BoltMeta {
 
 function readSecondMetaOnly(bytes: Uint8Array): BoltMeta {
   for (let pageSize = MIN_PAGE_BYTES; pageSize <= MAX_PAGE_BYTES; pageSize *= 2) {
-    const second = readSlot(bytes, pageSize);
+    const second = readMetaPage(bytes, pageSize);
     if (second?.pageSize === pageSize) return validateMeta({ ...second, slot: 1, otherMetaValid: false });
   }
   throw noValidMetaError(bytes);
@@ -102,7 +102,7 @@ function noValidMetaError(bytes: Uint8Array): Error {
 /**
  * Reads the meta page at `pageStart`. Returns undefined if its magic number, version or checksum is wrong.
  */
-function readSlot(bytes: Uint8Array, pageStart: number): Slot | undefined {
+function readMetaPage(bytes: Uint8Array, pageStart: number): Slot | undefined {
   const start = pageStart + PAGE_HEADER_BYTES;
   if (start + META_BYTES > bytes.length) return undefined;
   const meta = bytes.subarray(start, start + META_BYTES);

@@ -24,19 +24,19 @@ export function readPageHeader(bytes: Uint8Array, offset: number): PageHeader {
     });
   }
   return {
-    id: u32(bytes, offset + 4) * 0x1_0000_0000 + u32(bytes, offset),
-    flags: u16(bytes, offset + 8),
-    count: u16(bytes, offset + 10),
-    overflow: u32(bytes, offset + 12),
+    id: readU32(bytes, offset + 4) * 0x1_0000_0000 + readU32(bytes, offset),
+    flags: readU16(bytes, offset + 8),
+    count: readU16(bytes, offset + 10),
+    overflow: readU32(bytes, offset + 12),
   };
 }
 
-function u16(bytes: Uint8Array, at: number): number {
+function readU16(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8);
 }
 
-function u32(bytes: Uint8Array, at: number): number {
-  return (u16(bytes, at) | (u16(bytes, at + 2) << 16)) >>> 0;
+function readU32(bytes: Uint8Array, at: number): number {
+  return (readU16(bytes, at) | (readU16(bytes, at + 2) << 16)) >>> 0;
 }
 
 /**

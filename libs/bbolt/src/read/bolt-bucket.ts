@@ -69,8 +69,8 @@ export function openBucket(
     });
   }
   const leaves = inline
-    ? (): Iterable<BoltLeaf> => [inlineLeaf(bytes, entry.position)]
-    : (knownLeaf?: KnownLeaf) => bucketLeaves(reader, claims, tree, root, knownLeaf);
+    ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bytes, entry.position)]
+    : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, tree, root, knownLeaf);
   return {
     name: new Uint8Array(name),
     sequence: view.getBigUint64(8, true),
@@ -78,7 +78,7 @@ export function openBucket(
     inline,
     lastKey() {
       if (!inline) return lastKey(reader, root);
-      const { page } = inlineLeaf(bytes, entry.position);
+      const { page } = parseInlineLeaf(bytes, entry.position);
       return page!.count === 0 ? undefined : new Uint8Array(page!.key(page!.count - 1));
     },
     leaves,
@@ -86,22 +86,22 @@ export function openBucket(
   };
 }
 
-function inlineLeaf(entry: Uint8Array, entryPosition: number): BoltLeaf {
+function parseInlineLeaf(entry: Uint8Array, entryPosition: number): BoltLeaf {
   const page = LeafPage.parse(entry.subarray(BUCKET_HEADER_BYTES), undefined);
-  requireRowsOnly(page, 0);
+  requireNoNestedBuckets(page, 0);
   const position = entryPosition + BUCKET_HEADER_BYTES;
   return { id: 0, overflow: 0, position, lowerBound: undefined, upperBound: undefined, page };
 }
 
-function* bucketLeaves(
+function* iterateBucketLeaves(
   reader: PageReader,
   claims: PageClaims,
   tree: number,
   root: number,
   knownLeaf: KnownLeaf | undefined,
 ): Generator<BoltLeaf, void, undefined> {
-  for (const leaf of walkLeaves(reader, claims.walk(tree), root, knownLeaf)) {
-    if (leaf.page !== undefined) requireRowsOnly(leaf.page, leaf.id);
+  for (const leaf of walkLeaves(reader, claims.startWalk(tree), root, knownLeaf)) {
+    if (leaf.page !== undefined) requireNoNestedBuckets(leaf.page, leaf.id);
     yield leaf;
   }
 }
@@ -121,7 +121,7 @@ function* iterateRows(reader: PageReader, leaves: Iterable<BoltLeaf>): Generator
   }
 }
 
-function requireRowsOnly(page: LeafPage, id: number): void {
+function requireNoNestedBuckets(page: LeafPage, id: number): void {
   if (!page.hasBuckets) return;
   throw damagedFileError(
     'bbolt.nested-bucket',
@@ -139,7 +139,7 @@ function requireRowsOnly(page: LeafPage, id: number): void {
 function lastKey(reader: PageReader, root: number): Uint8Array | undefined {
   let id = root;
   for (let depth = 0; depth <= MAX_DEPTH; depth++) {
-    const { kind, overflow } = reader.extent(id);
+    const { kind, overflow } = reader.readPageExtent(id);
     const bytes = reader.read(id, overflow);
     if (kind === 'leaf') {
       const page = LeafPage.parse(bytes, id);

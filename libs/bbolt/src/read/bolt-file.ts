@@ -34,7 +34,7 @@ export class BoltFile {
    */
   *buckets(): Generator<BoltBucket, void, undefined> {
     let tree = TREE_OF_BUCKETS;
-    const leaves = walkLeaves(this.reader, this.claims.walk(TREE_OF_BUCKETS), this.meta.root);
+    const leaves = walkLeaves(this.reader, this.claims.startWalk(TREE_OF_BUCKETS), this.meta.root);
     for (const { id, position, page } of leaves) {
       // Open all buckets of the page first, because the caller's reads between two buckets invalidate the
       // page's bytes.

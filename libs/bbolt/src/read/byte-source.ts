@@ -20,13 +20,13 @@ export function memorySource(bytes: Uint8Array): ByteSource {
   return {
     size: bytes.length,
     read(position, length) {
-      requireInside(position, length, bytes.length);
+      requireRangeInFile(position, length, bytes.length);
       return bytes.subarray(position, position + length);
     },
   };
 }
 
-export function requireInside(position: number, length: number, size: number): void {
+export function requireRangeInFile(position: number, length: number, size: number): void {
   if (position < 0 || length < 0 || position + length > size) throw truncatedError(position, length, size);
 }
 

@@ -1,7 +1,7 @@
 import { readSync } from 'node:fs';
 
 import { BoltError } from '../bolt-error.ts';
-import { requireInside, truncatedError, type ByteSource } from './byte-source.ts';
+import { requireRangeInFile, truncatedError, type ByteSource } from './byte-source.ts';
 
 interface FileSourceOptions {
   /** The size of the cache. Default: 4 MiB. It is always at least twice the read-ahead. */
@@ -90,7 +90,7 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
   return {
     size,
     read(position, length) {
-      requireInside(position, length, size);
+      requireRangeInFile(position, length, size);
       if (length === 0) return ring.subarray(0, 0);
       if (length > (slots * BLOCK) / 4) return readUncached(position, length);
       const block = Math.floor(position / BLOCK);

@@ -18,12 +18,12 @@ export class PageClaims {
    * Starts a walk. `tree` is 1 for the tree of top-level buckets. The buckets are numbered from 2, in name
    * order.
    */
-  walk(tree: number): PageWalk {
+  startWalk(tree: number): PageWalk {
     const marks = new Map<number, Uint8Array>();
     return {
       claim: (id, overflow) => {
         for (let page = id; page <= id + overflow; page++) {
-          if (!markPage(marks, page) || !this.own(page, tree)) {
+          if (!markPage(marks, page) || !this.claimPage(page, tree)) {
             throw damagedFileError('bbolt.page-twice', `Page ${page} is referenced twice.`, { page, by: id });
           }
         }
@@ -31,7 +31,7 @@ export class PageClaims {
     };
   }
 
-  private own(page: number, tree: number): boolean {
+  private claimPage(page: number, tree: number): boolean {
     const number = Math.floor(page / CHUNK);
     let chunk = this.owners.get(number);
     if (chunk === undefined) this.owners.set(number, (chunk = new Uint32Array(CHUNK)));

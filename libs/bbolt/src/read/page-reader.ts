@@ -31,8 +31,8 @@ export class PageReader {
   }
 
   /** @throws BoltError `bbolt.page-id`, `bbolt.page-header`, `bbolt.page-type`, `bbolt.page-overflow`, `bbolt.truncated` */
-  extent(id: number): PageExtent {
-    this.requirePages(id, 0);
+  readPageExtent(id: number): PageExtent {
+    this.requirePagesInRange(id, 0);
     const { id: own, flags, overflow } = readPageHeader(this.read(id, 0), 0);
     if (own !== id) {
       throw damagedFileError('bbolt.page-header', `Page ${id} has the wrong id ${own} in its header.`, {
@@ -50,7 +50,7 @@ export class PageReader {
       );
     }
     const kind = flags === LEAF_PAGE ? 'leaf' : 'branch';
-    this.requirePages(id, overflow);
+    this.requirePagesInRange(id, overflow);
     if ((1 + overflow) * this.pageSize > (kind === 'leaf' ? MAX_LEAF_BYTES : MAX_BRANCH_BYTES)) {
       throw damagedFileError(
         'bbolt.page-overflow',
@@ -71,7 +71,7 @@ export class PageReader {
   }
 
   /** @throws BoltError `bbolt.page-id`, `bbolt.truncated` */
-  requirePages(id: number, overflow: number): void {
+  requirePagesInRange(id: number, overflow: number): void {
     if (id < FIRST_TREE_PAGE || id + overflow >= this.highWater) {
       throw damagedFileError(
         'bbolt.page-id',

@@ -12,7 +12,7 @@ import { codeThrownBy } from '../spec-support/thrown-by.ts';
 import { makeBucket, writeFile } from '../spec-support/write-file.ts';
 import { BoltFile } from './bolt-file.ts';
 import { memorySource, type ByteSource } from './byte-source.ts';
-import { requireBounds } from './walk-leaves.ts';
+import { requireKeysWithinBounds } from './walk-leaves.ts';
 
 const top = leaf([bucketEntry('bucket', 3)]);
 const keys = (...names: string[]): ReturnType<typeof leaf> => leaf(names.map((key) => ({ key })));
@@ -344,17 +344,17 @@ describe('a walk with known leaves', () => {
   });
 });
 
-describe('requireBounds', () => {
+describe('requireKeysWithinBounds', () => {
   const key = (name: string): Uint8Array => new TextEncoder().encode(name);
 
   it('includes the lower bound and excludes the upper bound', () => {
-    expect(codeThrownBy(() => requireBounds(3, key('b'), key('c'), key('b'), key('d')))).toBeUndefined();
-    expect(codeThrownBy(() => requireBounds(3, key('a'), key('c'), key('b'), key('d')))).toBe(
+    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('b'), key('c'), key('b'), key('d')))).toBeUndefined();
+    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('a'), key('c'), key('b'), key('d')))).toBe(
       'bbolt.key-order',
     );
-    expect(codeThrownBy(() => requireBounds(3, key('b'), key('d'), key('b'), key('d')))).toBe(
+    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('b'), key('d'), key('b'), key('d')))).toBe(
       'bbolt.key-order',
     );
-    expect(codeThrownBy(() => requireBounds(3, key('a'), key('z'), undefined, undefined))).toBeUndefined();
+    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('a'), key('z'), undefined, undefined))).toBeUndefined();
   });
 });

@@ -47,23 +47,23 @@ export function* walkLeaves(
   let step: Step | undefined = { id: root, lowerBound: undefined, upperBound: undefined };
   while (step !== undefined) {
     const { id, lowerBound, upperBound } = step;
-    reader.requirePages(id, 0);
+    reader.requirePagesInRange(id, 0);
     const known = knownLeaf?.(id);
     if (known !== undefined) {
-      reader.requirePages(id, known);
+      reader.requirePagesInRange(id, known);
       walk.claim(id, known);
       yield { id, overflow: known, position: id * reader.pageSize, lowerBound, upperBound, page: undefined };
     } else {
-      const { kind, overflow } = reader.extent(id);
+      const { kind, overflow } = reader.readPageExtent(id);
       walk.claim(id, overflow);
       const bytes = reader.read(id, overflow);
       if (kind === 'leaf') {
         const page = LeafPage.parse(bytes, id);
-        if (page.count > 0) requireBounds(id, page.key(0), page.key(page.count - 1), lowerBound, upperBound);
+        if (page.count > 0) requireKeysWithinBounds(id, page.key(0), page.key(page.count - 1), lowerBound, upperBound);
         yield { id, overflow, position: id * reader.pageSize, lowerBound, upperBound, page };
       } else {
         const branch = parseBranchPage(bytes, id);
-        requireBounds(id, branch.keys[0]!, branch.keys.at(-1)!, lowerBound, upperBound);
+        requireKeysWithinBounds(id, branch.keys[0]!, branch.keys.at(-1)!, lowerBound, upperBound);
         levels.push({ branch, upperBound, next: 0 });
         if (levels.length > MAX_DEPTH) {
           throw damagedFileError(
@@ -76,11 +76,11 @@ export function* walkLeaves(
         }
       }
     }
-    step = nextStep(levels);
+    step = nextChildPage(levels);
   }
 }
 
-function nextStep(levels: Level[]): Step | undefined {
+function nextChildPage(levels: Level[]): Step | undefined {
   for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
     const { branch, next } = level;
     if (next < branch.ids.length) {
@@ -102,7 +102,7 @@ function nextStep(levels: Level[]): Step | undefined {
  * caller must call this.
  * @throws BoltError `bbolt.key-order`
  */
-export function requireBounds(
+export function requireKeysWithinBounds(
   page: number,
   firstKey: Uint8Array,
   lastKey: Uint8Array,

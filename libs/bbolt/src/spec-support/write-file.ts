@@ -27,7 +27,7 @@ export function planFile(pageSize: number, buckets: readonly ModelBucket[]): Bol
   const planner = new BoltPlanner({ pageSize });
   for (const { name, sequence, rows } of buckets) {
     planner.startBucket(name, sequence);
-    for (const [key, value] of rows) planner.row(key.length, value.length);
+    for (const [key, value] of rows) planner.addRow(key.length, value.length);
   }
   return planner.finish();
 }
@@ -37,7 +37,7 @@ export function writePlanned(plan: BoltPlan, buckets: readonly ModelBucket[]): U
   const writer = new BoltWriter(plan, (bytes) => batches.push(new Uint8Array(bytes)));
   for (const { name, rows } of buckets) {
     writer.startBucket(name);
-    for (const [key, value] of rows) writer.row(key, value);
+    for (const [key, value] of rows) writer.writeRow(key, value);
   }
   writer.finish();
   return new Uint8Array(Buffer.concat(batches));

@@ -75,17 +75,17 @@ export class BoltPlanner {
    * Adds the bucket's next row, given its sizes in bytes.
    * @throws BoltError `bbolt.write-limit`, or `bbolt.write-order` if no bucket has been started
    */
-  row(keyBytes: number, valueBytes: number): void {
+  addRow(keyBytes: number, valueBytes: number): void {
     if (this.current === undefined) throw outOfOrderError('A row was planned before its bucket was started.');
     requireRowSize(keyBytes, valueBytes);
-    this.current.tree.row(keyBytes, valueBytes);
+    this.current.tree.addRow(keyBytes, valueBytes);
   }
 
   finish(): BoltPlan {
     this.finishBucket();
     const { pageSize } = this;
     const entries = new TreePlanner(pageSize);
-    for (const { name } of this.buckets) entries.row(name.length, BUCKET_HEADER_BYTES);
+    for (const { name } of this.buckets) entries.addRow(name.length, BUCKET_HEADER_BYTES);
     const top = relocateTree(FIRST_TREE_PAGE, entries.finish());
     // The buckets' pages follow the top tree, whose length is known only now.
     const buckets: PlannedBucket[] = [];
@@ -116,11 +116,11 @@ class TreePlanner implements PackedPages {
     this.packer = new TreePacker(pageSize, 0, this);
   }
 
-  row(keyBytes: number, valueBytes: number): void {
+  addRow(keyBytes: number, valueBytes: number): void {
     this.packer.add(keyBytes, valueBytes);
   }
 
-  closedLeaf(rows: number): void {
+  onLeafClosed(rows: number): void {
     if (this.leaves === this.leafRows.length) {
       const more = new Uint16Array(this.leaves * 2);
       more.set(this.leafRows);
@@ -129,7 +129,7 @@ class TreePlanner implements PackedPages {
     this.leafRows[this.leaves++] = rows;
   }
 
-  closedBranch(): void {
+  onBranchClosed(): void {
     // The packer counts the pages, and the plan needs nothing else about a branch.
   }
 

@@ -184,7 +184,7 @@ describe('BoltWriter', () => {
     const writer = new BoltWriter(plan, (bytes) => batches.push(bytes.length));
     for (const { name, rows: list } of model) {
       writer.startBucket(name);
-      for (const [rowKey, rowValue] of list) writer.row(rowKey, rowValue);
+      for (const [rowKey, rowValue] of list) writer.writeRow(rowKey, rowValue);
     }
     writer.finish();
     expect(batches.reduce((sum, bytes) => sum + bytes, 0)).toBe(plan.size);
@@ -203,7 +203,7 @@ describe('BoltWriter', () => {
     for (const [from, bytes] of list.rows) {
       rowKey.set(from);
       rowValue.set(bytes);
-      writer.row(rowKey, rowValue);
+      writer.writeRow(rowKey, rowValue);
       rowKey.fill(0xee);
       rowValue.fill(0xee);
     }
@@ -218,7 +218,7 @@ describe('BoltWriter', () => {
     for (const { name, rows: list } of model) {
       writer.startBucket(name);
       for (const [rowKey, rowValue] of list) {
-        writer.place(rowKey.length, rowValue.length, (out, at) => {
+        writer.writeRowInPlace(rowKey.length, rowValue.length, (out, at) => {
           out.set(rowKey, at);
           out.set(rowValue, at + rowKey.length);
         });
@@ -233,7 +233,7 @@ describe('BoltWriter', () => {
     const writer = new BoltWriter(planFile(4096, [one]), () => undefined);
     writer.startBucket(one.name);
     const laid = (): void =>
-      writer.place(9, 10, () => {
+      writer.writeRowInPlace(9, 10, () => {
         throw new Error('no such row');
       });
     expect(laid).toThrow('no such row');
@@ -255,7 +255,7 @@ describe('BoltWriter', () => {
     };
     for (const { name, rows: list } of model) {
       attempt(() => writer.startBucket(name));
-      for (const [rowKey, rowValue] of list) attempt(() => writer.row(rowKey, rowValue));
+      for (const [rowKey, rowValue] of list) attempt(() => writer.writeRow(rowKey, rowValue));
     }
     expect(failures[0]).toBe('disk full');
     expect(codeThrownBy(() => writer.finish())).toBe('bbolt.plan-mismatch');
@@ -316,7 +316,7 @@ describe('a second pass that differs from the plan', () => {
     let written = 0;
     const write = (): void => {
       for (const [rowKey, rowValue] of large.rows.slice(1)) {
-        writer.row(rowKey, written === 0 ? new Uint8Array(900) : rowValue);
+        writer.writeRow(rowKey, written === 0 ? new Uint8Array(900) : rowValue);
         written++;
       }
     };
@@ -352,25 +352,25 @@ describe('order and limits', () => {
   const started = (): BoltWriter => {
     const writer = new BoltWriter(plan, () => undefined);
     writer.startBucket(utf8('a'));
-    writer.row(utf8('row-00005'), utf8('x'));
+    writer.writeRow(utf8('row-00005'), utf8('x'));
     return writer;
   };
   const planner = (): BoltPlanner => new BoltPlanner({ pageSize: 4096 });
 
   it.each(['row-00004', 'row-00005'])('rejects the key %s after row-00005', (next) => {
-    expect(codeThrownBy(() => started().row(utf8(next), utf8('x')))).toBe('bbolt.write-order');
+    expect(codeThrownBy(() => started().writeRow(utf8(next), utf8('x')))).toBe('bbolt.write-order');
   });
 
   it('fails to finish after a row was rejected', () => {
     const writer = started();
-    expect(codeThrownBy(() => writer.row(utf8('row-00000'), utf8('x')))).toBe('bbolt.write-order');
+    expect(codeThrownBy(() => writer.writeRow(utf8('row-00000'), utf8('x')))).toBe('bbolt.write-order');
     expect(codeThrownBy(() => writer.finish())).toBe('bbolt.plan-mismatch');
   });
 
   it('rejects rows before their bucket', () => {
     const writer = new BoltWriter(plan, () => undefined);
-    expect(codeThrownBy(() => writer.row(utf8('a'), utf8('x')))).toBe('bbolt.write-order');
-    expect(codeThrownBy(() => planner().row(1, 1))).toBe('bbolt.write-order');
+    expect(codeThrownBy(() => writer.writeRow(utf8('a'), utf8('x')))).toBe('bbolt.write-order');
+    expect(codeThrownBy(() => planner().addRow(1, 1))).toBe('bbolt.write-order');
   });
 
   it.each(['a', 'b'])('rejects the bucket %s after b', (next) => {
@@ -385,10 +385,10 @@ describe('order and limits', () => {
     expect(codeThrownBy(() => planning.startBucket(utf8('a'), -1n))).toBe('bbolt.write-limit');
     expect(codeThrownBy(() => planning.startBucket(utf8('a'), 2n ** 64n))).toBe('bbolt.write-limit');
     planning.startBucket(utf8('a'), 0n);
-    expect(codeThrownBy(() => planning.row(0, 1))).toBe('bbolt.write-limit');
-    expect(codeThrownBy(() => planning.row(32_769, 1))).toBe('bbolt.write-limit');
-    expect(codeThrownBy(() => planning.row(1, 256 * 1024 * 1024))).toBe('bbolt.write-limit');
-    expect(codeThrownBy(() => planning.row(32_768, 1))).toBeUndefined();
+    expect(codeThrownBy(() => planning.addRow(0, 1))).toBe('bbolt.write-limit');
+    expect(codeThrownBy(() => planning.addRow(32_769, 1))).toBe('bbolt.write-limit');
+    expect(codeThrownBy(() => planning.addRow(1, 256 * 1024 * 1024))).toBe('bbolt.write-limit');
+    expect(codeThrownBy(() => planning.addRow(32_768, 1))).toBeUndefined();
   });
 
   it.each([0, 512, 4095, 131_072])('rejects pages of %i bytes', (pageSize) => {

@@ -25,8 +25,8 @@ export class BoltWriter {
   constructor(plan: BoltPlan, sink: BoltSink, memory?: BatchMemory) {
     this.plan = plan;
     this.output = new PageOutput(sink, memory);
-    this.writeMetas();
-    this.writeTop();
+    this.writeMetaPages();
+    this.writeRootBucket();
   }
 
   /** @throws BoltError `bbolt.plan-mismatch` */
@@ -42,9 +42,9 @@ export class BoltWriter {
    * Writes the bucket's next row. The caller may reuse `key` and `value` afterwards.
    * @throws BoltError `bbolt.write-order`, `bbolt.plan-mismatch`
    */
-  row(key: Uint8Array, value: Uint8Array): void {
+  writeRow(key: Uint8Array, value: Uint8Array): void {
     if (this.tree === undefined) throw outOfOrderError('A row was written before its bucket was started.');
-    this.tree.row(key, value, 0);
+    this.tree.writeRow(key, value, 0);
   }
 
   /**
@@ -52,9 +52,9 @@ export class BoltWriter {
    * directly into the output.
    * @throws BoltError `bbolt.write-order`, `bbolt.plan-mismatch`, and any error from `write`
    */
-  place(keyBytes: number, valueBytes: number, write: WriteRow): void {
+  writeRowInPlace(keyBytes: number, valueBytes: number, write: WriteRow): void {
     if (this.tree === undefined) throw outOfOrderError('A row was written before its bucket was started.');
-    this.tree.place(keyBytes, valueBytes, 0, write);
+    this.tree.writeRowInPlace(keyBytes, valueBytes, 0, write);
   }
 
   /** Flushes the remaining output. @throws BoltError `bbolt.plan-mismatch` */
@@ -70,7 +70,7 @@ export class BoltWriter {
     }
   }
 
-  private writeMetas(): void {
+  private writeMetaPages(): void {
     const { pageSize, pageCount: highWater, top } = this.plan;
     for (const slot of [0, 1] as const) {
       const start = this.output.reserve(pageSize);
@@ -79,14 +79,14 @@ export class BoltWriter {
     }
   }
 
-  private writeTop(): void {
+  private writeRootBucket(): void {
     const tree = new TreeWriter(this.plan.pageSize, this.plan.top, this.output);
     const entry = new Uint8Array(BUCKET_HEADER_BYTES);
     const view = toDataView(entry);
     for (const { name, root, sequence } of this.plan.buckets) {
       writeU64(view, 0, root);
       view.setBigUint64(8, sequence, true);
-      tree.row(name, entry, BUCKET_ELEMENT);
+      tree.writeRow(name, entry, BUCKET_ELEMENT);
     }
     tree.finish();
   }

@@ -44,7 +44,7 @@ export class BranchLevels {
   }
 
   add(child: Child): void {
-    this.addTo(0, child);
+    this.addChildAtDepth(0, child);
   }
 
   /**
@@ -59,15 +59,15 @@ export class BranchLevels {
       const { children } = level;
       const last = children.length - 1;
       if (level.waiting && last > MIN_CHILDREN) {
-        this.close(depth, children.slice(0, last - 1));
-        this.close(depth, children.slice(last - 1));
+        this.closeBranch(depth, children.slice(0, last - 1));
+        this.closeBranch(depth, children.slice(last - 1));
       } else {
-        this.close(depth, children);
+        this.closeBranch(depth, children);
       }
     }
   }
 
-  private addTo(depth: number, child: Child): void {
+  private addChildAtDepth(depth: number, child: Child): void {
     const level = (this.levels[depth] ??= newLevel());
     level.children.push(child);
     if (level.waiting) {
@@ -75,7 +75,7 @@ export class BranchLevels {
       level.children = level.children.slice(-MIN_CHILDREN);
       level.bytes = branchBytes(level.children);
       level.waiting = false;
-      this.close(depth, full);
+      this.closeBranch(depth, full);
       return;
     }
     const bytes = level.bytes + childBytes(child);
@@ -83,9 +83,9 @@ export class BranchLevels {
     else level.bytes = bytes;
   }
 
-  private close(depth: number, children: readonly Child[]): void {
+  private closeBranch(depth: number, children: readonly Child[]): void {
     const { keyBytes, key } = children[0]!;
-    this.addTo(depth + 1, { id: this.place(children, branchBytes(children)), keyBytes, key });
+    this.addChildAtDepth(depth + 1, { id: this.place(children, branchBytes(children)), keyBytes, key });
   }
 }
 

@@ -57,7 +57,7 @@ export class PageOutput {
     }
   }
 
-  zeros(length: number): void {
+  writeZeros(length: number): void {
     for (let left = length; left > 0;) {
       const part = Math.min(left, this.freeBytes());
       const start = this.reserve(part);

@@ -9,8 +9,8 @@ const TOLERATED_WASTE = 8;
 
 /** Receives finished pages in file order. The planner counts them, and the writer writes them. */
 export interface PackedPages {
-  closedLeaf(rows: number): void;
-  closedBranch(id: number, children: readonly Child[], pages: number): void;
+  onLeafClosed(rows: number): void;
+  onBranchClosed(id: number, children: readonly Child[], pages: number): void;
 }
 
 /** The size up to which a leaf may grow to take further rows. bbolt's own leaves reach this size too. */
@@ -50,7 +50,7 @@ export class TreePacker {
       const id = this.nextPage;
       const needed = Math.ceil(bytes / pageSize);
       this.nextPage += needed;
-      pages.closedBranch(id, children, needed);
+      pages.onBranchClosed(id, children, needed);
       return id;
     });
   }
@@ -116,7 +116,7 @@ export class TreePacker {
 
   private closeLeaf(): void {
     this.nextPage += this.leafPages;
-    this.pages.closedLeaf(this.leafRows);
+    this.pages.onLeafClosed(this.leafRows);
     this.branches.add({ id: this.leafId, keyBytes: this.firstKeyBytes, key: this.firstKey });
     this.leafRows = 0;
   }

@@ -48,15 +48,15 @@ export class TreeWriter implements PackedPages {
   }
 
   /** @throws BoltError `bbolt.write-order`, `bbolt.plan-mismatch` */
-  row(key: Uint8Array, value: Uint8Array, flags: number): void {
-    this.place(key.length, value.length, flags, (out, at) => {
+  writeRow(key: Uint8Array, value: Uint8Array, flags: number): void {
+    this.writeRowInPlace(key.length, value.length, flags, (out, at) => {
       out.set(key, at);
       out.set(value, at + key.length);
     });
   }
 
   /** @throws BoltError `bbolt.write-order`, `bbolt.plan-mismatch`, and any error from `write` */
-  place(keyBytes: number, valueBytes: number, flags: number, write: WriteRow): void {
+  writeRowInPlace(keyBytes: number, valueBytes: number, flags: number, write: WriteRow): void {
     const { packer } = this;
     if (keyBytes > MAX_KEY_BYTES) throw planMismatchError();
     this.isConsistent = false;
@@ -116,7 +116,7 @@ export class TreeWriter implements PackedPages {
     }
   }
 
-  closedLeaf(rows: number): void {
+  onLeafClosed(rows: number): void {
     if (this.plan.leafRows[this.leaf] !== rows) throw planMismatchError();
     this.leaf++;
     if (this.leafEnd === 0) return;
@@ -132,7 +132,7 @@ export class TreeWriter implements PackedPages {
     output.unreserve(this.leafEnd - end);
   }
 
-  closedBranch(id: number, children: readonly Child[], pages: number): void {
+  onBranchClosed(id: number, children: readonly Child[], pages: number): void {
     const { output, pageSize } = this;
     const start = output.reserve(pages * pageSize);
     const page = output.buffer.subarray(start, start + pages * pageSize);
@@ -180,7 +180,7 @@ export class TreeWriter implements PackedPages {
     output.append(head);
     output.append(key);
     output.append(value);
-    output.zeros(packer.leafPages * this.pageSize - head.length - key.length - value.length);
+    output.writeZeros(packer.leafPages * this.pageSize - head.length - key.length - value.length);
     this.leafEnd = 0;
   }
 }

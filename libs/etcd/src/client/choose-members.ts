@@ -9,7 +9,7 @@ import { type MemberView, rankMembers, type RankedMember } from './rank-members.
  *
  * @throws EtcdError if the members cannot be listed
  */
-export async function chooseMembers(client: EtcdClient): Promise<RankedMember[]> {
+export async function rankSnapshotSources(client: EtcdClient): Promise<RankedMember[]> {
   const [members, alarms] = await Promise.all([client.members(), readAlarms(client)]);
   const views = await Promise.all(members.map((member) => readMemberView(client, member)));
   return rankMembers(views, alarms);

@@ -1,5 +1,5 @@
 import { unlessCancelled } from './connection.ts';
-import { chooseMembers } from './choose-members.ts';
+import { rankSnapshotSources } from './choose-members.ts';
 import { type Alarm, GRPC_PROXY, type Member, type MemberHash, type MemberStatus } from './cluster.ts';
 import { type Endpoint } from './endpoint.ts';
 import { EtcdError } from './etcd-error.ts';
@@ -51,7 +51,7 @@ import {
 } from './wire/messages.ts';
 import { type ReceivedBytes } from './received-bytes-counter.ts';
 import { KEY_PAGE } from './wire/key-page.ts';
-import { encodeWatch, WATCH_PATH } from './wire/watch-messages.ts';
+import { encodeWatchRequest, WATCH_PATH } from './wire/watch-messages.ts';
 import { V2_KEYS_PATH, type V2Data, classifyV2Response } from './http-get.ts';
 import { type PageQuery, readKeysInBatches, readLargestPage } from './size-limited-reads.ts';
 
@@ -88,18 +88,18 @@ export class EtcdClient {
   }
 
   /** The bytes received from the cluster so far, over all connections. */
-  get received(): number {
+  get receivedBytes(): number {
     return this.#received.total;
   }
 
   /** Whether calls carry a token. False if no user was given or the cluster has authentication disabled. */
-  get authenticated(): boolean {
+  get isAuthenticated(): boolean {
     return this.#session.authenticated;
   }
 
   /** Lists the members with a linearizable read, or from one member's local view if there is no quorum. */
   async members(): Promise<Member[]> {
-    const { members } = await this.#memberList();
+    const { members } = await this.#requestMemberList();
     // A grpc-proxy lists itself, and other proxies, with the id 0.
     if (members.length > 0 && members.every(({ id }) => id === 0n)) return [GRPC_PROXY];
     this.#directory.memberCount = members.length;
@@ -137,7 +137,7 @@ export class EtcdClient {
       const { endpoint, response } = await this.#callMember(target, STATUS, undefined);
       return toStatus(endpoint, response);
     }
-    const endpoint = this.#directory.endpointAt(target);
+    const endpoint = this.#directory.getOrCreateEndpoint(target);
     return toStatus(endpoint, await this.#session.call(endpoint, STATUS, undefined));
   }
 
@@ -230,7 +230,7 @@ export class EtcdClient {
    * The keys are yielded in the given order and in small batches, because the values may be large. Missing
    * keys are skipped.
    */
-  readEach(
+  readIndividualKeys(
     keys: readonly Uint8Array[],
     revision: bigint,
   ): AsyncGenerator<readonly StoredKey[], void, undefined> {
@@ -330,18 +330,18 @@ export class EtcdClient {
   }
 
   /** Checks whether a member has data in the v2 API. Returns `none` if it does not answer in time. */
-  async v2Data(member: Member): Promise<V2Data> {
+  async checkV2Data(member: Member): Promise<V2Data> {
     const endpoint = await this.#directory.findEndpoint(member);
-    return classifyV2Response(await endpoint.get(V2_KEYS_PATH, V2_TIMEOUT_MS), this.clusterId);
+    return classifyV2Response(await endpoint.httpGet(V2_KEYS_PATH, V2_TIMEOUT_MS), this.clusterId);
   }
 
   /** Streams the member's database to `onBlob`. See {@link readSnapshot} for the contract. */
-  async snapshot(member: Member, onBlob: BlobSink, options: SnapshotOptions = {}): Promise<SnapshotResult> {
+  async streamSnapshot(member: Member, onBlob: BlobSink, options: SnapshotOptions = {}): Promise<SnapshotResult> {
     // The stream does not identify its member, so verify the connection with a status call first.
     const { endpoint } = await unlessCancelled(this.#callMember(member, STATUS, undefined), options.signal);
     return this.#session.withToken(endpoint, async (token) => {
-      const call = await endpoint.start(SNAPSHOT_PATH, Buffer.alloc(0), { token });
-      const describe = (status: GrpcStatus) => endpoint.describe(status);
+      const call = await endpoint.startStreamingCall(SNAPSHOT_PATH, Buffer.alloc(0), { token });
+      const describe = (status: GrpcStatus) => endpoint.toEtcdError(status);
       return readSnapshot({ ...call, endpoint: endpoint.address.text, describe }, onBlob, options);
     });
   }
@@ -356,8 +356,8 @@ export class EtcdClient {
     };
     const revision = () => this.linearizableRevision();
     const watch = (member: Member, rest: MemberWatchOptions) =>
-      watchMember((from) => start(member, encodeWatch(from, rest.fragments === true)), revision, rest);
-    return watchCluster({ members: () => chooseMembers(this), watch }, options);
+      watchMember((from) => start(member, encodeWatchRequest(from, rest.fragments === true)), revision, rest);
+    return watchCluster({ members: () => rankSnapshotSources(this), watch }, options);
   }
 
   async #startWatch(member: Member, request: Buffer): Promise<{ endpoint: Endpoint; call: WatchCall }> {
@@ -378,9 +378,9 @@ export class EtcdClient {
     );
     const options = { requireLeader: true, staysOpen: true };
     const call = await this.#session.withToken(endpoint, async (token) => ({
-      ...(await endpoint.start(WATCH_PATH, request, { ...options, token })),
+      ...(await endpoint.startStreamingCall(WATCH_PATH, request, { ...options, token })),
       endpoint: endpoint.address.text,
-      describe: (status: GrpcStatus) => endpoint.describe(status),
+      describe: (status: GrpcStatus) => endpoint.toEtcdError(status),
       revision: response.header.revision,
     }));
     return { endpoint, call };
@@ -391,7 +391,7 @@ export class EtcdClient {
     this.#close();
   }
 
-  async #memberList(): Promise<MemberListResponse> {
+  async #requestMemberList(): Promise<MemberListResponse> {
     const action = 'list the members';
     try {
       return await this.#session.callAny(
@@ -416,7 +416,7 @@ export class EtcdClient {
   ): Promise<{ endpoint: Endpoint; response: Response }> {
     const endpoint = await this.#directory.findEndpoint(member);
     const response = await this.#session.call(endpoint, method, request, settings);
-    this.#directory.confirm(endpoint, member, response.header);
+    this.#directory.requireExpectedMember(endpoint, member, response.header);
     return { endpoint, response };
   }
 }

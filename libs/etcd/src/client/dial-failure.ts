@@ -113,7 +113,7 @@ function unreachableError(cause: Error, { text }: EndpointAddress, says: string,
 function speaksTls({ host, port }: EndpointAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = tls.connect({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
-    const settle = createProbeFinisher(socket, resolve);
+    const settle = createCloseAndResolve(socket, resolve);
     socket.once('secureConnect', () => settle(true));
     // A TLS alert also shows that the port uses TLS.
     socket.on('error', (error: NodeJS.ErrnoException) => settle(error.code?.includes('_ALERT_') ?? false));
@@ -130,13 +130,13 @@ const SETTINGS = 4;
 function speaksHttp2WithoutTls({ host, port }: EndpointAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ host, port }, () => socket.write(HTTP2_PREFACE));
-    const settle = createProbeFinisher(socket, resolve);
+    const settle = createCloseAndResolve(socket, resolve);
     socket.once('data', (answer) => settle(answer[FRAME_TYPE_AT] === SETTINGS));
     socket.on('error', () => settle(false));
   });
 }
 
-function createProbeFinisher(socket: Socket, resolve: (answer: boolean) => void): (answer: boolean) => void {
+function createCloseAndResolve(socket: Socket, resolve: (answer: boolean) => void): (answer: boolean) => void {
   const settle = (answer: boolean) => {
     socket.destroy();
     resolve(answer);

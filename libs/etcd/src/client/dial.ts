@@ -6,7 +6,7 @@ import { cancelledError, type EndpointSettings, type EtcdTls } from './connectio
 import { diagnoseDialFailure, type DialStage, dialTimeoutError } from './dial-failure.ts';
 import { addressKey, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
-import { http2 } from './node-http.ts';
+import { loadHttp2 } from './node-http.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /**
@@ -36,7 +36,7 @@ export async function dial(
   >,
 ): Promise<ClientHttp2Session> {
   const { dialTimeoutMs, windowBytes = WINDOW_BYTES, signal } = settings;
-  const admitted = settings.filter?.admit(address);
+  const admitted = settings.filter?.requireAllowed(address);
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
   if (signal.aborted) throw cancelledError(signal);
 
@@ -44,7 +44,7 @@ export async function dial(
   let cause: Error | undefined;
   const end = Promise.withResolvers<never>();
   end.promise.catch(() => undefined);
-  const within = <Result>(step: Promise<Result>) => Promise.race([step, end.promise]);
+  const raceWithFailure = <Result>(step: Promise<Result>) => Promise.race([step, end.promise]);
   const abort = () => end.reject(cancelledError(signal));
   signal.addEventListener('abort', abort, { once: true });
   const timer = setTimeout(() => end.reject(dialTimeoutError(address, stage, dialTimeoutMs)), dialTimeoutMs);
@@ -64,18 +64,18 @@ export async function dial(
   };
   socket.on('error', recordError);
   try {
-    await within(waitForEvent(socket, 'connect'));
+    await raceWithFailure(waitForEvent(socket, 'connect'));
     stage = 'connected';
     let transport = socket;
     if (settings.tls !== undefined) {
       transport = tls.connect({ socket, secureContext, ...handshakeOptions(address, settings.tls) });
       transport.on('error', recordError);
-      await within(waitForEvent(transport, 'secureConnect'));
+      await raceWithFailure(waitForEvent(transport, 'secureConnect'));
       stage = 'secured';
     }
     const session = openSession(address, transport, stage === 'secured' ? 'https' : 'http', windowBytes);
     // In TLS 1.3, a rejection of the client certificate arrives only at this point.
-    await within(waitForEvent(session, 'remoteSettings'));
+    await raceWithFailure(waitForEvent(session, 'remoteSettings'));
     session.setLocalWindowSize(WINDOW_BYTES);
     settings.received?.add(transport);
     return session;
@@ -107,7 +107,7 @@ function openSession(
   scheme: 'http' | 'https',
   windowBytes: number,
 ): ClientHttp2Session {
-  const session = http2().connect(
+  const session = loadHttp2().connect(
     `${scheme}://${addressKey({ ...address, host: hostWithoutZone(address) })}`,
     {
       createConnection: () => transport,

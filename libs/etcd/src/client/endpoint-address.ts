@@ -23,17 +23,17 @@ export function parseEndpoint(given: string): EndpointAddress {
   const text = given.trim().replaceAll(/^["']|["']$/g, '');
   const [, scheme, rest = ''] = SHAPE.exec(text) ?? [];
   if (rest.includes('@')) {
-    throw badEndpoint(
+    throw badEndpointError(
       'An endpoint contains a user name or password.',
       'Give the user and password separately, not in the endpoint.',
     );
   }
   if (text.includes(',')) {
-    throw badEndpoint(`"${text}" is a list of endpoints, not one.`, 'Give each endpoint separately.');
+    throw badEndpointError(`"${text}" is a list of endpoints, not one.`, 'Give each endpoint separately.');
   }
-  const secure = isSecure(scheme?.toLowerCase(), text);
+  const secure = isTlsScheme(scheme?.toLowerCase(), text);
   if (net.isIPv6(rest)) {
-    throw badEndpoint(
+    throw badEndpointError(
       `The endpoint "${text}" is an IPv6 address without brackets.`,
       `Write [ADDRESS]:PORT, for example [::1]:2379.`,
     );
@@ -46,26 +46,26 @@ export function parseEndpoint(given: string): EndpointAddress {
       : // Brackets belong around IPv6 addresses; etcdctl takes them around others too.
         net.isIP(host) !== 0;
   if (!isHost) {
-    throw badEndpoint(
+    throw badEndpointError(
       `The endpoint "${text}" has no valid host.`,
       'Write host:port, http://host:port or https://host:port.',
     );
   }
   if (behind !== undefined) {
-    throw badEndpoint(
+    throw badEndpointError(
       `The endpoint "${text}" has a path after its port: ${behind}.`,
       'Write host:port, http://host:port or https://host:port.',
     );
   }
   if (digits === undefined) {
-    throw badEndpoint(
+    throw badEndpointError(
       `The endpoint "${text}" names no port.`,
       `Write ${text.replace(/\/$/, '')}:2379, if the member listens at etcd's usual port.`,
     );
   }
   const port = /^\d+$/.test(digits) ? Number(digits) : 0;
   if (port < 1 || port > 65535) {
-    throw badEndpoint(
+    throw badEndpointError(
       `The endpoint "${text}" has no valid port: ${digits === '' ? 'nothing follows the colon' : digits}.`,
       'Ports go from 1 to 65535.',
     );
@@ -86,7 +86,7 @@ export function hostWithoutZone({ host }: Pick<EndpointAddress, 'host'>): string
   return host.split('%', 1)[0]!;
 }
 
-function isSecure(scheme: string | undefined, text: string): boolean | undefined {
+function isTlsScheme(scheme: string | undefined, text: string): boolean | undefined {
   switch (scheme) {
     case undefined:
       return undefined;
@@ -95,13 +95,13 @@ function isSecure(scheme: string | undefined, text: string): boolean | undefined
     case 'https':
       return true;
     default:
-      throw badEndpoint(
+      throw badEndpointError(
         `The endpoint "${text}" has a scheme that is not supported: ${scheme}.`,
         'Write host:port, http://host:port or https://host:port.',
       );
   }
 }
 
-function badEndpoint(message: string, advice: string): EtcdError {
+function badEndpointError(message: string, advice: string): EtcdError {
   return new EtcdError('etcd.bad-endpoint', message, { advice });
 }

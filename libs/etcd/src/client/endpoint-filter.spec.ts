@@ -45,7 +45,7 @@ describe('an endpoint filter', () => {
     function resolve(resolvePtr: NameResolver['resolvePtr'], ...more: string[]): Promise<unknown> {
       const resolver = { lookup: () => Promise.resolve([{ address: ADDRESS, family: 4 }]), resolvePtr };
       const filter = new EndpointFilter(['*.shop.svc', ...more], resolver);
-      const { lookup } = filter.admit(parseEndpoint('alias.shop.svc:2379'));
+      const { lookup } = filter.requireAllowed(parseEndpoint('alias.shop.svc:2379'));
       return new Promise((done) => lookup!('alias.shop.svc', {}, (error, ip) => done(error ?? ip)));
     }
     const records =
@@ -81,7 +81,7 @@ describe('an endpoint filter', () => {
             return Promise.resolve([]);
           },
         });
-        filter.admit(parseEndpoint('etcd.shop.svc:2379')).lookup!('etcd.shop.svc', {}, () => undefined);
+        filter.requireAllowed(parseEndpoint('etcd.shop.svc:2379')).lookup!('etcd.shop.svc', {}, () => undefined);
       });
       expect(asked).toBe(expected);
     });

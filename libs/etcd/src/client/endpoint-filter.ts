@@ -48,8 +48,8 @@ export class EndpointFilter {
    *
    * @throws EtcdError `etcd.endpoint-not-allowed`
    */
-  admit(address: EndpointAddress): { readonly lookup?: LookupFunction } {
-    if (!this.allows(address)) throw this.#refusal(address, 'is not an allowed endpoint');
+  requireAllowed(address: EndpointAddress): { readonly lookup?: LookupFunction } {
+    if (!this.allows(address)) throw this.#notAllowedError(address, 'is not an allowed endpoint');
     if (serviceNamespace(address.host) === undefined) return {};
     return {
       lookup: (_host, { all }, done) => {
@@ -71,18 +71,18 @@ export class EndpointFilter {
     const found = await this.#resolver.lookup(host);
     for (const { address: ip } of found) {
       if (this.allows({ host: ip, port })) continue;
-      const services = (await this.#reverse(ip)).filter((name) => serviceNamespace(name) !== undefined);
+      const services = (await this.#reverseLookup(ip)).filter((name) => serviceNamespace(name) !== undefined);
       const isAllowed = (name: string): boolean =>
         serviceNamespace(name) === serviceNamespace(host) ||
         [name, name.replace(/\.svc\..*$/, '.svc')].some((each) => this.allows({ host: each, port }));
       if (services.length > 0 && !services.some(isAllowed))
-        throw this.#refusal(address, 'resolves to a Service in another namespace');
+        throw this.#notAllowedError(address, 'resolves to a Service in another namespace');
     }
     return found;
   }
 
   /** A DNS failure other than a missing record fails the connection, because the address could not be checked. */
-  async #reverse(ip: string): Promise<readonly string[]> {
+  async #reverseLookup(ip: string): Promise<readonly string[]> {
     try {
       return await this.#resolver.resolvePtr(toReverseName(ip));
     } catch (cause) {
@@ -100,7 +100,7 @@ export class EndpointFilter {
     }
   }
 
-  #refusal({ text }: EndpointAddress, reason: string): EtcdError {
+  #notAllowedError({ text }: EndpointAddress, reason: string): EtcdError {
     return new EtcdError('etcd.endpoint-not-allowed', `${text} ${reason}.`, {
       advice: `This cluster may use only ${this.#patterns.join(', ')}. Use such an address, or ask an administrator to extend allowedEndpoints.`,
       context: { endpoint: text },
@@ -126,7 +126,7 @@ function parsePattern(pattern: string): Matcher | undefined {
 function parseHostPattern(pattern: string): ((host: string) => boolean) | undefined {
   if (pattern === '*') return () => true;
   const [, network = pattern, prefix] = /^(.+)\/(\d{1,3})$/.exec(pattern) ?? [];
-  if (net.isIP(network) !== 0) return parseRange(network, prefix);
+  if (net.isIP(network) !== 0) return parseCidrRange(network, prefix);
   // One wildcard per label keeps the regular expression fast.
   if (!NAME_PATTERN.test(pattern) || /\*[^.]*\*/.test(pattern)) return undefined;
   const isSuffix = pattern.startsWith('*.');
@@ -135,7 +135,7 @@ function parseHostPattern(pattern: string): ((host: string) => boolean) | undefi
   return (host) => net.isIP(host) === 0 && name.test(host);
 }
 
-function parseRange(network: string, prefix: string | undefined): ((host: string) => boolean) | undefined {
+function parseCidrRange(network: string, prefix: string | undefined): ((host: string) => boolean) | undefined {
   const familyName = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
   const bits = net.isIPv6(network) ? 128 : 32;
   if (Number(prefix) > bits) return undefined;

@@ -55,7 +55,7 @@ export class Endpoint {
     options: CallOptions = {},
   ): Promise<Response> {
     const { timeoutMs = this.#settings.commandTimeoutMs } = options;
-    const call = await this.start(method.path, method.encode(request), { ...options, timeoutMs });
+    const call = await this.startStreamingCall(method.path, method.encode(request), { ...options, timeoutMs });
     const { maxResponseBytes = MAX_RESPONSE_BYTES } = method;
     const answer = new BoundedResponse(call, maxResponseBytes);
     const status = await withTimeoutOr(call.status, timeoutMs, () => ({
@@ -63,19 +63,19 @@ export class Endpoint {
       details: '',
     }));
     if (answer.isTooLong)
-      throw maxResponseBytes > MAX_RESPONSE_BYTES ? this.#tooMuch(maxResponseBytes) : this.#tooLong();
+      throw maxResponseBytes > MAX_RESPONSE_BYTES ? this.#responseTooLargeError(maxResponseBytes) : this.#responseTooLongError();
     if (status.code !== GRPC.OK) {
       call.cancel();
-      throw this.describe(status, timeoutMs);
+      throw this.toEtcdError(status, timeoutMs);
     }
     this.answers = true;
     return method.decode(extractSingleMessage(answer.bytes));
   }
 
   /** Starts a streaming call. The caller reads the response and passes its status to {@link describe}. */
-  async start(path: string, request: Buffer, options: CallOptions): Promise<Call> {
+  async startStreamingCall(path: string, request: Buffer, options: CallOptions): Promise<Call> {
     const { signal } = this.#settings;
-    const connection = await this.#connected();
+    const connection = await this.#acquireConnection();
     const release = (): void => {
       if (--connection.calls === 0) connection.session.unref();
     };
@@ -95,11 +95,11 @@ export class Endpoint {
   }
 
   /** Sends a plain HTTP GET to the member. Returns undefined if there is no response in time. */
-  get(path: string, timeoutMs: number): Promise<HttpAnswer | undefined> {
+  httpGet(path: string, timeoutMs: number): Promise<HttpAnswer | undefined> {
     return httpGet(this.address, this.#settings, path, timeoutMs);
   }
 
-  describe(status: GrpcStatus, timeoutMs = this.#settings.commandTimeoutMs): EtcdError {
+  toEtcdError(status: GrpcStatus, timeoutMs = this.#settings.commandTimeoutMs): EtcdError {
     const { signal } = this.#settings;
     if (signal.aborted) return cancelledError(signal);
     const failure = describeCallFailure(status, { endpoint: this.address.text, timeoutMs });
@@ -107,7 +107,7 @@ export class Endpoint {
     return failure;
   }
 
-  #tooLong(): EtcdError {
+  #responseTooLongError(): EtcdError {
     const endpoint = this.address.text;
     const limit = `${MAX_RESPONSE_BYTES / 1024} KiB`;
     return new EtcdError(
@@ -120,7 +120,7 @@ export class Endpoint {
     );
   }
 
-  #tooMuch(bytes: number): EtcdError {
+  #responseTooLargeError(bytes: number): EtcdError {
     const endpoint = this.address.text;
     return new EtcdError(
       'etcd.too-much',
@@ -154,7 +154,7 @@ export class Endpoint {
    * Returns the shared connection and counts this call on it. Concurrent callers wait for the same connection
    * attempt.
    */
-  async #connected(): Promise<Connection> {
+  async #acquireConnection(): Promise<Connection> {
     for (let attempt = 1; attempt <= 2; attempt++) {
       const connecting = (this.#connection ??= this.#connect());
       const connection = await connecting;

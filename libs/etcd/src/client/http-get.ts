@@ -2,7 +2,7 @@ import { type ClientRequest, type IncomingMessage } from 'node:http';
 import { type EndpointSettings } from './connection.ts';
 import { handshakeOptions } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
-import { http, https } from './node-http.ts';
+import { loadHttp, loadHttps } from './node-http.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /** Only the start of the body is needed, and a v2 directory listing can be arbitrarily large. */
@@ -30,14 +30,14 @@ export async function httpGet(
   const { host, port } = address;
   const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
-    const options = { ...filter?.admit(address), host, port, path, agent: false, signal: limit };
-    if (tls === undefined) return await readResponse(http().get(options));
+    const options = { ...filter?.requireAllowed(address), host, port, path, agent: false, signal: limit };
+    if (tls === undefined) return await readResponse(loadHttp().get(options));
     const handshake = {
       ...handshakeOptions(address, tls),
       ALPNProtocols: ['http/1.1'],
       secureContext: await loadSecureContext(tls),
     };
-    return await readResponse(https().get({ ...options, ...handshake }));
+    return await readResponse(loadHttps().get({ ...options, ...handshake }));
   } catch {
     return undefined;
   }

@@ -116,7 +116,7 @@ describe('a hostile server', () => {
     const client = await connect({ [SNAPSHOT_PATH]: flood(FLOOD_BYTES + blob.length, blob) });
     const [member] = await client.members();
     let taken = 0;
-    const reading = client.snapshot(member!, (part) => void (taken += part.length));
+    const reading = client.streamSnapshot(member!, (part) => void (taken += part.length));
     await expect(reading).rejects.toMatchObject({
       code: 'etcd.bad-response',
       message: expect.stringContaining('a message of 268435462 bytes') as string,

@@ -55,11 +55,11 @@ export class MemberDirectory {
    * @param onUnreachable called for each endpoint that fails while another one answers
    */
   async identifyCluster(onUnreachable?: (error: EtcdError) => void): Promise<bigint> {
-    const asked = this.#given.map((endpoint) => this.#identify(endpoint));
+    const asked = this.#given.map((endpoint) => this.#identifyMember(endpoint));
     await Promise.any(asked).catch((error: unknown) => {
       throw combineFailures('connect', unpackFailures(error));
     });
-    for (const result of await settledWithin(asked, GRACE_MS)) {
+    for (const result of await collectSettledWithin(asked, GRACE_MS)) {
       if (!(result instanceof EtcdError)) continue;
       if (result.code === 'etcd.different-clusters') throw result;
       onUnreachable?.(result);
@@ -83,7 +83,7 @@ export class MemberDirectory {
 
   #searchBalancers(): Promise<void> {
     if (this.#search !== undefined) return this.#search;
-    const search = Promise.all(this.#given.map((given) => this.#searchBehind(given))).then(() => {
+    const search = Promise.all(this.#given.map((given) => this.#searchBehindBalancer(given))).then(() => {
       setTimeout(() => {
         if (this.#search === search) this.#search = undefined;
       }, RETRY_AFTER_MS).unref();
@@ -91,14 +91,14 @@ export class MemberDirectory {
     return (this.#search = search);
   }
 
-  async #searchBehind(given: Endpoint): Promise<void> {
-    const first = await this.#identify(given).catch(() => undefined);
+  async #searchBehindBalancer(given: Endpoint): Promise<void> {
+    const first = await this.#identifyMember(given).catch(() => undefined);
     if (first === undefined) return;
     const found = await findBalancedMembers({
       first,
       wanted: this.memberCount,
       connect: () => new Endpoint(given.address, this.#settings),
-      identify: (endpoint) => this.#askIdentity(endpoint),
+      identify: (endpoint) => this.#requestMemberId(endpoint),
     });
     for (const [id, endpoint] of found) {
       this.#balanced.get(id)?.closeIfIdle();
@@ -132,18 +132,18 @@ export class MemberDirectory {
 
   async #verifyAdvertised(member: Member, url: string): Promise<Endpoint> {
     try {
-      return await this.#verifyIdentity(member, this.endpointAt(url));
+      return await this.#verifyIdentity(member, this.getOrCreateEndpoint(url));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code === 'etcd.bad-endpoint') throw unusableUrlError(url, member, error);
-      throw this.#onlySecure && error.context['reason'] === 'plain-port'
+      throw this.#requiresTls && error.context['reason'] === 'plain-port'
         ? plainTextUrlError(url, error)
         : error;
     }
   }
 
   async #verifyIdentity(member: Member, endpoint: Endpoint): Promise<Endpoint> {
-    const id = await this.#identify(endpoint);
+    const id = await this.#identifyMember(endpoint);
     if (id !== parseMemberId(member) && member.isProxy !== true) throw wrongMemberError(endpoint, member, id);
     return endpoint;
   }
@@ -153,19 +153,19 @@ export class MemberDirectory {
    *
    * @throws EtcdError `etcd.bad-endpoint`
    */
-  endpointAt(text: string): Endpoint {
+  getOrCreateEndpoint(text: string): Endpoint {
     const address = parseEndpoint(text);
     const key = addressKey(address);
     const known =
       this.#given.find((endpoint) => addressKey(endpoint.address) === key) ?? this.#advertised.get(key);
     if (known !== undefined) return known;
-    const endpoint = new Endpoint(this.#onlySecure ? withTls(address) : address, this.#settings);
+    const endpoint = new Endpoint(this.#requiresTls ? withTls(address) : address, this.#settings);
     this.#advertised.set(key, endpoint);
     return endpoint;
   }
 
   /** Throws an `EtcdError` if a response came from a different member than intended. */
-  confirm(endpoint: Endpoint, member: Member, header: ResponseHeader): void {
+  requireExpectedMember(endpoint: Endpoint, member: Member, header: ResponseHeader): void {
     if (header.memberId === parseMemberId(member) || member.isProxy === true) return;
     // The connection was reopened, and a load balancer chose another member.
     this.#identities.delete(endpoint);
@@ -187,14 +187,14 @@ export class MemberDirectory {
     return [...this.#given, ...this.#advertised.values(), ...this.#balanced.values()];
   }
 
-  get #onlySecure(): boolean {
+  get #requiresTls(): boolean {
     return this.#given.some(({ secure }) => secure);
   }
 
-  #identify(endpoint: Endpoint): Promise<bigint> {
+  #identifyMember(endpoint: Endpoint): Promise<bigint> {
     const known = this.#identities.get(endpoint);
     if (known !== undefined) return known;
-    const asking = this.#askIdentity(endpoint);
+    const asking = this.#requestMemberId(endpoint);
     this.#identities.set(endpoint, asking);
     asking.catch(() => {
       const forget = () => {
@@ -205,7 +205,7 @@ export class MemberDirectory {
     return asking;
   }
 
-  async #askIdentity(endpoint: Endpoint): Promise<bigint> {
+  async #requestMemberId(endpoint: Endpoint): Promise<bigint> {
     const { header } = await this.#session.call(endpoint, STATUS, undefined);
     return this.#checkCluster(endpoint, header);
   }
@@ -313,7 +313,7 @@ function unpackFailures(error: unknown): EtcdError[] {
 }
 
 /** Waits up to `timeMs` and returns the values and errors of the promises that have settled. */
-async function settledWithin(promises: readonly Promise<unknown>[], timeMs: number): Promise<unknown[]> {
+async function collectSettledWithin(promises: readonly Promise<unknown>[], timeMs: number): Promise<unknown[]> {
   const results: unknown[] = [];
   const all = Promise.all(
     promises.map((promise) =>

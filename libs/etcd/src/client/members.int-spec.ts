@@ -3,7 +3,7 @@ import { jest } from '@jest/globals';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fastForward, freezeTimers } from '../spec-support/fake-timers.ts';
-import { chooseMembers } from './choose-members.ts';
+import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
 import { type Member } from './cluster.ts';
@@ -187,7 +187,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     const revision = await client.linearizableRevision();
     await client.writeIf([], [{ key: keys[299]!, value: undefined }]);
     const parts: (readonly StoredKey[])[] = [];
-    for await (const part of client.readEach([...keys, Buffer.from('each/none')], revision)) parts.push(part);
+    for await (const part of client.readIndividualKeys([...keys, Buffer.from('each/none')], revision)) parts.push(part);
     const bytes = parts.map((part) => part.reduce((sum, { value }) => sum + value.length, 0));
     expect(Math.max(...bytes)).toBeLessThan(16 * 1024 * 1024);
     const found = parts.flat();
@@ -213,7 +213,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
 
   it('is ranked with followers first, then the leader, then the learner', async () => {
     const leader = cluster.members[(await cluster.leader())!]!.name;
-    const ranked = await chooseMembers(await connect());
+    const ranked = await rankSnapshotSources(await connect());
     expect(ranked.map(({ member, reasons }) => [member.name === leader, reasons])).toEqual([
       [false, []],
       [false, []],
@@ -226,14 +226,14 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
   });
 
   it('is fully reachable through one endpoint and the advertised client URLs', async () => {
-    const ranked = await chooseMembers(await connect({ endpoints: [cluster.members[1]!.address] }));
+    const ranked = await rankSnapshotSources(await connect({ endpoints: [cluster.members[1]!.address] }));
     expect(ranked.map(({ status }) => status?.endpoint).toSorted()).toEqual(
       [...cluster.endpoints.filter((_, index) => index !== 1), cluster.members[1]!.address].toSorted(),
     );
   });
 
   it('is only contacted at the given endpoints with onlyEndpoints', async () => {
-    const ranked = await chooseMembers(
+    const ranked = await rankSnapshotSources(
       await connect({ endpoints: [cluster.endpoints[0]!], onlyEndpoints: true }),
     );
     expect(ranked[0]).toMatchObject({ member: { name: 'member-1' }, excluded: undefined });
@@ -271,7 +271,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     try {
       // The healthy members must answer within this timeout.
       const client = await connect({ dialTimeoutMs: 4000 });
-      const ranked = await chooseMembers(client);
+      const ranked = await rankSnapshotSources(client);
       expect(ranked.map(({ member, excluded }) => [member.name, excluded === undefined])).toEqual([
         [cluster.members[healthy]!.name, true],
         [cluster.members[leader]!.name, true],
@@ -356,7 +356,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
       code: 'etcd.no-leader',
       retryable: true,
     });
-    const ranked = await chooseMembers(client);
+    const ranked = await rankSnapshotSources(client);
     expect(ranked.map(({ member, excluded }) => [member.name, excluded === undefined])).toEqual([
       ['member-1', true],
       ['learner-4', true],
@@ -365,7 +365,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     ]);
     expect(ranked[0]!.reasons).toEqual(['sees no leader']);
     let bytes = 0;
-    const result = await client.snapshot(ranked[0]!.member, (blob) => void (bytes += blob.length));
+    const result = await client.streamSnapshot(ranked[0]!.member, (blob) => void (bytes += blob.length));
     expect(result.bytes).toBe(bytes);
   });
 });

@@ -2,6 +2,6 @@
  * Loads Node's HTTP modules on first use, because a restore never needs them. A static import would also load
  * `fetch`, which accounts for a tenth of every command's startup time.
  */
-export const http = () => process.getBuiltinModule('node:http');
-export const https = () => process.getBuiltinModule('node:https');
-export const http2 = () => process.getBuiltinModule('node:http2');
+export const loadHttp = () => process.getBuiltinModule('node:http');
+export const loadHttps = () => process.getBuiltinModule('node:https');
+export const loadHttp2 = () => process.getBuiltinModule('node:http2');

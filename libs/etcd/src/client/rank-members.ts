@@ -35,14 +35,14 @@ export function rankMembers(
   views: readonly MemberView[],
   alarms: readonly Alarm[] | EtcdError,
 ): RankedMember[] {
-  const front = newestIndex(views);
+  const front = highestRaftIndex(views);
   return views
     .map((view) => rankMember(view, front, alarms))
-    .toSorted((one, other) => compare(one.order, other.order))
+    .toSorted((one, other) => compareRanks(one.order, other.order))
     .map(({ ranked }) => ranked);
 }
 
-function newestIndex(views: readonly MemberView[]): bigint {
+function highestRaftIndex(views: readonly MemberView[]): bigint {
   let newest = 0n;
   for (const { status } of views) {
     if (!(status instanceof EtcdError) && status.raftIndex > newest) newest = status.raftIndex;
@@ -134,7 +134,7 @@ function selectAlarms(alarms: readonly Alarm[] | EtcdError, member: Member): Ala
     .map(({ type }) => type);
 }
 
-function compare(one: Ordered['order'], other: Ordered['order']): number {
+function compareRanks(one: Ordered['order'], other: Ordered['order']): number {
   for (const [index, value] of one.entries()) {
     const against = other[index];
     if (against === undefined || value === against) continue;

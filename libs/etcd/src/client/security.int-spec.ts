@@ -59,7 +59,7 @@ async function backUp(client: EtcdClient): Promise<void> {
   const [member] = await client.members();
   const revision = await client.linearizableRevision();
   await client.hashKV(member!, revision);
-  await client.snapshot(member!, () => undefined);
+  await client.streamSnapshot(member!, () => undefined);
 }
 
 await describeWith(requireEtcd(), 'a cluster with client certificates and authentication', () => {
@@ -80,13 +80,13 @@ await describeWith(requireEtcd(), 'a cluster with client certificates and authen
 
   it('uses the name in the certificate as the user', async () => {
     const client = await connect(endpoint, await issueCertificate('root'));
-    expect(client.authenticated).toBe(false);
+    expect(client.isAuthenticated).toBe(false);
     await backUp(client);
   });
 
   it('prefers the user and password to the name in the certificate', async () => {
     const client = await connect(endpoint, await issueCertificate('reader'), root);
-    expect(client.authenticated).toBe(true);
+    expect(client.isAuthenticated).toBe(true);
     await backUp(client);
   });
 
@@ -99,7 +99,7 @@ await describeWith(requireEtcd(), 'a cluster with client certificates and authen
       for (const ask of [
         () => client.linearizableRevision(),
         () => client.hashKV(member!, 1n),
-        () => client.snapshot(member!, () => undefined),
+        () => client.streamSnapshot(member!, () => undefined),
       ]) {
         await expect(ask()).rejects.toMatchObject({
           code: 'etcd.permission-denied',
@@ -251,7 +251,7 @@ await describeWith(requireEtcd(), 'a cluster whose tokens expire after one secon
     await backUp(client);
     await sleep(2500);
     await Promise.all([
-      client.snapshot(member!, () => undefined),
+      client.streamSnapshot(member!, () => undefined),
       ...[idle.linearizableRevision(), idle.hashKV(member!, 1n), idle.alarms()],
     ]);
   });
@@ -274,7 +274,7 @@ await describeWith(requireEtcd(), 'a cluster whose tokens expire after one secon
   it('is usable with a configured user after authentication was disabled', async () => {
     await cluster.etcdctl(['auth', 'disable']);
     const client = await connect(endpoint, undefined, root);
-    expect(client.authenticated).toBe(false);
+    expect(client.isAuthenticated).toBe(false);
     await backUp(client);
   });
 });

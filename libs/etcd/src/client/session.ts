@@ -49,7 +49,7 @@ export class Session {
    * disabled.
    */
   async authenticate(): Promise<void> {
-    if (this.#auth !== undefined && this.#token === undefined) await this.#renew();
+    if (this.#auth !== undefined && this.#token === undefined) await this.#renewToken();
   }
 
   call<Request, Response>(
@@ -75,7 +75,7 @@ export class Session {
   ): Promise<Response> {
     const given = sortByResponsiveness(this.#endpoints);
     const inOrder = first === undefined ? given : [first, ...given.filter((endpoint) => endpoint !== first)];
-    return tryEach(action, inOrder, (endpoint) => this.call(endpoint, method, request, settings));
+    return tryEachEndpoint(action, inOrder, (endpoint) => this.call(endpoint, method, request, settings));
   }
 
   /** Runs `work` again with a new token when the endpoint refuses the one it had. */
@@ -92,7 +92,7 @@ export class Session {
         if (this.#auth === undefined || !needsNewToken(error) || pause === undefined) throw error;
         await this.#sleep(pause);
         // Renew only on every second attempt, to give the member time to learn the new token.
-        if (this.#token === token && attempt % 2 === 0) await this.#renew(endpoint);
+        if (this.#token === token && attempt % 2 === 0) await this.#renewToken(endpoint);
       }
     }
   }
@@ -102,9 +102,9 @@ export class Session {
    * advertised URLs; a token is valid on all members. Simple tokens are kept in each member's memory, so the
    * member that rejected the token is preferred.
    */
-  #renew(refusing?: Endpoint): Promise<void> {
-    const place = (endpoint: Endpoint): number => (endpoint.secure ? 0 : 2) + (endpoint === refusing ? 0 : 1);
-    const inOrder = sortByResponsiveness(this.#endpoints).toSorted((one, other) => place(one) - place(other));
+  #renewToken(refusing?: Endpoint): Promise<void> {
+    const endpointPriority = (endpoint: Endpoint): number => (endpoint.secure ? 0 : 2) + (endpoint === refusing ? 0 : 1);
+    const inOrder = sortByResponsiveness(this.#endpoints).toSorted((one, other) => endpointPriority(one) - endpointPriority(other));
     this.#renewal ??= this.#askForToken(inOrder).finally(() => (this.#renewal = undefined));
     return this.#renewal;
   }
@@ -119,7 +119,7 @@ export class Session {
 
   async #askForToken(endpoints: readonly Endpoint[]): Promise<void> {
     try {
-      const { token } = await tryEach('authenticate', endpoints, (endpoint) =>
+      const { token } = await tryEachEndpoint('authenticate', endpoints, (endpoint) =>
         endpoint.call(AUTHENTICATE, this.#auth!, { requireLeader: true }),
       );
       this.#token = token;
@@ -130,7 +130,7 @@ export class Session {
   }
 }
 
-async function tryEach<Result>(
+async function tryEachEndpoint<Result>(
   action: string,
   endpoints: readonly Endpoint[],
   work: (endpoint: Endpoint) => Promise<Result>,

@@ -78,56 +78,56 @@ class SnapshotReader {
     this.#watchdog = new ProgressWatchdog(stallTimeoutMs, () =>
       this.#fail(stalledError(call.endpoint, this.#received, stallTimeoutMs)),
     );
-    call.answer.on('data', (chunk: Buffer) => this.#take(chunk));
-    void call.status.then((status) => this.#end(status));
+    call.answer.on('data', (chunk: Buffer) => this.#onData(chunk));
+    void call.status.then((status) => this.#onStreamEnd(status));
     signal?.addEventListener('abort', this.#abort, { once: true });
     if (signal?.aborted === true) this.#abort();
   }
 
-  #take(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     if (this.#over) return;
     try {
       const pieces = this.#decoder.push(chunk);
       // A read error in the server can cause an endless run of empty blobs, which must not count as progress.
       if (pieces.length === 0) return;
-      this.#watchdog.progress();
+      this.#watchdog.recordProgress();
       for (const piece of pieces) this.#received += piece.length;
       if (this.#start !== undefined) {
-        this.#pass(pieces, 0);
+        this.#passToSink(pieces, 0);
         return;
       }
       this.#early.push(...pieces);
-      if (this.#decoder.first !== undefined) this.#begin(this.#decoder.first);
+      if (this.#decoder.first !== undefined) this.#onFirstMessage(this.#decoder.first);
     } catch (error) {
       this.#fail(error as Error);
     }
   }
 
-  #begin({ blobBytes, remaining, version }: SnapshotMessage): void {
+  #onFirstMessage({ blobBytes, remaining, version }: SnapshotMessage): void {
     this.#start = { bytes: blobBytes + remaining + CHECKSUM_BYTES, storageVersion: version };
     const pieces = this.#early;
     this.#early = [];
     const started = this.#options.onStart?.(this.#start);
-    if (started === undefined) this.#pass(pieces, 0);
-    else this.#hold(started, () => this.#pass(pieces, 0));
+    if (started === undefined) this.#passToSink(pieces, 0);
+    else this.#pauseUntil(started, () => this.#passToSink(pieces, 0));
   }
 
   /**
    * Passes pieces to the sink. Returns false if the sink applies back-pressure; the rest is then passed
    * later.
    */
-  #pass(pieces: readonly Uint8Array[], from: number): boolean {
+  #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
     for (let at = from; at < pieces.length && !this.#over; at++) {
       const passed = this.#onBlob(pieces[at]!);
       if (passed !== undefined) {
-        this.#hold(passed, () => this.#pass(pieces, at + 1));
+        this.#pauseUntil(passed, () => this.#passToSink(pieces, at + 1));
         return false;
       }
     }
     return true;
   }
 
-  #hold(until: Promise<void>, then: () => boolean): void {
+  #pauseUntil(until: Promise<void>, then: () => boolean): void {
     this.#call.answer.pause();
     this.#watchdog.suspend();
     const resumeReading = () => {
@@ -138,7 +138,7 @@ class SnapshotReader {
     until.then(resumeReading).catch((error: unknown) => this.#fail(error as Error));
   }
 
-  #end(status: GrpcStatus): void {
+  #onStreamEnd(status: GrpcStatus): void {
     if (this.#over) return;
     const received = this.#received;
     if (status.code !== GRPC.OK) {
@@ -147,18 +147,18 @@ class SnapshotReader {
     } else if (this.#start === undefined || received !== this.#start.bytes) {
       this.#fail(endedEarlyError(this.#call.endpoint, received, this.#start?.bytes));
     } else {
-      this.#settle();
+      this.#cleanUp();
       this.#settled.resolve({ bytes: received, storageVersion: this.#start.storageVersion });
     }
   }
 
   #fail(error: Error): void {
-    this.#settle();
+    this.#cleanUp();
     this.#call.cancel();
     this.#settled.reject(error);
   }
 
-  #settle(): void {
+  #cleanUp(): void {
     this.#over = true;
     this.#watchdog.stop();
     this.#options.signal?.removeEventListener('abort', this.#abort);
@@ -217,10 +217,10 @@ class ProgressWatchdog {
   constructor(limitMs: number, onStall: () => void) {
     this.#limitMs = limitMs;
     this.#onStall = onStall;
-    this.#wait(limitMs);
+    this.#scheduleStallCheck(limitMs);
   }
 
-  progress(): void {
+  recordProgress(): void {
     this.#last = performance.now();
   }
 
@@ -231,18 +231,18 @@ class ProgressWatchdog {
 
   resume(): void {
     this.#suspended = false;
-    this.progress();
+    this.recordProgress();
   }
 
   stop(): void {
     clearTimeout(this.#timer);
   }
 
-  #wait(timeMs: number): void {
+  #scheduleStallCheck(timeMs: number): void {
     this.#timer = setTimeout(() => {
       const idle = this.#suspended ? 0 : performance.now() - this.#last;
       if (idle >= this.#limitMs) this.#onStall();
-      else this.#wait(this.#limitMs - idle);
+      else this.#scheduleStallCheck(this.#limitMs - idle);
     }, timeMs);
   }
 }
@@ -334,7 +334,7 @@ export class SnapshotDecoder {
   /** Reads the gRPC prefix: a compression flag and a four-byte length. */
   #readPrefix(byte: number): void {
     if (this.#prefixAt === 0) {
-      if (byte !== 0) throw malformed('a compressed message');
+      if (byte !== 0) throw malformedStreamError('a compressed message');
       this.#messageLeft = 0;
     } else {
       this.#messageLeft = this.#messageLeft * 256 + byte;
@@ -343,18 +343,18 @@ export class SnapshotDecoder {
     this.#prefixAt = 0;
     this.#state = 'tag';
     if (this.#messageLeft > MAX_MESSAGE_BYTES) {
-      throw malformed(`a message of ${this.#messageLeft} bytes, where etcd sends about 32 KB`);
+      throw malformedStreamError(`a message of ${this.#messageLeft} bytes, where etcd sends about 32 KB`);
     }
     if (this.#messageLeft === 0) this.#endMessage();
   }
 
   #readNumber(byte: number): void {
-    if (--this.#messageLeft < 0) throw malformed('a field that is longer than its message');
+    if (--this.#messageLeft < 0) throw malformedStreamError('a field that is longer than its message');
     this.#value += (byte & 0x7f) * this.#weight;
     this.#weight *= 128;
-    if (this.#weight > 2 ** 70) throw malformed('a number of more than 64 bits');
+    if (this.#weight > 2 ** 70) throw malformedStreamError('a number of more than 64 bits');
     if (byte >= 0x80) {
-      if (this.#messageLeft === 0) throw malformed('a truncated field');
+      if (this.#messageLeft === 0) throw malformedStreamError('a truncated field');
       return;
     }
     const value = this.#value;
@@ -384,14 +384,14 @@ export class SnapshotDecoder {
         this.#beginBytes(4);
         break;
       default:
-        throw malformed(`a field of wire type ${tag % 8}`);
+        throw malformedStreamError(`a field of wire type ${tag % 8}`);
     }
-    if (this.#messageLeft === 0 && this.#state !== 'prefix') throw malformed('a truncated field');
+    if (this.#messageLeft === 0 && this.#state !== 'prefix') throw malformedStreamError('a truncated field');
   }
 
   #beginBytes(length: number): void {
     const isBytes = this.#state === 'length';
-    if (length > this.#messageLeft) throw malformed('a field that is longer than its message');
+    if (length > this.#messageLeft) throw malformedStreamError('a field that is longer than its message');
     this.#fieldLeft = length;
     this.#state = 'skipped';
     if (isBytes && this.#field === BLOB) {
@@ -417,7 +417,7 @@ export class SnapshotDecoder {
   }
 }
 
-function malformed(what: string): EtcdError {
+function malformedStreamError(what: string): EtcdError {
   return new EtcdError('etcd.bad-response', `The snapshot stream cannot be decoded: it has ${what}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });

@@ -64,7 +64,7 @@ for (const tls of [undefined, 'server'] as const) {
     it('is passed on with the SHA-256 of the file at its end', async () => {
       const blobs: Uint8Array[] = [];
       let start: SnapshotStart | undefined;
-      const result = await client.snapshot(member, (blob) => void blobs.push(blob), {
+      const result = await client.streamSnapshot(member, (blob) => void blobs.push(blob), {
         onStart: (announced) => void (start = announced),
       });
       const stream = Buffer.concat(blobs);
@@ -95,7 +95,7 @@ for (const tls of [undefined, 'server'] as const) {
           busy--;
         };
         freezeTimers();
-        const result = await client.snapshot(member, slow, { stallTimeoutMs: STALL_MS, onStart: dawdle });
+        const result = await client.streamSnapshot(member, slow, { stallTimeoutMs: STALL_MS, onStart: dawdle });
         expect(most).toBe(1);
         expect(bytes).toBe(result.bytes);
       });
@@ -105,19 +105,19 @@ for (const tls of [undefined, 'server'] as const) {
         const throwing = (): void => {
           throw full;
         };
-        await expect(client.snapshot(member, throwing)).rejects.toBe(full);
-        await expect(client.snapshot(member, () => Promise.reject(full))).rejects.toBe(full);
-        await expect(client.snapshot(member, () => undefined, { onStart: throwing })).rejects.toBe(full);
+        await expect(client.streamSnapshot(member, throwing)).rejects.toBe(full);
+        await expect(client.streamSnapshot(member, () => Promise.reject(full))).rejects.toBe(full);
+        await expect(client.streamSnapshot(member, () => undefined, { onStart: throwing })).rejects.toBe(full);
       });
 
       it('ends when it is cancelled, before it begins and in the middle', async () => {
         const aborted = { signal: AbortSignal.abort() };
-        await expect(client.snapshot(member, () => undefined, aborted)).rejects.toMatchObject({
+        await expect(client.streamSnapshot(member, () => undefined, aborted)).rejects.toMatchObject({
           code: 'etcd.cancelled',
         });
         const controller = new AbortController();
         const { sink, reached } = gate();
-        const snapshot = client.snapshot(member, sink, { signal: controller.signal });
+        const snapshot = client.streamSnapshot(member, sink, { signal: controller.signal });
         await Promise.all([
           expect(snapshot).rejects.toMatchObject({ code: 'etcd.cancelled', retryable: false }),
           reached.then(() => controller.abort()),
@@ -127,7 +127,7 @@ for (const tls of [undefined, 'server'] as const) {
       it('fails as stalled if the member freezes midway', async () => {
         const { sink, reached, open } = gate();
         freezeTimers();
-        const snapshot = client.snapshot(member, sink, { stallTimeoutMs: STALL_MS });
+        const snapshot = client.streamSnapshot(member, sink, { stallTimeoutMs: STALL_MS });
         await reached;
         cluster.members[0]!.pause();
         try {
@@ -145,7 +145,7 @@ for (const tls of [undefined, 'server'] as const) {
 
     it('fails with a retryable error if the member dies midway, and succeeds after its restart', async () => {
       const { sink, reached, open } = gate();
-      const snapshot = client.snapshot(member, sink);
+      const snapshot = client.streamSnapshot(member, sink);
       await reached;
       const failed = expect(snapshot).rejects.toMatchObject({
         code: 'etcd.snapshot-failed',
@@ -160,7 +160,7 @@ for (const tls of [undefined, 'server'] as const) {
         retryable: true,
       });
       await cluster.members[0]!.start();
-      await expect(client.snapshot(member, () => undefined)).resolves.toMatchObject({ storageVersion: '' });
+      await expect(client.streamSnapshot(member, () => undefined)).resolves.toMatchObject({ storageVersion: '' });
     });
   });
 }
@@ -215,8 +215,8 @@ describe('the snapshot stream of a faulty server', () => {
   beforeEach(freezeTimers);
 
   async function read(): Promise<unknown> {
-    const call = await endpoint.start(SNAPSHOT_PATH, Buffer.alloc(0), {});
-    const describe = (status: GrpcStatus) => endpoint.describe(status);
+    const call = await endpoint.startStreamingCall(SNAPSHOT_PATH, Buffer.alloc(0), {});
+    const describe = (status: GrpcStatus) => endpoint.toEtcdError(status);
     const options = { stallTimeoutMs: STALL_MS };
     return readSnapshot({ ...call, endpoint: 'e:1', describe }, () => undefined, options);
   }

@@ -15,12 +15,12 @@ const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
 export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
   const known = loading.get(settings);
   if (known !== undefined) return known;
-  const context = load(settings).finally(() => loading.delete(settings));
+  const context = buildSecureContext(settings).finally(() => loading.delete(settings));
   loading.set(settings, context);
   return context;
 }
 
-async function load(settings: EtcdTls): Promise<tls.SecureContext> {
+async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
   const { caFile, certFile, keyFile } = settings;
   if ((certFile === undefined) !== (keyFile === undefined)) {
     throw new EtcdError(
@@ -30,7 +30,7 @@ async function load(settings: EtcdTls): Promise<tls.SecureContext> {
     );
   }
   const [ca, cert, key] = await Promise.all([
-    caFile === undefined ? (settings.ca ?? systemAuthorities()) : readPem(caFile, 'CERTIFICATE'),
+    caFile === undefined ? (settings.ca ?? systemCaCertificates()) : readPem(caFile, 'CERTIFICATE'),
     certFile === undefined ? settings.cert : readPem(certFile, 'CERTIFICATE'),
     keyFile === undefined ? settings.key : readPem(keyFile, 'PRIVATE KEY'),
   ]);
@@ -42,7 +42,7 @@ async function load(settings: EtcdTls): Promise<tls.SecureContext> {
 }
 
 /** The CAs to trust if none is configured: those of the system, as in etcdctl, plus Node's own. */
-function systemAuthorities(): string[] {
+function systemCaCertificates(): string[] {
   return [...tls.getCACertificates('default'), ...tls.getCACertificates('system')];
 }
 

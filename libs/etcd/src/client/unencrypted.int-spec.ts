@@ -5,7 +5,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CertificateFiles, describeWith, EtcdCluster, requireEtcd, ROOT } from '@etcd-kloset/testing';
 import { answerWith, endWith, FakeMember } from '../spec-support/fake-member.ts';
-import { chooseMembers } from './choose-members.ts';
+import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
 import { type Member } from './cluster.ts';
@@ -76,8 +76,8 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
     const [status, hash, snapshot, ranked] = await Promise.allSettled([
       client.status(member),
       client.hashKV(member, 1n),
-      client.snapshot(member, () => undefined),
-      chooseMembers(client),
+      client.streamSnapshot(member, () => undefined),
+      rankSnapshotSources(client),
     ]);
     expect(listener.calls).toEqual([]);
     for (const { reason } of [status, hash, snapshot] as PromiseRejectedResult[]) {
@@ -95,7 +95,7 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
     const [, second] = cluster.members;
     const member = await advertise(client, `http://${second!.address}`);
     expect(await client.status(member)).toMatchObject({ endpoint: second!.endpoint });
-    await client.snapshot(member, () => undefined);
+    await client.streamSnapshot(member, () => undefined);
   });
 
   it('has a member without TLS skipped unless its URL is given explicitly', async () => {
@@ -136,7 +136,7 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
     );
     falseMembers.push(listener);
     const client = await connect({ endpoints: [listener.url, cluster.endpoints[0]!] });
-    expect(client.authenticated).toBe(true);
+    expect(client.isAuthenticated).toBe(true);
     expect(listener.calls.map(({ path }) => path)).toEqual([STATUS.path]);
   });
 
@@ -149,7 +149,7 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
     await second!.kill();
     await second!.start({ extraFlags });
     await client.hashKV(member, 1n);
-    await client.snapshot(member, () => undefined);
+    await client.streamSnapshot(member, () => undefined);
   }
 
   it('gets a new token for a restarted member that is not among the given endpoints', () =>

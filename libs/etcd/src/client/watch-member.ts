@@ -3,7 +3,7 @@ import { cancelledError } from './connection.ts';
 import { EtcdError } from './etcd-error.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
 import { readMessages } from './grpc/read-messages.ts';
-import { decodeWatch, type WatchedEvent, type WatchResponse } from './wire/watch-messages.ts';
+import { decodeWatchResponse, type WatchedEvent, type WatchResponse } from './wire/watch-messages.ts';
 
 export interface WatchOptions {
   /** The first revision to deliver. */
@@ -88,21 +88,21 @@ export async function* watchMember(
   try {
     if (signal?.aborted === true) throw cancelledError(signal);
     if (call.revision < from - 1n) {
-      throw restoredError(`is at revision ${call.revision}, but the watch was to resume at revision ${from}`);
+      throw clusterRestoredError(`is at revision ${call.revision}, but the watch was to resume at revision ${from}`);
     }
-    const giveUp = (): void => {
+    const cancelLaggingWatch = (): void => {
       lag = laggingError(endpoint, position.last, lagTimeoutMs);
       cancel();
     };
     const asked = { clusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
-    waitUntilLagging(position, asked, over.signal).then(giveUp, () => undefined);
+    waitUntilMemberLags(position, asked, over.signal).then(cancelLaggingWatch, () => undefined);
     for await (const message of readMessages(answer, MAX_MESSAGE_BYTES)) {
-      const response = decodeWatch(message);
+      const response = decodeWatchResponse(message);
       if (response.compactRevision > 0n) throw compactedError(endpoint, from, response.compactRevision);
       if (response.isCanceled) {
         throw call.describe({ code: GRPC.UNKNOWN, details: response.cancelReason });
       }
-      for (const whole of position.take(response)) {
+      for (const whole of position.addResponse(response)) {
         position.isAwaited = false;
         yield whole;
         position.isAwaited = true;
@@ -141,22 +141,22 @@ class WatchProgress {
   }
 
   /** Adds a response and returns the revisions that it completes. */
-  take({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
+  addResponse({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
     if (events.length === 0) return isCreated ? [] : [{ revision: header.revision, events }];
     this.#memberRevision = header.revision;
     const whole: WatchedRevision[] = [];
-    const end = (): void => {
+    const finishRevision = (): void => {
       if (this.#events.length > 0) whole.push({ revision: this.last, events: this.#events });
       this.#events = [];
     };
     for (const event of events) {
       if (event.revision === this.#from - 1n) this.#requireKnown(event);
       if (event.revision < this.#from) continue;
-      if (event.revision !== this.last) end();
+      if (event.revision !== this.last) finishRevision();
       this.last = event.revision;
       this.#events.push(event);
     }
-    if (!isFragment) end();
+    if (!isFragment) finishRevision();
     return whole;
   }
 
@@ -169,14 +169,14 @@ class WatchProgress {
     for (const known of this.#before) {
       if (Buffer.compare(known, keyValue.subarray(0, known.length)) === 0) return;
     }
-    throw restoredError(`now has different changes in revision ${revision}`);
+    throw clusterRestoredError(`now has different changes in revision ${revision}`);
   }
 
   /**
    * Returns the member's own revision if it sent events since the last call, and otherwise the last revision
    * received.
    */
-  reached(): bigint {
+  reachedRevision(): bigint {
     const reached = this.#memberRevision ?? this.last;
     this.#memberRevision = undefined;
     return reached;
@@ -192,7 +192,7 @@ interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
  * Resolves when the member has not caught up within the timeout with the revision that the cluster had at its
  * start.
  */
-async function waitUntilLagging(
+async function waitUntilMemberLags(
   position: WatchProgress,
   { clusterRevision, onClusterRevision, timeoutMs }: LagCheck,
   signal: AbortSignal,
@@ -206,7 +206,7 @@ async function waitUntilLagging(
     await sleep(settleMs, undefined, { signal });
     if (wanted >= last) onClusterRevision?.(wanted, time);
     await sleep(timeoutMs - settleMs, undefined, { signal });
-    if (position.reached() < wanted && position.isAwaited) return;
+    if (position.reachedRevision() < wanted && position.isAwaited) return;
   }
 }
 
@@ -229,7 +229,7 @@ function compactedError(endpoint: string, from: bigint, compactRevision: bigint)
   );
 }
 
-function restoredError(what: string): EtcdError {
+function clusterRestoredError(what: string): EtcdError {
   return new EtcdError('etcd.restored', `The cluster ${what}: it has been restored.`, {
     advice: 'Take a snapshot, and restart continuous backup from there.',
   });

@@ -8,7 +8,7 @@ import {
   ROOT,
 } from '@etcd-kloset/testing';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { chooseMembers } from './choose-members.ts';
+import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
 import { type EtcdConnection } from './connection.ts';
@@ -65,7 +65,7 @@ await describeWith(requireEtcd(), 'a watch of a cluster of three', () => {
 
   /** Returns the member that a watch will choose first, and a writer connected to another member. */
   async function watched(client: EtcdClient): Promise<{ member: EtcdMember; writer: Writer }> {
-    const [best] = await chooseMembers(client);
+    const [best] = await rankSnapshotSources(client);
     const index = cluster.members.findIndex(({ name }) => name === best!.member.name);
     return { member: cluster.members[index]!, writer: await cluster.client((index + 1) % 3) };
   }

@@ -14,7 +14,7 @@ try {
   const client = await connectEtcd(connection);
   await client.alarms().catch(note);
   const [member] = await client.members();
-  await client.snapshot(member!, () => undefined).catch(note);
+  await client.streamSnapshot(member!, () => undefined).catch(note);
   client.close();
 } catch (error) {
   note(error);

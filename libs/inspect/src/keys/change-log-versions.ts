@@ -70,7 +70,7 @@ export class ChangeLogVersions {
   }
 
   /** The size of a chunk in which a version was found. */
-  sizeOf(digest: string): number | undefined {
+  chunkSize(digest: string): number | undefined {
     return this.#found.get(chunkName(this.#cluster.id, digest))?.rows.size;
   }
 
@@ -128,10 +128,10 @@ export class ChangeLogVersions {
 
   /** Returns when a revision of a snapshot's timeline was written, unless the follower missed it or received it late. */
   writeTime({ id }: SnapshotSummary, revision: number): Date | undefined {
-    const holds = ({ after, to, writeTimes }: SegmentOutline): boolean =>
+    const hasWriteTime = ({ after, to, writeTimes }: SegmentOutline): boolean =>
       after < revision && revision <= to && writeTimes !== '';
-    if (this.#decoded === undefined || !holds(this.#decoded.segment) || this.#decoded.snapshot !== id) {
-      const segment = this.#timelines.get(id)?.segments.find(holds);
+    if (this.#decoded === undefined || !hasWriteTime(this.#decoded.segment) || this.#decoded.snapshot !== id) {
+      const segment = this.#timelines.get(id)?.segments.find(hasWriteTime);
       if (segment === undefined) return undefined;
       this.#decoded = { snapshot: id, segment, times: decodeWriteTimes(segment.writeTimes) };
     }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   decodeObject,
-  isNoise,
+  isNoisyResource,
   KubernetesError,
   type KubernetesObject,
   describeExternalState,
@@ -107,7 +107,7 @@ function withoutNoisyKeys(
     isWanted: (key) => {
       if (isWanted?.(key) === false) return false;
       const place = parseObjectKey(key, prefixes);
-      if (place === undefined || !isNoise(place)) return true;
+      if (place === undefined || !isNoisyResource(place)) return true;
       onNoise?.('key');
       return false;
     },

@@ -76,11 +76,11 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
       const before = left.current ?? (await left.next());
       const after = right.current ?? (await right.next());
       if (before === undefined && after === undefined) return;
-      const isFirst = (one: KeyEntry | undefined, other: KeyEntry | undefined): boolean =>
+      const sortsFirst = (one: KeyEntry | undefined, other: KeyEntry | undefined): boolean =>
         one !== undefined && (other === undefined || one.latin1 <= other.latin1);
       const pair = {
-        before: isFirst(before, after) ? before : undefined,
-        after: isFirst(after, before) ? after : undefined,
+        before: sortsFirst(before, after) ? before : undefined,
+        after: sortsFirst(after, before) ? after : undefined,
       };
       if (pair.before !== undefined) left.step();
       if (pair.after !== undefined) right.step();
@@ -183,7 +183,7 @@ async function loadValues(
   signal: AbortSignal | undefined,
 ): Promise<readonly (KeyWithValue | undefined)[]> {
   const values: (KeyWithValue | undefined)[] = entries.map(() => undefined);
-  await readSparse(view, entries, signal, (at, value) => {
+  await readSparseValues(view, entries, signal, (at, value) => {
     // Copy the value: it may be a view into a whole chunk, which would otherwise stay in memory.
     values[at] = { entry: entries[at]!, value: new Uint8Array(value) };
   });
@@ -199,7 +199,7 @@ async function dropEqualPairs(
   const hashValues = async (view: KeyView, side: keyof Pair): Promise<Buffer> => {
     const hashes = Buffer.alloc(pairs.length * HASH_BYTES);
     const entries = pairs.map((pair) => (mayBeEqual(pair) ? pair[side] : undefined));
-    await readSparse(view, entries, signal, (at, value) => {
+    await readSparseValues(view, entries, signal, (at, value) => {
       hashes.set(hash('sha256', value, 'buffer'), at * HASH_BYTES);
     });
     return hashes;
@@ -212,7 +212,7 @@ async function dropEqualPairs(
 }
 
 /** Reads the values of a sparse list of entries. `at` is the index in that list. */
-async function readSparse(
+async function readSparseValues(
   view: KeyView,
   entries: readonly (KeyEntry | undefined)[],
   signal: AbortSignal | undefined,

@@ -1,7 +1,7 @@
 import { type Cluster, clusterByName, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
-import { etcdFile, makeTestStore, Scratch, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
-import { keyHistory } from './key-history.ts';
+import { buildEtcdFile, makeTestStore, Scratch, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import { readKeyHistory } from './key-history.ts';
 
 let scratch: Scratch;
 let test: TestStore;
@@ -23,9 +23,9 @@ async function importSnapshots(
 ): Promise<readonly SnapshotSummary[]> {
   for (const [at, values] of databases.entries()) {
     const writes = values.map((value, i): Write => ({ main: i + 3, key: '/k', value }));
-    const file = scratch.named(
+    const file = scratch.writeNamedFile(
       `${cluster}-${at}.db`,
-      etcdFile([{ main: 2, key: '/a', value: '' }, ...writes]),
+      buildEtcdFile([{ main: 2, key: '/a', value: '' }, ...writes]),
     );
     const time = new Date(Date.UTC(2026, 0, at + 1));
     await importFile({
@@ -43,7 +43,7 @@ async function importSnapshots(
 
 async function eventsIn(cluster: string, databases: Parameters<typeof importSnapshots>[1]) {
   const summaries = await importSnapshots(cluster, databases);
-  const history = await keyHistory({ cluster: clusterOf(cluster), summaries }, Buffer.from('/k'));
+  const history = await readKeyHistory({ cluster: clusterOf(cluster), summaries }, Buffer.from('/k'));
   const events: unknown[] = [];
   for (const { entry, isBack, until } of history.events) {
     let value: string | undefined;

@@ -49,7 +49,7 @@ const SECTIONS_AT_ONCE = 16;
  * Collects every version of a key across the snapshots of a cluster. Each chunk's index is scanned once,
  * however many snapshots share the chunk. Values are read only to tell versions with the same revision apart.
  */
-export async function keyHistory(
+export async function readKeyHistory(
   { cluster, summaries, signal }: Snapshots,
   key: Uint8Array,
 ): Promise<KeyHistory> {
@@ -65,7 +65,7 @@ export async function keyHistory(
   ): Promise<readonly RowEntry[]> => {
     if (next !== undefined && !mayLackVersions(since, next)) return [];
     const versions = await changeLog.versions(key, since.summary, next?.summary, signal);
-    for (const { source } of versions) sizes.set(source, changeLog.sizeOf(source)!);
+    for (const { source } of versions) sizes.set(source, changeLog.chunkSize(source)!);
     const known = new Set(next?.held.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
     return versions.filter(({ modRevision, sub }) => !known.has(`${modRevision} ${sub}`));
   };
@@ -224,12 +224,12 @@ class Events {
     this.#known.set(name, alike);
     const history = this.#history;
     const same = alike.find((known) => known.history === history || isSameRow(known.entry, entry));
-    const found = same ?? (await this.#withSameValue(alike, entry));
+    const found = same ?? (await this.#findWithSameValue(alike, entry));
     if (found?.history !== history) alike.push({ entry: found?.entry ?? entry, history });
     return found?.entry;
   }
 
-  async #withSameValue(alike: readonly Known[], entry: RowEntry): Promise<Known | undefined> {
+  async #findWithSameValue(alike: readonly Known[], entry: RowEntry): Promise<Known | undefined> {
     for (const known of alike) {
       const values: Buffer[] = [];
       await this.#read([known.entry, entry], (at, value) => void (values[at] = Buffer.from(value)));

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { cacheKeyList, readKeyList, type RowChunk, type SnapshotMap } from '@etcd-kloset/kloset';
-import { createYielder, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { toKeyBounds, type KeyRange } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 
@@ -41,19 +41,19 @@ const BLOCK_KEYS = 16 * 1024;
 const NUMBER_BYTES = BLOCK_KEYS * KEY_BYTES;
 
 function createColumnViews(buffer: ArrayBufferLike): Columns {
-  const wide = (column: number) => new Float64Array(buffer, column * 8 * BLOCK_KEYS, BLOCK_KEYS);
-  const narrow = (column: number) => new Uint32Array(buffer, (3 * 8 + column * 4) * BLOCK_KEYS, BLOCK_KEYS);
+  const float64Column = (column: number) => new Float64Array(buffer, column * 8 * BLOCK_KEYS, BLOCK_KEYS);
+  const uint32Column = (column: number) => new Uint32Array(buffer, (3 * 8 + column * 4) * BLOCK_KEYS, BLOCK_KEYS);
   return {
-    main: wide(0),
-    createRevision: wide(1),
-    version: wide(2),
-    leaseLow: narrow(0),
-    leaseHigh: narrow(1),
-    valueStart: narrow(2),
-    valueSize: narrow(3),
-    sub: narrow(4),
-    chunk: narrow(5),
-    end: narrow(6),
+    main: float64Column(0),
+    createRevision: float64Column(1),
+    version: float64Column(2),
+    leaseLow: uint32Column(0),
+    leaseHigh: uint32Column(1),
+    valueStart: uint32Column(2),
+    valueSize: uint32Column(3),
+    sub: uint32Column(4),
+    chunk: uint32Column(5),
+    end: uint32Column(6),
   };
 }
 
@@ -117,7 +117,7 @@ class CachedKeys {
 
   async *entries(range: KeyRange): AsyncGenerator<readonly RowEntry[]> {
     const { from = '', to } = toKeyBounds(range);
-    const yieldIfDue = createYielder(range.signal);
+    const yieldIfDue = createEventLoopYielder(range.signal);
     for (const [at, block] of this.#blocks.entries()) {
       if (to !== undefined && block.first >= to) return;
       const next = this.#blocks[at + 1];

@@ -1,4 +1,4 @@
-import { etcdFile, Scratch, type Write } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, Scratch, type Write } from '@etcd-kloset/pipeline/testing';
 import { findRevisionBeforeDeletion } from './missing-key.ts';
 import { namespaceKeyFilter } from './resolve-names.ts';
 import { viewFile } from './view-file.ts';
@@ -19,7 +19,7 @@ const OWNED = { ownerReferences: [{ kind: 'ReplicaSet', name: 'web', controller:
 /** @param writes one per revision, starting at 2; a write without a value is a deletion */
 async function before(...writes: readonly (readonly [key: string, value?: string])[]) {
   const rows = writes.map(([key, value], at): Write => ({ main: at + 2, key, value }));
-  const view = await viewFile(scratch.named('db', etcdFile(rows)));
+  const view = await viewFile(scratch.writeNamedFile('db', buildEtcdFile(rows)));
   try {
     return await findRevisionBeforeDeletion(view, namespaceKeyFilter('blog', view.kubernetes), 'blog');
   } finally {

@@ -1,4 +1,4 @@
-import { decodeObject, isNoise, findRecreator, parseObjectKey } from '@etcd-kloset/kubernetes';
+import { decodeObject, isNoisyResource, findRecreator, parseObjectKey } from '@etcd-kloset/kubernetes';
 import { isStorageError } from '@etcd-kloset/storage';
 import { PipelineError } from '@etcd-kloset/pipeline';
 import { parseKey } from './key-text.ts';
@@ -191,10 +191,10 @@ export async function findRevisionBeforeDeletion(
   const last = whole ?? view.revision;
   const deleted = (await view.deleted?.(createDataKeyFilter(view, isMeant))) ?? [];
   const gone = namespace === undefined ? deleted : await omitAutoRecreatedObjects(view, deleted);
-  const there = (revision: number): number =>
+  const countKeysAliveAt = (revision: number): number =>
     gone.filter(({ entry, at }) => entry.createRevision <= revision && revision < at).length;
   const fullest = findRevisionWithMostKeys(last, gone);
-  const objects = there(last);
+  const objects = countKeysAliveAt(last);
   // Individual objects are deleted every day, so prefer the newer revision while it has more than half of
   // them.
   if (whole !== undefined && (fullest === undefined || objects * 2 > fullest.objects))
@@ -210,7 +210,7 @@ function createDataKeyFilter(
   return (key) => {
     if (!isMeant(key)) return false;
     const place = parseObjectKey(key, kubernetes);
-    return place === undefined || (place.resource !== 'namespaces' && !isNoise(place));
+    return place === undefined || (place.resource !== 'namespaces' && !isNoisyResource(place));
   };
 }
 

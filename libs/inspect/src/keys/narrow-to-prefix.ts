@@ -1,4 +1,4 @@
-import { createChunkUses, markLive, tableReader, withLiveMap } from '@etcd-kloset/kloset';
+import { createChunkUses, markLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
 import { forEachKeyRow, type OpenedSnapshot, PipelineError, startsWith } from '@etcd-kloset/pipeline';
 import { revisionRange } from '@etcd-kloset/restore';
@@ -27,7 +27,7 @@ export async function narrowToPrefix(
   let deletedFrom = 0;
   await forEachKeyRow(
     snapshot,
-    tableReader(cluster, map.tables),
+    createTableLoader(cluster, map.tables),
     (rows, row, chunk) => {
       const key = rows.userKey(row);
       if (key === undefined) {
@@ -44,7 +44,7 @@ export async function narrowToPrefix(
     },
     signal,
   );
-  const keys = live.counts(1)[0]!;
+  const keys = live.countByGroup(1)[0]!;
   if (keys === 0) throw noKeysWithPrefixError(snapshot, prefix, deletedFrom - 1);
   return {
     ...snapshot,

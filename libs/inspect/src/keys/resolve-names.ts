@@ -146,8 +146,8 @@ export async function resolveKeyRange(
     if (await hasKeysInRange(views, range)) return range;
     ranges.push(range);
   }
-  const isMeant = (key: string): boolean => ranges.some((range) => isInKeyRange(range, key));
-  throw await emptyRangeError(views, words, { places, namespace, isMeant });
+  const isInAnyRange = (key: string): boolean => ranges.some((range) => isInKeyRange(range, key));
+  throw await emptyRangeError(views, words, { places, namespace, isMeant: isInAnyRange });
 }
 
 export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boolean {
@@ -160,7 +160,7 @@ export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boo
  *
  * @throws PipelineError `look.several-clusters`
  */
-export async function requireOneCluster(view: KeyView, range: NamedRange): Promise<void> {
+export async function requireOneKubernetesCluster(view: KeyView, range: NamedRange): Promise<void> {
   const clusters: string[] = [];
   for (const cluster of view.kubernetes) {
     // An additional prefix of the same cluster, such as OpenShift's, contains no Namespace objects.

@@ -1,5 +1,5 @@
 import { type KeyRow } from '@etcd-kloset/kloset';
-import { createYielder } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder } from '@etcd-kloset/pipeline';
 import { type DeletedKey, type KeyEntry, type KeyVersion } from './key-view.ts';
 
 const BLOCK_KEYS = 1024;
@@ -65,22 +65,22 @@ export async function* liveKeysAt(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly RowEntry[]> {
   const block = new AliveBlock();
-  const yieldIfDue = createYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   let isNewKey = true;
   for (const row of rows) {
     isNewKey ||= row.isNewKey;
     if (row.main > revision) continue;
     if (isNewKey) {
       if (block.size >= BLOCK_KEYS) {
-        yield block.take();
+        yield block.takeEntries();
         await yieldIfDue();
       }
-      block.begin(row);
+      block.startKey(row);
       isNewKey = false;
     }
     block.newest = new RowEntry(row, sourceOf(row.chunk), '');
   }
-  const last = block.take();
+  const last = block.takeEntries();
   if (last.length > 0) yield last;
 }
 
@@ -97,12 +97,12 @@ export function deletedKeysAt(
   const deleted: DeletedKey[] = [];
   let entry: RowEntry | undefined;
   let at = 0;
-  const settle = (): void => {
+  const recordIfDeleted = (): void => {
     if (entry !== undefined && entry.latin1 !== '' && isWanted(entry.latin1)) deleted.push({ entry, at });
     entry = undefined;
   };
   for (const row of rows) {
-    if (row.isNewKey) settle();
+    if (row.isNewKey) recordIfDeleted();
     if (row.main > revision) continue;
     if (!row.isTombstone) entry = new RowEntry(row, sourceOf(row.chunk), '');
     else if (entry !== undefined) {
@@ -110,7 +110,7 @@ export function deletedKeysAt(
       at = row.main;
     }
   }
-  settle();
+  recordIfDeleted();
   return deleted;
 }
 
@@ -130,16 +130,16 @@ class AliveBlock {
     return this.#entries.length;
   }
 
-  begin({ keyBytes, keySize }: KeyRow): void {
-    this.#settle();
+  startKey({ keyBytes, keySize }: KeyRow): void {
+    this.#finishKey();
     const end = this.#end + keySize;
     if (end > this.#keys.length) this.#keys = Buffer.concat([this.#keys], end * 2);
     for (let i = 0; i < keySize; i++) this.#keys[this.#end + i] = keyBytes[i]!;
     this.#end = end;
   }
 
-  take(): readonly RowEntry[] {
-    this.#settle();
+  takeEntries(): readonly RowEntry[] {
+    this.#finishKey();
     const entries = this.#entries;
     const text = this.#keys.toString('latin1', 0, this.#end);
     let start = 0;
@@ -154,7 +154,7 @@ class AliveBlock {
     return entries;
   }
 
-  #settle(): void {
+  #finishKey(): void {
     if (this.newest === undefined) return;
     if (this.newest.isDeleted) this.#end = this.#ends.at(-1) ?? 0;
     else {

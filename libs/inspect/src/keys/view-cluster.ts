@@ -57,7 +57,7 @@ export async function viewCluster(
   try {
     const revision = wanted ?? Number(await client.linearizableRevision());
     const view = new LiveView(client, revision);
-    await view.findKubernetes();
+    await view.detectKubernetesPrefixes();
     return view;
   } catch (error) {
     client.close();
@@ -82,7 +82,7 @@ class LiveView implements ClusterView {
   }
 
   /** Detects the prefixes of Kubernetes API servers from the first key of each top-level folder. */
-  async findKubernetes(): Promise<void> {
+  async detectKubernetesPrefixes(): Promise<void> {
     let from = '/';
     for (let folder = 0; folder < MOST_FOLDERS; folder++) {
       const { keys } = await this.#readKeyPage(this, { from, to: '0' }, { limit: 1 });

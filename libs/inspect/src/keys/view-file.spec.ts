@@ -4,8 +4,8 @@ import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
 import { bumpedRow, openSnapshot } from '@etcd-kloset/restore';
 import {
-  bboltFile,
-  etcdFile,
+  buildBboltFile,
+  buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
   encodeRow,
@@ -19,7 +19,7 @@ let scratch: Scratch;
 beforeAll(() => (scratch = new Scratch()));
 afterAll(() => scratch.remove());
 
-const database = etcdFile([
+const database = buildEtcdFile([
   { main: 7, key: '/registry/pods/shop/web', value: 'k8s\0' },
   { main: 8, key: 'b', value: Buffer.alloc(90_000, 'long') },
   { main: 8, sub: 1, key: 'a', value: '' },
@@ -38,10 +38,10 @@ it('reads a file from `etcdctl snapshot save`, and warns if its checksum is wron
   const digest = createHash('sha256').update(database).digest();
   const warnings: string[] = [];
   const warn = (sentence: string): void => void warnings.push(sentence);
-  const sound = scratch.named('sound.db', Buffer.concat([database, digest]));
+  const sound = scratch.writeNamedFile('sound.db', Buffer.concat([database, digest]));
   expect(await valuesOf(await viewFile(sound, { warn }))).toEqual(expected);
   expect(warnings).toEqual([]);
-  const other = scratch.named('other.db', Buffer.concat([database, digest.reverse()]));
+  const other = scratch.writeNamedFile('other.db', Buffer.concat([database, digest.reverse()]));
   expect(await valuesOf(await viewFile(other, { warn }))).toEqual(expected);
   expect(warnings).toEqual([expect.stringContaining('other.db is corrupt')]);
 });
@@ -59,7 +59,7 @@ it('reads any data directory that contains a database', async () => {
 it('does not list the empty row of a revision bump as a key, in a file or a snapshot', async () => {
   const { key, value } = bumpedRow(1_000_000_009);
   const rows = [encodeRow({ main: 7, key: 'a', value: '1' }), [key, value] as const];
-  const file = scratch.named('bumped.db', bboltFile({ ...OTHER_BUCKETS, key: rows }));
+  const file = scratch.writeNamedFile('bumped.db', buildBboltFile({ ...OTHER_BUCKETS, key: rows }));
   const test = await makeTestStore();
   const { ring, cluster } = test;
   const { store } = cluster;
@@ -77,9 +77,9 @@ it('does not list the empty row of a revision bump as a key, in a file or a snap
 it.each([
   ['a missing file', undefined, 'import.bad-file'],
   ['a text file', Buffer.alloc(9000, 'text'), 'import.bad-file'],
-  ['a database of another program', bboltFile({ other: [] }), 'import.bad-file'],
+  ['a database of another program', buildBboltFile({ other: [] }), 'import.bad-file'],
   ['half a database', database.subarray(0, database.length / 2), 'import.cut-off'],
 ])('rejects %s', async (name, bytes, code) => {
-  const file = bytes === undefined ? path.join(scratch.folder, 'absent') : scratch.named(name, bytes);
+  const file = bytes === undefined ? path.join(scratch.folder, 'absent') : scratch.writeNamedFile(name, bytes);
   await expect(viewFile(file)).rejects.toMatchObject({ code });
 });

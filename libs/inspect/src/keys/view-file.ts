@@ -10,19 +10,19 @@ import {
   META_AREA_BYTES,
   readMeta,
 } from '@etcd-kloset/bbolt';
-import { encodeRowsPayload, type IndexedChunk, rowsByKey } from '@etcd-kloset/kloset';
+import { encodeRowsPayload, type IndexedChunk, iterateRowsByKey } from '@etcd-kloset/kloset';
 import {
   emptyFields,
   findUserKey,
   isRevisionKey,
-  parseCanonical,
-  readMain,
-  readSub,
+  parseCanonicalKeyValue,
+  readMainRevision,
+  readSubRevision,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
 import {
   badFileError,
-  createYielder,
+  createEventLoopYielder,
   readCompactRevision,
   truncatedFileError,
   corruptFileError,
@@ -53,7 +53,7 @@ const BATCH_BYTES = 8 * 1024 * 1024;
  * `moment.compacted`, `moment.ahead`
  */
 export async function viewFile(file: string, options: ViewFileOptions = {}): Promise<KeyView> {
-  return viewDatabase(file, `the file ${file}`, options);
+  return openDatabaseView(file, `the file ${file}`, options);
 }
 
 /**
@@ -66,7 +66,7 @@ export async function viewDataDir(folder: string, options: ViewFileOptions = {})
   for (const below of ['member/snap/db', 'snap/db', 'db']) {
     const file = path.join(folder, below);
     const found = await stat(file).catch(() => undefined);
-    if (found?.isFile() === true) return viewDatabase(file, `the data directory ${folder}`, options);
+    if (found?.isFile() === true) return openDatabaseView(file, `the data directory ${folder}`, options);
   }
   throw new PipelineError('look.no-data', `${folder} contains no etcd database`, {
     advice: 'Specify the --data-dir of etcd. It contains the database as member/snap/db.',
@@ -74,7 +74,7 @@ export async function viewDataDir(folder: string, options: ViewFileOptions = {})
   });
 }
 
-async function viewDatabase(file: string, title: string, options: ViewFileOptions): Promise<KeyView> {
+async function openDatabaseView(file: string, title: string, options: ViewFileOptions): Promise<KeyView> {
   const handle = await open(file, 'r').catch((cause: unknown) => {
     throw badFileError(`${file} cannot be opened`, cause);
   });
@@ -82,7 +82,7 @@ async function viewDatabase(file: string, title: string, options: ViewFileOption
     for (let left = TRIES; ; left--) {
       const database = new Database(handle, file, (await handle.stat()).size);
       try {
-        return await viewRows(database, await database.index(options), title, options);
+        return await createRowsView(database, await database.buildKeyIndex(options), title, options);
       } catch (error) {
         if (left === 1 || !(error instanceof PipelineError) || error.code !== 'look.in-use') throw error;
       }
@@ -93,7 +93,7 @@ async function viewDatabase(file: string, title: string, options: ViewFileOption
   }
 }
 
-async function viewRows(
+async function createRowsView(
   database: Database,
   { chunks, source, lastRevision, compactRevision, kubernetes }: FileIndex,
   title: string,
@@ -103,25 +103,25 @@ async function viewRows(
   requireRevisionInRange(title, revision, compactRevision, lastRevision);
   await database.warnOnBadChecksum(options);
   const onRaw = (): never => {
-    throw database.opaque('some of its rows are not in the encoding that etcd writes');
+    throw database.undecodableError('some of its rows are not in the encoding that etcd writes');
   };
   const sources = chunks.map((_, at) => `${source}.${at}`);
-  const sourceOf = (chunk: number): string => sources[chunk]!;
+  const chunkSource = (chunk: number): string => sources[chunk]!;
   return {
     title,
     revision,
     compactRevision,
     kubernetes,
     entries: (range = {}) =>
-      liveKeysAt(revision, rowsByKey(chunks, toKeyBounds(range), onRaw), sourceOf, range.signal),
+      liveKeysAt(revision, iterateRowsByKey(chunks, toKeyBounds(range), onRaw), chunkSource, range.signal),
     read: (entries, take, signal = options.signal) => database.read(entries, take, signal),
     versions(key) {
       const from = latin1(key);
-      const rows = rowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
-      return Promise.resolve(Array.from(rows, (row) => new RowEntry(row, sourceOf(row.chunk), row.key)));
+      const rows = iterateRowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
+      return Promise.resolve(Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key)));
     },
     deleted: (isWanted) =>
-      Promise.resolve(deletedKeysAt(revision, rowsByKey(chunks, {}, onRaw), sourceOf, isWanted)),
+      Promise.resolve(deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted)),
     close: () => database.close(),
   };
 }
@@ -161,7 +161,7 @@ class Database {
   }
 
   /** Scans all rows once to build the key index. */
-  index({ signal }: ViewOptions): Promise<FileIndex> {
+  buildKeyIndex({ signal }: ViewOptions): Promise<FileIndex> {
     return this.#readConsistently(async () => {
       const { ino, dev } = await this.#handle.stat({ bigint: true });
       const database = BoltFile.open(fileSource(this.#handle.fd, this.#size));
@@ -194,7 +194,7 @@ class Database {
     const classes = new KubernetesRows();
     const seen = new Set<number>();
     const at = { keyStart: 0, keyEnd: 0 };
-    const yieldIfDue = createYielder(signal);
+    const yieldIfDue = createEventLoopYielder(signal);
     let lastRevision = 0;
     for (const { id, position, page } of bucket.leaves()) {
       if (page!.count === 0) continue;
@@ -204,14 +204,14 @@ class Database {
         id,
         position,
         bytes: bytes.length,
-        main: readMain(bytes, first),
-        sub: readSub(bytes, first),
+        main: readMainRevision(bytes, first),
+        sub: readSubRevision(bytes, first),
       });
       for (let i = 0; i < count; i++) {
         const [start, valueStart, end] = [page!.keyStart(i), page!.keyEnd(i), page!.valueEnd(i)];
         if (!isRevisionKey(bytes, start, valueStart))
-          throw this.opaque('it has a row whose key is not an etcd revision');
-        lastRevision = readMain(bytes, start);
+          throw this.undecodableError('it has a row whose key is not an etcd revision');
+        lastRevision = readMainRevision(bytes, start);
         if (findUserKey(bytes, valueStart, end, at))
           seen.add(classes.classify(bytes, at.keyStart, at.keyEnd, valueStart, end));
         batch.add(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
@@ -237,7 +237,7 @@ class Database {
         const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
         const page = LeafPage.parse(source.read(position, bytes), id === 0 ? undefined : id);
         const row = page.value(findRowIndex(page, entry));
-        parseCanonical(row, 0, row.length, fields);
+        parseCanonicalKeyValue(row, 0, row.length, fields);
         await take(at, new Uint8Array(row.subarray(fields.valueStart, fields.valueEnd)));
       }
     });
@@ -261,7 +261,7 @@ class Database {
       );
   }
 
-  opaque(why: string): PipelineError {
+  undecodableError(why: string): PipelineError {
     return new PipelineError('look.opaque', `cannot read the keys of ${this.#file}: ${why}`, {
       advice: 'Start an etcd on it and query that instead.',
       context: { file: this.#file },
@@ -372,7 +372,7 @@ function findLeafIndex(leaves: readonly Leaf[], { modRevision, sub }: RowEntry):
 function findRowIndex(page: LeafPage, { modRevision, sub }: RowEntry): number {
   for (let i = 0; i < page.count; i++) {
     const at = page.keyStart(i);
-    if (readMain(page.bytes, at) === modRevision && readSub(page.bytes, at) === sub) return i;
+    if (readMainRevision(page.bytes, at) === modRevision && readSubRevision(page.bytes, at) === sub) return i;
   }
   throw new TypeError(`there is no row of revision ${modRevision}: the entry belongs to another view`);
 }

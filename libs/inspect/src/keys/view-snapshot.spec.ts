@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { diskCache } from '@etcd-kloset/kloset';
+import { createDiskCache } from '@etcd-kloset/kloset';
 import { countingStorage } from '@etcd-kloset/storage';
 import { importFile } from '@etcd-kloset/backup';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
   type Row,
@@ -59,10 +59,10 @@ beforeAll(async () => {
     Buffer.from(name).toString().endsWith('Rev') ? revision(COMPACTED) : value,
   ]);
   for (const file of [
-    etcdFile(writes.slice(0, FIRST)),
-    etcdFile(compacted(writes, COMPACTED), undefined, { ...OTHER_BUCKETS, meta }),
+    buildEtcdFile(writes.slice(0, FIRST)),
+    buildEtcdFile(compacted(writes, COMPACTED), undefined, { ...OTHER_BUCKETS, meta }),
   ]) {
-    files.push(scratch.named(`${ids.length}.db`, file));
+    files.push(scratch.writeNamedFile(`${ids.length}.db`, file));
     const summary = await importFile({
       store: test.cluster.store,
       ring: test.ring,
@@ -87,7 +87,7 @@ async function largeView(id: string, options?: ViewOptions, storage = test.stora
   const warn = (sentence: string): never => {
     throw new Error(sentence);
   };
-  const cache = diskCache(test.ring.store, { folder: scratch.folder, isBesideStore: true, warn });
+  const cache = createDiskCache(test.ring.store, { folder: scratch.folder, isBesideStore: true, warn });
   const snapshot = await openSnapshot({ ...test.cluster.store, storage, cache }, test.ring, id);
   const rowChunks = snapshot.map.rowChunks.map((chunk) => ({ ...chunk, rows: 1e6 }));
   return viewSnapshot({ ...snapshot, map: { ...snapshot.map, rowChunks } }, options);
@@ -198,7 +198,7 @@ describe('a view of a snapshot', () => {
 
   it('is empty if nothing was ever written to the cluster', async () => {
     const meta = OTHER_BUCKETS['meta']!.filter(([name]) => !Buffer.from(name).toString().endsWith('Rev'));
-    const file = scratch.named('empty.db', etcdFile([], undefined, { ...OTHER_BUCKETS, meta }));
+    const file = scratch.writeNamedFile('empty.db', buildEtcdFile([], undefined, { ...OTHER_BUCKETS, meta }));
     const { store } = test.cluster;
     const wanted = { store, ring: test.ring, cluster: 'new', file, skipHashCheck: true };
     const { id, revision } = await importFile(wanted);

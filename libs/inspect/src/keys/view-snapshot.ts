@@ -6,7 +6,7 @@ import {
   openChunk,
   readChunk,
   readKeySection,
-  rowsByKey,
+  iterateRowsByKey,
 } from '@etcd-kloset/kloset';
 import {
   abortableCluster,
@@ -71,7 +71,7 @@ export async function viewSnapshot(
   const onRaw = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
-  const sourceOf = (chunk: number): string => `${chunk < own ? '' : FOLLOWED}${map.rowChunks[chunk]!.digest}`;
+  const chunkSource = (chunk: number): string => `${chunk < own ? '' : FOLLOWED}${map.rowChunks[chunk]!.digest}`;
 
   return {
     title: `snapshot ${summary.id}`,
@@ -85,7 +85,7 @@ export async function viewSnapshot(
     entries(range = {}) {
       if (kept !== undefined) return kept.entries(range);
       const bounds = toKeyBounds(range);
-      const entries = liveKeysAt(revision, rowsByKey(chunks!, bounds, onRaw), sourceOf, range.signal);
+      const entries = liveKeysAt(revision, iterateRowsByKey(chunks!, bounds, onRaw), chunkSource, range.signal);
       const areAll = bounds.from === '' && bounds.to === undefined;
       return isLast && areAll ? cacheKeys(snapshot, entries) : entries;
     },
@@ -95,13 +95,13 @@ export async function viewSnapshot(
     async versions(key: Uint8Array) {
       const from = latin1(key);
       chunks ??= await readChunks();
-      const rows = rowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
-      return Array.from(rows, (row) => new RowEntry(row, sourceOf(row.chunk), row.key));
+      const rows = iterateRowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
+      return Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key));
     },
 
     async deleted(isWanted) {
       chunks ??= await readChunks();
-      return deletedKeysAt(revision, rowsByKey(chunks, {}, onRaw), sourceOf, isWanted);
+      return deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted);
     },
 
     close: () => Promise.resolve(),

@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/testing';
 import { importFile } from '@etcd-kloset/backup';
 import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
-import { makeTestStore, type Row, scan, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type Row, scanInSlices, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';
@@ -243,7 +243,7 @@ for (const version of testedEtcdVersions()) {
 
       /** Computes the HashKV of a restored file from its rows. */
       function hashOf(file: string, revision: number, compactRevision: number): number {
-        const { analysis } = scan(scratch, readFileSync(file), undefined, { trailer: true });
+        const { analysis } = scanInSlices(scratch, readFileSync(file), undefined, { trailer: true });
         if (!analysis.decoded) throw new Error(analysis.reason);
         const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
         return hashKV(rows, revision, [compactRevision])[0]!;

@@ -53,7 +53,7 @@ export async function countKeys(
 ): Promise<KeyCounts> {
   const { summary, map } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
-  const groups = prefixGroups();
+  const groups = createPrefixGroups();
   const apiServers = kubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
   const live = new LiveKeys();
   const expected = map.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
@@ -66,7 +66,7 @@ export async function countKeys(
       progress?.({ stage: 'check', objects: at + 1, bytes, expected });
     }
   }
-  const alive = live.counts(groups.all.length);
+  const alive = live.countByGroup(groups.all.length);
   const prefixes = groups.all
     .map((group, i): PrefixCounts => ({ ...group, keys: alive[i]! }))
     .sort((a, b) => b.bytes - a.bytes || (a.prefix < b.prefix ? -1 : 1));
@@ -84,7 +84,7 @@ async function countChunk(
   cluster: Cluster,
   chunk: RowChunk,
   apiServers: readonly Uint8Array[],
-  groups: ReturnType<typeof prefixGroups>,
+  groups: ReturnType<typeof createPrefixGroups>,
   live: LiveKeys,
 ): Promise<void> {
   const { ring, id } = cluster;
@@ -99,14 +99,14 @@ async function countChunk(
   for (let row = 0; row < rows.count; row++) {
     if (chunk.live !== undefined && (chunk.live[row >>> 3]! & (1 << (row & 7))) === 0) continue;
     const key = rows.userKey(row);
-    const group = groups.of(key === undefined ? RAW : topPrefix(key, apiServers));
+    const group = groups.of(key === undefined ? RAW : countingPrefix(key, apiServers));
     groups.all[group]!.rows++;
     groups.all[group]!.bytes += rows.size(row);
     if (key !== undefined) live.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), group);
   }
 }
 
-function prefixGroups() {
+function createPrefixGroups() {
   const all: Group[] = [];
   const byPrefix = new Map<string, number>();
   return {
@@ -133,7 +133,7 @@ export const NO_PREFIX = '(no prefix)';
  *
  * @param apiServers the key prefixes of the Kubernetes API servers, each with a slash at both ends
  */
-export function topPrefix(key: Uint8Array, apiServers: readonly Uint8Array[]): string {
+export function countingPrefix(key: Uint8Array, apiServers: readonly Uint8Array[]): string {
   const apiServer = apiServers.find((prefix) => startsWith(key, 0, key.length, prefix));
   const slash = key.indexOf(SLASH, apiServer?.length ?? 1);
   if (slash >= 0) return toPrintableText(key.subarray(0, slash));

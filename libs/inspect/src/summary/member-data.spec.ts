@@ -5,7 +5,7 @@ import { deriveSnapshotAtRevision, openSnapshot } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   type Buckets,
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
   type TestStore,
@@ -25,7 +25,7 @@ beforeEach(async () => {
 afterEach(() => test.remove());
 
 async function holding(writes: readonly Write[], others: Buckets = OTHER_BUCKETS): Promise<MemberData> {
-  await writeFile(path.join(dataDir, 'member/snap/db'), etcdFile(writes, undefined, others));
+  await writeFile(path.join(dataDir, 'member/snap/db'), buildEtcdFile(writes, undefined, others));
   const data = await readMemberData(dataDir, undefined);
   if (typeof data === 'string') throw new Error(data);
   return data;
@@ -93,7 +93,7 @@ describe('readMemberData', () => {
 async function saved(writes: readonly Write[]): Promise<OpenedSnapshot> {
   const file = path.join(test.folder, 'saved.db');
   // Nothing is compacted, so every revision is available.
-  await writeFile(file, etcdFile(writes, undefined, { ...OTHER_BUCKETS, meta: [] }));
+  await writeFile(file, buildEtcdFile(writes, undefined, { ...OTHER_BUCKETS, meta: [] }));
   const { store } = test.cluster;
   const { id } = await importFile({ store, ring: test.ring, cluster: 'prod', file, skipHashCheck: true });
   return openSnapshot(store, test.ring, id);

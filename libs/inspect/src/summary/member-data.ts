@@ -3,18 +3,18 @@ import { open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type BoltBucket, BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { describeError } from '@etcd-kloset/errors';
-import { decodeRowsPayload, liveRows, readKeySection, tableReader } from '@etcd-kloset/kloset';
+import { decodeRowsPayload, iterateLiveRows, readKeySection, createTableLoader } from '@etcd-kloset/kloset';
 import {
   crc32c,
   findUserKey,
   isRevisionKey,
   type KeyDifferences,
   LiveKeys,
-  readMain,
-  readSub,
+  readMainRevision,
+  readSubRevision,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { abortableCluster, createYielder, type OpenedSnapshot, RowChunks } from '@etcd-kloset/pipeline';
+import { abortableCluster, createEventLoopYielder, type OpenedSnapshot, RowChunks } from '@etcd-kloset/pipeline';
 import {
   correctMembersFromRaft,
   type KnownMember,
@@ -112,12 +112,12 @@ function scanMemberDatabase(
       if (name === 'alarm') alarms.push(parseAlarm(key));
       if (name === 'auth' && decodeUtf8(key) === 'authEnabled') authEnabled = value[0] === 1;
       if (name !== 'key' || !isRevisionKey(key, 0, key.length)) continue;
-      revision = readMain(key, 0);
+      revision = readMainRevision(key, 0);
       // A revision bump leaves a row without a key.
       if (!findUserKey(value, 0, value.length, at) || at.keyStart === at.keyEnd) continue;
       const version = deriveVersionTag(crc32c(value, crc32c(key)));
       const userKey = value.subarray(at.keyStart, at.keyEnd);
-      keys.add(userKey, revision, readSub(key, 0), key.length === TOMBSTONE_KEY_SIZE, version);
+      keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, version);
     }
   }
   return {
@@ -156,12 +156,12 @@ async function collectSnapshotKeys(
     (section) => decodeRowsPayload(section, undefined),
   );
   const keys = new LiveKeys(seed);
-  const yieldIfDue = createYielder(signal);
-  for await (const block of liveRows(map.rowChunks, tableReader(store, map.tables))) {
+  const yieldIfDue = createEventLoopYielder(signal);
+  for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(store, map.tables))) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
-      const rows = chunks.ready(chunk) ?? (await chunks.load(chunk));
+      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
       const key = rows.userKey(block.index[i]!);
       if (key !== undefined && key.length > 0) {
         keys.add(
@@ -172,7 +172,7 @@ async function collectSnapshotKeys(
           deriveVersionTag(block.crc[i]!),
         );
       }
-      chunks.rowTaken(chunk);
+      chunks.markRowConsumed(chunk);
     }
   }
   return keys;

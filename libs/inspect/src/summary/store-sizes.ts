@@ -3,7 +3,7 @@ import {
   resolveClusterName,
   listClusters,
   listSnapshots,
-  parseName,
+  parseObjectName,
   type KeyRing,
   type Store,
   type UnreadableSnapshot,
@@ -31,7 +31,7 @@ interface StoreSizes {
 }
 
 /** Computes the stored and the original size of the snapshots from one object listing and their summaries. */
-export async function storeSizes(
+export async function measureStoreSizes(
   store: Store,
   ring: KeyRing,
   options: { readonly cluster?: string | undefined; readonly signal?: AbortSignal | undefined } = {},
@@ -78,7 +78,7 @@ async function sumSizesByCluster(
   for await (const { name, size } of storage.list(only === undefined ? '' : clusterPrefix(only), {
     signal,
   })) {
-    const { cluster } = parseName(name);
+    const { cluster } = parseObjectName(name);
     const sizes = kept.get(cluster) ?? { kept: 0, objects: 0 };
     kept.set(cluster, sizes);
     sizes.kept += size;

@@ -91,23 +91,23 @@ export async function planWriteBack(
   const entriesNow = both.map((pair) => pair.now!);
   await now.read(entriesNow, (at, value) => void hashValue(value).copy(digests, at * DIGEST_BYTES), signal);
   const same = new Set<KeyPair>();
-  const compare = (at: number, value: Uint8Array): void => {
+  const compareWithStoredDigest = (at: number, value: Uint8Array): void => {
     const start = at * DIGEST_BYTES;
     if (at < both.length && hashValue(value).equals(digests.subarray(start, start + DIGEST_BYTES)))
       same.add(both[at]!);
   };
   await then.read(
     [...both, ...gone].map((pair) => pair.then!),
-    compare,
+    compareWithStoredDigest,
     signal,
   );
 
-  const isWritten = (pair: KeyPair): boolean =>
+  const shouldWrite = (pair: KeyPair): boolean =>
     pair.now === undefined || (pair.then === undefined ? deleteExtra : overwrite);
   const others = pairs.filter((pair) => !same.has(pair) && !skippedLeased.has(pair));
   return {
-    writes: others.filter(isWritten),
-    left: others.filter((pair) => !isWritten(pair)),
+    writes: others.filter(shouldWrite),
+    left: others.filter((pair) => !shouldWrite(pair)),
     skippedLeased: [...skippedLeased],
     same: same.size,
     changed: [],

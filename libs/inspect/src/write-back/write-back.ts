@@ -53,15 +53,15 @@ export async function writeBack(
     const values = new Map<string, Uint8Array>();
     const before = portion.flatMap((pair) => pair.then ?? []);
     // Copy each value, so that a small value does not keep its whole chunk in memory.
-    const keep = (at: number, value: Uint8Array): void =>
+    const rememberValue = (at: number, value: Uint8Array): void =>
       void values.set(before[at]!.latin1, Buffer.from(value));
-    await then.read(before, keep, options.signal);
+    await then.read(before, rememberValue, options.signal);
     const writes = portion.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
     for (const group of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
     )) {
       options.signal?.throwIfAborted();
-      await writeGroup(client, group, options);
+      await writeKeysInTransaction(client, group, options);
     }
   }
 }
@@ -95,7 +95,7 @@ function estimateRequestBytes({ latin1: key, then }: KeyPair): number {
   return 3 * key.length + (then?.valueSize ?? 0) + 64;
 }
 
-async function writeGroup(
+async function writeKeysInTransaction(
   client: EtcdClient,
   group: readonly Write[],
   options: WriteBackOptions,
@@ -137,13 +137,13 @@ async function writeGroup(
         return;
       }
       const half = left.length >> 1;
-      await writeGroup(client, left.slice(0, half), options);
+      await writeKeysInTransaction(client, left.slice(0, half), options);
       left = left.slice(half);
       continue;
     }
-    const isAsSeen = (_: unknown, at: number): boolean =>
+    const isModRevisionUnchanged = (_: unknown, at: number): boolean =>
       (found[at]?.modRevision ?? 0n) === conditions[at]!.modRevision;
-    if (left.every(isAsSeen)) {
+    if (left.every(isModRevisionUnchanged)) {
       throw new EtcdError(
         'etcd.bad-response',
         'etcd rejected a transaction although all its conditions hold.',
@@ -153,10 +153,10 @@ async function writeGroup(
       );
     }
     for (const [at, write] of left.entries()) {
-      if (isAsSeen(write, at)) continue;
+      if (isModRevisionUnchanged(write, at)) continue;
       told([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
     }
-    left = left.filter(isAsSeen);
+    left = left.filter(isModRevisionUnchanged);
   }
 }
 

@@ -53,7 +53,7 @@ export const cloudEventSchema = envelopeSchema.transform((envelope, context): Cl
  */
 export function parseEvent(value: unknown): CloudEvent {
   const parsed = cloudEventSchema.safeParse(value);
-  if (!parsed.success) throw invalidEvent(parsed.error);
+  if (!parsed.success) throw invalidEventError(parsed.error);
   return parsed.data;
 }
 
@@ -100,7 +100,7 @@ function truncateMessage<Failure extends { message: string }>(failure: Failure):
   return { ...failure, message: failure.message.slice(0, MAX_MESSAGE_LENGTH) };
 }
 
-function invalidEvent(error: z.ZodError): JobsError {
+function invalidEventError(error: z.ZodError): JobsError {
   const problems = error.issues.map(({ path, message }) => `${path.join('.') || 'event'}: ${message}`);
   return new JobsError('event.invalid', `The event is not valid: ${problems.join('; ')}.`, {
     advice:
@@ -120,7 +120,7 @@ type IdBuilders = { readonly [Type in EventType]: ((data: EventData<Type>) => st
 const ids: IdBuilders = {
   'backup.requested': ({ request }) => `${request}/requested`,
   'backup.started': ({ backup, attempt }) => `${backup}/started/${attempt}`,
-  'backup.progress': ({ backup, progress }) => `${backup}/progress/${digest(progress)}`,
+  'backup.progress': ({ backup, progress }) => `${backup}/progress/${shortJsonHash(progress)}`,
   'backup.committed': ({ backup }) => `${backup}/committed`,
   'backup.failed': ({ backup }) => `${backup}/failed`,
   'backup.unproven': ({ backup }) => `${backup}/unproven`,
@@ -187,6 +187,6 @@ export function deriveEventId<Type extends EventType>(type: Type, data: EventDat
   return ids[type]?.(data);
 }
 
-function digest(value: unknown): string {
+function shortJsonHash(value: unknown): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 }

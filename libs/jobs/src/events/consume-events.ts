@@ -99,7 +99,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
           if (own !== undefined) await handleOwnPending(own);
           own = undefined;
           if (Date.now() >= nextClaimAt) {
-            reportGap(await group.gap());
+            reportGap(await group.findGap());
             await claimAbandoned();
             nextClaimAt = Date.now() + claimIdleMs / 2;
           }
@@ -115,7 +115,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   async function handleOwnPending(from: string): Promise<void> {
     let after: string | undefined = from;
     while (after !== undefined && !signal.aborted) {
-      const left = await group.readOwn(after);
+      const left = await group.readOwnPending(after);
       if (left !== undefined) await handle(left);
       after = left?.id;
     }
@@ -124,7 +124,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   async function claimAbandoned(): Promise<void> {
     let from = STREAM_START;
     do {
-      const { taken, next } = await group.claim(claimIdleMs, from);
+      const { taken, next } = await group.claimIdleEntry(claimIdleMs, from);
       for (const left of taken) await handle(left);
       from = next;
     } while (from !== STREAM_START && !signal.aborted);

@@ -65,30 +65,30 @@ export class ConsumerGroup {
   }
 
   /** Returns the gap if the stream has dropped entries that the group had not read. */
-  async gap(): Promise<EventGap | undefined> {
+  async findGap(): Promise<EventGap | undefined> {
     // Read both in one transaction. Otherwise an entry that another consumer takes in between would look
     // lost.
     const look = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
     const [info, groups] = (await this.#run(unwrapReplies(look.exec()))) as [unknown[], string[][]];
-    const value = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
-    const ours = groups.find((group) => value(group, 'name') === this.#group);
+    const readInfoField = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
+    const ours = groups.find((group) => readInfoField(group, 'name') === this.#group);
     return ours === undefined
       ? undefined
-      : findGapAfter(value(ours, 'last-delivered-id'), parseStreamInfo(info));
+      : findGapAfter(readInfoField(ours, 'last-delivered-id'), parseStreamInfo(info));
   }
 
   /** Waits up to `blockMs` for an entry that has not been delivered to any consumer. */
   async readNew(blockMs: number): Promise<Delivered | undefined> {
     const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1, 'BLOCK', blockMs] as const;
-    const entry = await this.#take(this.#blocking.xreadgroup(...command, 'STREAMS', this.#stream, '>'));
+    const entry = await this.#readFirstEntry(this.#blocking.xreadgroup(...command, 'STREAMS', this.#stream, '>'));
     return entry && { id: entry[0], fields: entry[1] ?? undefined, deliveries: 1 };
   }
 
   /** Reads the next entry after `after` that was delivered to this consumer in an earlier run. */
-  async readOwn(after: string): Promise<Delivered | undefined> {
+  async readOwnPending(after: string): Promise<Delivered | undefined> {
     const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1] as const;
-    const entry = await this.#take(this.#client.xreadgroup(...command, 'STREAMS', this.#stream, after));
-    return entry && this.#counted(entry);
+    const entry = await this.#readFirstEntry(this.#client.xreadgroup(...command, 'STREAMS', this.#stream, after));
+    return entry && this.#withDeliveryCount(entry);
   }
 
   /**
@@ -97,13 +97,13 @@ export class ConsumerGroup {
    * Redis 7 also returns pending entries that were trimmed. They have no fields and are already removed from
    * the group.
    */
-  async claim(idleMs: number, from: string): Promise<{ taken: Delivered[]; next: string }> {
+  async claimIdleEntry(idleMs: number, from: string): Promise<{ taken: Delivered[]; next: string }> {
     const reply = await this.#run(
       this.#client.xautoclaim(this.#stream, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
     );
     const [next, entries, trimmed = []] = reply as [string, (RawEntry | null)[], string[]?];
     const lost = trimmed.map((id) => ({ id, fields: undefined, deliveries: 0 }));
-    const present = entries.filter((entry) => entry !== null).map((entry) => this.#counted(entry));
+    const present = entries.filter((entry) => entry !== null).map((entry) => this.#withDeliveryCount(entry));
     return { taken: [...lost, ...(await Promise.all(present))], next };
   }
 
@@ -126,12 +126,12 @@ export class ConsumerGroup {
     return unlessAborted(orRedisError(command), this.#signal);
   }
 
-  async #take(reading: Promise<unknown>): Promise<RawEntry | undefined> {
+  async #readFirstEntry(reading: Promise<unknown>): Promise<RawEntry | undefined> {
     const reply = (await this.#run(reading)) as readonly (readonly [string, readonly RawEntry[]])[] | null;
     return reply?.[0]?.[1][0];
   }
 
-  async #counted([id, fields]: RawEntry): Promise<Delivered> {
+  async #withDeliveryCount([id, fields]: RawEntry): Promise<Delivered> {
     const pending = await this.#run(this.#client.xpending(this.#stream, this.#group, id, id, 1));
     const [first] = pending as (readonly [string, string, number, number])[];
     return { id, fields: fields ?? undefined, deliveries: first?.[3] ?? 1 };

@@ -112,9 +112,9 @@ export interface StreamInfo {
 
 /** Parses the `XINFO STREAM` reply, a flat list of names and values. */
 export function parseStreamInfo(reply: readonly unknown[]): StreamInfo {
-  const value = (name: string): unknown => reply[reply.indexOf(name) + 1];
-  const first = value('first-entry') as readonly [string] | null;
-  return { first: first?.[0], lastGenerated: value('last-generated-id') as string };
+  const readInfoField = (name: string): unknown => reply[reply.indexOf(name) + 1];
+  const first = readInfoField('first-entry') as readonly [string] | null;
+  return { first: first?.[0], lastGenerated: readInfoField('last-generated-id') as string };
 }
 
 /**

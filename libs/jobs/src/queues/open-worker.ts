@@ -11,7 +11,7 @@ import {
   Worker,
 } from 'bullmq';
 import { JobsError } from '../errors.ts';
-import { type JobData, receiveJobData } from '../job-data.ts';
+import { type JobData, validateReceivedJobData } from '../job-data.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { toRedisError } from '../redis/redis-errors.ts';
@@ -72,16 +72,16 @@ export function openWorker<Name extends QueueName, Result>(
       // cannot be saved.
       if (wasFull) await redis.client.set(keys.writeProbe(redis.prefix), '1', 'PX', 1000);
       wasFull = false;
-      job.data = receiveJobData(kind, job.data) as JobData[KindOf<Name>];
+      job.data = validateReceivedJobData(kind, job.data) as JobData[KindOf<Name>];
       return await processor(job, token!, running.signal);
     } catch (error) {
-      if (running.interrupted && !isControlFlow(error)) {
+      if (running.interrupted && !isBullControlFlowError(error)) {
         await job.moveToWait(token);
         throw new WaitingError();
       }
       if (isRedisFull(error)) {
         wasFull = true;
-        await postpone(job, token);
+        await postponeJob(job, token);
         throw new DelayedError();
       }
       throw await toBullError(error, worker, policy);
@@ -106,7 +106,7 @@ export function openWorker<Name extends QueueName, Result>(
     ...(options.lockRenewMs === undefined ? {} : { lockRenewTime: options.lockRenewMs }),
   });
   worker.on('error', (error) => {
-    if (isRedisFull(error)) keepLocks(redis, worker, policy.lockDurationMs);
+    if (isRedisFull(error)) keepLocksWhenRedisIsFull(redis, worker, policy.lockDurationMs);
     options.onError?.(toRedisError(error) ?? error);
   });
   worker.on('lockRenewalFailed', (jobs) => {
@@ -125,7 +125,7 @@ function isRedisFull(error: unknown): boolean {
  * Delays a job without using up an attempt. A full Redis runs BullMQ's script for this, because its first
  * write frees memory.
  */
-async function postpone(job: Job, token: string | undefined): Promise<void> {
+async function postponeJob(job: Job, token: string | undefined): Promise<void> {
   try {
     await job.moveToDelayed(Date.now() + FULL_REDIS_PAUSE_MS, token);
   } catch (error) {
@@ -135,7 +135,7 @@ async function postpone(job: Job, token: string | undefined): Promise<void> {
 }
 
 /** BullMQ renews locks with SET, which a full Redis rejects. It accepts PEXPIRE, so running jobs need not start again. */
-function keepLocks({ client }: RedisHandle, worker: Worker, lockDurationMs: number): void {
+function keepLocksWhenRedisIsFull({ client }: RedisHandle, worker: Worker, lockDurationMs: number): void {
   for (const job of runningJobs.get(worker)?.keys() ?? [])
     client.pexpire(`${worker.toKey(job)}:lock`, lockDurationMs).catch(() => undefined);
 }
@@ -154,14 +154,14 @@ function lockLostError(job: string): JobsError {
 }
 
 /** Whether the error is one that processors throw to tell BullMQ that the job was moved to another state. */
-function isControlFlow(error: unknown): boolean {
+function isBullControlFlowError(error: unknown): boolean {
   return [WaitingChildrenError, WaitingError, DelayedError, RateLimitError].some(
     (known) => error instanceof known,
   );
 }
 
 async function toBullError(error: unknown, worker: Worker, { throttling }: QueuePolicy): Promise<Error> {
-  if (isControlFlow(error) || error instanceof UnrecoverableError) return error as Error;
+  if (isBullControlFlowError(error) || error instanceof UnrecoverableError) return error as Error;
   const known = toRedisError(error) ?? error;
   const reason = formatFailure(toJobFailure(known));
   if (throttling !== 'never' && isKlosetError(known) && throttling.codes.includes(known.code)) {
@@ -225,7 +225,7 @@ function hasRunningJobs(worker: Worker): boolean {
 }
 
 /** Makes the worker return every newly fetched job to the queue. */
-function refuseJobs(worker: Worker): void {
+function refuseNewJobs(worker: Worker): void {
   refusing.add(worker);
 }
 
@@ -254,7 +254,7 @@ const GRACE_MS = 5000;
  * The job's lock then expires.
  */
 export async function drainWorker(worker: Worker, drainMs: number): Promise<void> {
-  refuseJobs(worker);
+  refuseNewJobs(worker);
   // `pause` cancels the blocking fetch and waits until the running jobs have finished and their results are
   // saved.
   const paused = worker.pause();

@@ -23,9 +23,9 @@ export interface QueueDepth {
 export async function queueDepths(redis: RedisHandle, queues: readonly QueueName[]): Promise<QueueDepth[]> {
   const counts = redis.client.pipeline();
   for (const queue of queues) {
-    const key = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    counts.llen(key('wait')).llen(key('active')).zcard(key('delayed')).zcard(key('waiting-children'));
-    counts.zcard(key('failed')).zcard(key('completed')).lindex(key('wait'), -1);
+    const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+    counts.llen(queueKey('wait')).llen(queueKey('active')).zcard(queueKey('delayed')).zcard(queueKey('waiting-children'));
+    counts.zcard(queueKey('failed')).zcard(queueKey('completed')).lindex(queueKey('wait'), -1);
   }
   const answers = await unwrapReplies(counts.exec());
   const rows = queues.map((_, at) => answers.slice(at * 7, at * 7 + 7));
@@ -62,8 +62,8 @@ export async function queuesWithWork<Name extends QueueName>(
   const now = (Date.now() + 1) * 4096;
   const look = redis.client.pipeline();
   for (const queue of queues) {
-    const key = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    look.llen(key('wait')).llen(key('active')).zcount(key('delayed'), '-inf', now);
+    const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+    look.llen(queueKey('wait')).llen(queueKey('active')).zcount(queueKey('delayed'), '-inf', now);
   }
   const counts = (await unwrapReplies(look.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));

@@ -67,13 +67,13 @@ export async function addThaw(queue: JobQueue<typeof THAWS_QUEUE>, thaw: ThawJob
   const before = await jobWithState(queue, jobId);
   if (before === undefined || isFinished(before.state)) return addUniqueJob(queue, jobId, thaw);
   const { job } = before;
-  if (!isFaster(thaw, job.data)) return false;
+  if (!hasFasterTier(thaw, job.data)) return false;
   await orRedisError(job.updateData(thaw));
   // Run the delayed job now. This fails harmlessly if the job is already active.
   await orRedisError(job.promote().catch(() => undefined));
   return true;
 }
 
-function isFaster(one: ThawJob, other: ThawJob): boolean {
+function hasFasterTier(one: ThawJob, other: ThawJob): boolean {
   return THAW_TIERS.indexOf(one.tier) < THAW_TIERS.indexOf(other.tier);
 }

@@ -63,23 +63,23 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const { tls, url } = options;
   const isTls = parseRedisUrl(url).protocol === 'rediss:' || tls !== undefined;
   const master = trackMaster(isTls ? (typeof tls === 'function' ? tls : () => tls ?? {}) : undefined);
-  const open = (fast: boolean): Redis => {
+  const openClient = (fast: boolean): Redis => {
     const { mostMs, ...kind } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
-    const retryStrategy = (times: number): number => backOff(master.tries(times), mostMs);
+    const retryStrategy = (times: number): number => reconnectDelayMs(master.tries(times), mostMs);
     const settings = { ...COMMON, ...master.options, ...kind, retryStrategy, connectionName: options.name };
     return reportErrors(
       new MasterRedis(url, { ...settings, ...(isTls ? { tls: {} } : {}) }),
       options.onError,
     );
   };
-  const client = open(failFast);
+  const client = openClient(failFast);
   return {
     client,
     prefix: bracedPrefix(options.prefix),
     failFast,
     source: options.source,
     address: describeRedis(options.url),
-    duplicateForBlocking: () => open(false),
+    duplicateForBlocking: () => openClient(false),
     close: () => closeClient(client),
   };
 }
@@ -104,7 +104,7 @@ const WAIT_FOR_REDIS = { maxRetriesPerRequest: null, mostMs: 2000 } as const;
 const FAIL_FAST = { maxRetriesPerRequest: 1, commandTimeout: FAST_COMMAND_MS, mostMs: 500 } as const;
 
 /** Exponential back-off in milliseconds, with jitter so that workers do not all reconnect at once. */
-function backOff(times: number, limit: number): number {
+function reconnectDelayMs(times: number, limit: number): number {
   return Math.round(Math.min(limit, 50 * 2 ** (times - 1)) * (0.5 + Math.random()));
 }
 

@@ -56,7 +56,7 @@ export function trackMaster(tls: (() => RedisTls) | undefined): Master {
       last = to;
       this.#emitError = emitError;
       this.connecting = true;
-      const stream = open({ ...to, family }, host, tls && (() => ({ ...this.#options.tls, ...tls() })));
+      const stream = openSocket({ ...to, family }, host, tls && (() => ({ ...this.#options.tls, ...tls() })));
       this.stream = stream;
       if (stream.errored !== null) this.firstError = stream.errored;
       stream.once('error', (error) => (this.firstError = error));
@@ -80,7 +80,7 @@ export function trackMaster(tls: (() => RedisTls) | undefined): Master {
   }
 
   /** @returns whether the rejected command can succeed on another server, or on this one later */
-  function isRefusal(message: string): boolean {
+  function isRedirectOrReadOnly(message: string): boolean {
     const [, host, port] = /^MOVED \d+ (.*):(\d+)$/.exec(message) ?? [];
     // Errors from Lua scripts have READONLY in the middle of the message.
     if (port === undefined) return /^(CLUSTERDOWN|TRYAGAIN) |(^|[ -])READONLY /.test(message);
@@ -93,7 +93,7 @@ export function trackMaster(tls: (() => RedisTls) | undefined): Master {
     options: {
       Connector: MasterConnector,
       reconnectOnError: ({ message }) => {
-        if (!isRefusal(message)) return false;
+        if (!isRedirectOrReadOnly(message)) return false;
         isRefused = true;
         // For ioredis, 2 means: reconnect and resend the command.
         return 2;
@@ -120,7 +120,7 @@ export function isReadOnly(field: (name: string) => string | undefined): boolean
 /**
  * @param given the configured host name, against which the certificate is checked if `to` is an IP address
  */
-function open(
+function openSocket(
   to: Address & { readonly family: number | undefined },
   given: string,
   tls: (() => RedisTls) | undefined,

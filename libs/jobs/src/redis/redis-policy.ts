@@ -22,16 +22,16 @@ const OLDEST = [6, 2] as const;
  * persistence, so a missing append-only file is only a warning if `CONFIG` is unavailable.
  */
 export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptions = {}): Promise<void> {
-  const facts = await readFacts(client);
+  const facts = await readServerSettings(client);
   const unknown: string[] = [];
   if (facts.isReadOnly) throw toRedisError(new Error('READONLY It is a replica.'))!;
   if (facts.version === undefined) unknown.push('its version');
-  else if (isOlder(facts.version)) throw tooOldError(facts.version);
+  else if (isVersionTooOld(facts.version)) throw tooOldError(facts.version);
   if (facts.policy === undefined) unknown.push('maxmemory-policy');
   else if (facts.policy !== 'noeviction') throw evictionError(facts.policy);
   if (facts.appendOnly === undefined) unknown.push('appendonly');
   else if (!facts.appendOnly && options.allowNoPersistence !== true) {
-    if (await isSettable(client, 'appendonly')) throw notPersistentError();
+    if (await isConfigAccessible(client, 'appendonly')) throw notPersistentError();
     options.onWarning?.(
       'Redis has no append-only file and does not allow CONFIG, which is typical of managed services. ' +
         'Enable the persistence feature of the service. Otherwise a restart or failover can lose running backups and the job history.',
@@ -61,23 +61,23 @@ interface RedisFacts {
   readonly memory: number | undefined;
 }
 
-async function readFacts(client: Redis): Promise<RedisFacts> {
+async function readServerSettings(client: Redis): Promise<RedisFacts> {
   const info = await readInfo(client);
-  const field = (name: string): string | undefined =>
+  const readInfoField = (name: string): string | undefined =>
     new RegExp(`^${name}:(.*)\\r?$`, 'm').exec(info)?.[1]?.trim();
-  const aof = field('aof_enabled');
-  const memory = field('maxmemory');
+  const aof = readInfoField('aof_enabled');
+  const memory = readInfoField('maxmemory');
   return {
-    isReadOnly: isReadOnly(field),
-    version: field('redis_version'),
-    policy: field('maxmemory_policy'),
+    isReadOnly: isReadOnly(readInfoField),
+    version: readInfoField('redis_version'),
+    policy: readInfoField('maxmemory_policy'),
     appendOnly: aof === undefined ? undefined : aof === '1',
     memory: memory === undefined ? undefined : Number(memory),
   };
 }
 
 /** Whether the setting is accessible through `CONFIG`. */
-async function isSettable(client: Redis, name: string): Promise<boolean> {
+async function isConfigAccessible(client: Redis, name: string): Promise<boolean> {
   try {
     return (await client.config('GET', name)).length > 0;
   } catch (error) {
@@ -99,7 +99,7 @@ async function readInfo(client: Redis): Promise<string> {
   }
 }
 
-function isOlder(version: string): boolean {
+function isVersionTooOld(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major < OLDEST[0] || (major === OLDEST[0] && minor < OLDEST[1]);
 }

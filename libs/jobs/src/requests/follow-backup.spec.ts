@@ -17,7 +17,7 @@ const outcome = (id: string, proof: 'proven' | 'unproven' | 'mismatch') =>
   outcomeEvents(id, { ...RESULT, proof });
 
 function feed(tracker: RequestTracker, events: CloudEvent[]): string[] {
-  return events.flatMap((event) => tracker.take(event)).map(({ type }) => type);
+  return events.flatMap((event) => tracker.processEvent(event)).map(({ type }) => type);
 }
 
 describe('RequestTracker', () => {

@@ -10,7 +10,7 @@ import {
   lookUpBackup,
   lookUpRequest,
   type RequestOutcome,
-  unknownRequest,
+  unknownRequestError,
 } from './request-state.ts';
 
 export interface FollowBackupOptions {
@@ -52,15 +52,15 @@ export async function* followBackup(
   options: FollowBackupOptions = {},
 ): AsyncGenerator<CloudEvent, void, undefined> {
   const { signal = new AbortController().signal, progress = false } = options;
-  if (!uuid.safeParse(request).success) throw unknownRequest(request);
-  const poll = (): Promise<RequestOutcome | undefined> =>
+  if (!uuid.safeParse(request).success) throw unknownRequestError(request);
+  const pollRequestState = (): Promise<RequestOutcome | undefined> =>
     undefinedOnAbort(
       signal,
       retryUntilAborted(signal, () => lookUpRequest(redis, request)),
     );
-  const first = await poll();
+  const first = await pollRequestState();
   if (first === undefined) return;
-  if (first.is === 'unknown') throw unknownRequest(request);
+  if (first.is === 'unknown') throw unknownRequestError(request);
   if (first.is === 'stuck') throw failureToError(first.failure);
 
   const tracker = new RequestTracker(request);
@@ -72,13 +72,13 @@ export async function* followBackup(
     for (const entry of entries) {
       if (!matchesFilter(entry, { types })) continue;
       const read = readEntry(entry);
-      if ('event' in read) yield* tracker.take(read.event);
+      if ('event' in read) yield* tracker.processEvent(read.event);
       if (tracker.ended) return;
     }
     // Read the stream to its end before polling, because its events have more detail.
     if (entries.length === BATCH_SIZE || (entries.length > 0 && Date.now() < nextPollAt)) continue;
     nextPollAt = Date.now() + POLL_INTERVAL_MS;
-    const outcome = await poll();
+    const outcome = await pollRequestState();
     if (outcome === undefined) return;
     yield* await eventsFromState(outcome);
     if (isEnded(tracker)) return;
@@ -89,11 +89,11 @@ export async function* followBackup(
       case 'waiting':
         return [];
       case 'unknown':
-        throw unknownRequest(request);
+        throw unknownRequestError(request);
       case 'stuck':
         throw failureToError(outcome.failure);
       case 'refused':
-        return outcome.events.flatMap((event) => tracker.take(event));
+        return outcome.events.flatMap((event) => tracker.processEvent(event));
       case 'accepted':
         return [
           ...tracker.setBackup(outcome.backup),
@@ -109,10 +109,10 @@ export async function* followBackup(
     const outcome = await undefinedOnAbort(signal, work);
     // The dispatcher may record a request as accepted just before it adds the job, so tolerate one miss.
     missing = outcome === 'unknown' ? missing + 1 : 0;
-    if (missing > 1) throw unknownRequest(request);
+    if (missing > 1) throw unknownRequestError(request);
     if (outcome === undefined || outcome === 'running' || outcome === 'unknown') return [];
     if (Date.now() - outcome.endedAt < LATE_MS) return [];
-    return outcome.events.flatMap((event) => tracker.take(event));
+    return outcome.events.flatMap((event) => tracker.processEvent(event));
   }
 }
 
@@ -154,14 +154,14 @@ export class RequestTracker {
     this.#backup = backup;
     const kept = this.#kept;
     this.#kept = [];
-    return kept.flatMap((event) => this.take(event));
+    return kept.flatMap((event) => this.processEvent(event));
   }
 
   /**
    * Processes one event and returns the events that are now known to belong to the request. Each is returned
    * once.
    */
-  take(event: CloudEvent): CloudEvent[] {
+  processEvent(event: CloudEvent): CloudEvent[] {
     if (this.#ended) return [];
     if (isEventOfType(event, 'request.refused'))
       return event.data.request === this.#request ? this.#accept(event) : [];

@@ -39,7 +39,7 @@ export async function requestBackup(
   const data = { version: 1, request, cluster, trigger: 'queue', labels, requestedBy } as const;
   const queue = isRequestsQueue(redis) ? redis : openQueue(redis, REQUESTS_QUEUE);
   try {
-    await awaitAdded(
+    await waitUntilQueued(
       orRedisError(queue.add('request', { ...data, labels: labels && { ...labels } }, { jobId: request })),
       request,
     );
@@ -54,7 +54,7 @@ function isRequestsQueue(redis: RedisHandle | RequestsQueue): redis is RequestsQ
   return redis instanceof Queue;
 }
 
-async function awaitAdded(added: Promise<unknown>, request: string): Promise<void> {
+async function waitUntilQueued(added: Promise<unknown>, request: string): Promise<void> {
   try {
     await withTimeout(added, REQUEST_TIMEOUT_MS, () => unconfirmedRequestError(request));
   } catch (error) {

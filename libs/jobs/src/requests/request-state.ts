@@ -177,8 +177,8 @@ interface RawJob extends Pick<Job, 'id' | 'queueQualifiedName' | 'failedReason' 
  */
 async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise<RawJob | undefined> {
   const queueQualifiedName = qualifiedQueue(redis, name);
-  const key = (part: string): string => `${queueQualifiedName}:${part}`;
-  const look = redis.client.multi().zscore(key('completed'), id).zscore(key('failed'), id).hgetall(key(id));
+  const queueKey = (part: string): string => `${queueQualifiedName}:${part}`;
+  const look = redis.client.multi().zscore(queueKey('completed'), id).zscore(queueKey('failed'), id).hgetall(queueKey(id));
   const [completed, failed, fields] = (await unwrapReplies(look.exec())) as [
     string | null,
     string | null,
@@ -197,7 +197,7 @@ async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise
   };
 }
 
-export function unknownRequest(request: string): JobsError {
+export function unknownRequestError(request: string): JobsError {
   return new JobsError('request.unknown', `The request ${request} is unknown.`, {
     advice:
       'Check the id. Requests expire after seven days or 10,000 later backups. List the snapshots to see what is in the store.',

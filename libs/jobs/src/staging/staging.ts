@@ -90,7 +90,7 @@ export class Staging {
 
   /** Makes this the current attempt of the backup and frees the data of the previous one. */
   async beginAttempt(backup: string, attempt: string, store: string): Promise<void> {
-    await this.#run(BEGIN, backup, attempt, store, this.limits.expiryMs);
+    await this.#runScript(BEGIN, backup, attempt, store, this.limits.expiryMs);
   }
 
   async isCurrent({ backup, attempt }: AttemptRef): Promise<boolean> {
@@ -99,12 +99,12 @@ export class Staging {
 
   /** Frees the chunks, the draft and the results of an attempt. */
   async endAttempt(backup: string, attempt: string): Promise<void> {
-    await this.#run(END, backup, attempt);
+    await this.#runScript(END, backup, attempt);
   }
 
   /** Frees everything that a finished backup has staged, in any attempt. */
   async endBackup(backup: string): Promise<void> {
-    await this.#run(END_BACKUP, backup);
+    await this.#runScript(END_BACKUP, backup);
   }
 
   /**
@@ -112,17 +112,17 @@ export class Staging {
    * Anything left behind by a failure expires within a minute.
    */
   async reserveAndPut(ref: ChunkRef, store: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void> {
-    await this.#put(ref, String(ref.sequence), store, bytes, signal);
+    await this.#reserveAndWrite(ref, String(ref.sequence), store, bytes, signal);
   }
 
   /** Returns the state of a chunk. A retried job checks this first to skip steps that are already done. */
   async stateOf(ref: ChunkRef): Promise<ChunkState> {
-    return parseChunkState(await this.#run(STATE, ref.backup, ref.attempt, ref.sequence));
+    return parseChunkState(await this.#runScript(STATE, ref.backup, ref.attempt, ref.sequence));
   }
 
   /** Returns the chunk as it was staged, or `undefined` if it is missing. `stateOf` explains why. */
   async getPlain(ref: ChunkRef): Promise<Buffer | undefined> {
-    return await this.#get(leaseName(ref, String(ref.sequence)));
+    return await this.#readData(leaseName(ref, String(ref.sequence)));
   }
 
   /**
@@ -133,9 +133,9 @@ export class Staging {
    */
   async replaceBySealed(ref: ChunkRef, bytes: Uint8Array, digest: string, mac: string): Promise<StoredChunk> {
     const lease = leaseName(ref, String(ref.sequence));
-    await this.#set(`${lease}:${digest}`, bytes);
+    await this.#writeData(`${lease}:${digest}`, bytes);
     const state = parseChunkState(
-      await this.#run(
+      await this.#runScript(
         SEALED,
         ref.backup,
         ref.attempt,
@@ -153,7 +153,7 @@ export class Staging {
 
   /** Returns the encrypted store object, or `undefined` if it is missing. `stateOf` explains why. */
   async getSealed(ref: ChunkRef, digest: string): Promise<Buffer | undefined> {
-    return await this.#get(`${leaseName(ref, String(ref.sequence))}:${digest}`);
+    return await this.#readData(`${leaseName(ref, String(ref.sequence))}:${digest}`);
   }
 
   /**
@@ -162,7 +162,7 @@ export class Staging {
    */
   async stored(ref: ChunkRef, { digest, size }: StoredChunk): Promise<boolean> {
     const { expiryMs } = this.limits;
-    return (await this.#run(STORED, ref.backup, ref.attempt, ref.sequence, digest, size, expiryMs)) === 1;
+    return (await this.#runScript(STORED, ref.backup, ref.attempt, ref.sequence, digest, size, expiryMs)) === 1;
   }
 
   /** Returns the stored chunks of an attempt by sequence number. */
@@ -208,15 +208,15 @@ export class Staging {
         },
       );
     }
-    await this.#put(ref, DRAFT, store, bytes, signal);
+    await this.#reserveAndWrite(ref, DRAFT, store, bytes, signal);
   }
 
   async getDraft(ref: AttemptRef): Promise<Buffer | undefined> {
-    return await this.#get(leaseName(ref, DRAFT));
+    return await this.#readData(leaseName(ref, DRAFT));
   }
 
   async usage(): Promise<StagingUsage> {
-    const fields = (await this.#run(USAGE)) as string[];
+    const fields = (await this.#runScript(USAGE)) as string[];
     const byStore: Record<string, number> = {};
     const byBackup: Record<string, number> = {};
     let total = 0;
@@ -232,7 +232,7 @@ export class Staging {
 
   /** Releases expired leases and recomputes the usage counters. Call it about once a minute. */
   async sweep(): Promise<{ ended: number }> {
-    return { ended: (await this.#run(SWEEP)) as number };
+    return { ended: (await this.#runScript(SWEEP)) as number };
   }
 
   /** Closes the data connection. The Redis handle passed to the constructor stays open. */
@@ -241,7 +241,7 @@ export class Staging {
     this.#bulk = undefined;
   }
 
-  async #put(
+  async #reserveAndWrite(
     ref: AttemptRef,
     name: string,
     store: string,
@@ -251,7 +251,7 @@ export class Staging {
     const { perBackupBytes, perStoreBytes, totalBytes, expiryMs } = this.limits;
     const lease = leaseName(ref, name);
     const reserve = async (): Promise<boolean> => {
-      const answer = await this.#run(
+      const answer = await this.#runScript(
         RESERVE,
         ...[ref.backup, ref.attempt, name, store, bytes.length],
         ...[perBackupBytes, perStoreBytes, totalBytes, RESERVED_MS, expiryMs, WAITER_TIMEOUT_MS],
@@ -259,22 +259,22 @@ export class Staging {
       if (answer === 'superseded') throw supersededError(ref);
       if (answer === 'known') return true;
       if (answer === 'wait') return false;
-      await this.#set(lease, bytes);
-      const arrived = await this.#run(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
+      await this.#writeData(lease, bytes);
+      const arrived = await this.#runScript(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
       if (arrived === 'superseded') throw supersededError(ref);
       return arrived === 'ok';
     };
-    const leave = (): Promise<unknown> => this.#run(LEAVE, lease, store);
+    const leave = (): Promise<unknown> => this.#runScript(LEAVE, lease, store);
     await waitForSpace(reserve, leave, signal, expiryMs);
   }
 
   /** Writes data with a short expiry. The script that records the data extends the expiry. */
-  async #set(name: string, bytes: Uint8Array): Promise<void> {
+  async #writeData(name: string, bytes: Uint8Array): Promise<void> {
     const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     await orRedisError(this.#bulkClient().set(this.#key('data', name), value, 'PX', RESERVED_MS));
   }
 
-  async #get(name: string): Promise<Buffer | undefined> {
+  async #readData(name: string): Promise<Buffer | undefined> {
     return (await orRedisError(this.#bulkClient().getBuffer(this.#key('data', name)))) ?? undefined;
   }
 
@@ -291,7 +291,7 @@ export class Staging {
     return `${this.#base}:${rest.join(':')}`;
   }
 
-  async #run(script: RedisScript, ...args: readonly (string | number)[]): Promise<unknown> {
+  async #runScript(script: RedisScript, ...args: readonly (string | number)[]): Promise<unknown> {
     return await runScript(this.#redis.client, script, this.#base, args);
   }
 }

@@ -76,7 +76,7 @@ export interface LastRuns {
 
 export async function lastRuns({ client, prefix }: RedisHandle, store: string): Promise<LastRuns> {
   const fields = new Map(Object.entries(await orRedisError(client.hgetall(keys.kept(prefix, store)))));
-  const read = <Kind extends keyof typeof schemas>(kind: Kind, field: string = kind) => {
+  const parseRun = <Kind extends keyof typeof schemas>(kind: Kind, field: string = kind) => {
     const text = fields.get(field);
     // Ignore values that another version wrote in a different format.
     return text === undefined
@@ -85,25 +85,25 @@ export async function lastRuns({ client, prefix }: RedisHandle, store: string): 
   };
   const drills = [...fields.keys()].flatMap((field): [string, DrillRun][] => {
     const [, folder] = /^drill ([0-9a-f]{32})$/.exec(field) ?? [];
-    const drill = folder === undefined ? undefined : read('drill', field);
+    const drill = folder === undefined ? undefined : parseRun('drill', field);
     return drill === undefined ? [] : [[folder!, drill]];
   });
-  const byCluster = <Kind extends 'backup' | 'followed' | 'deletion'>(kind: Kind) =>
+  const collectByCluster = <Kind extends 'backup' | 'followed' | 'deletion'>(kind: Kind) =>
     new Map(
       [...fields.keys()].flatMap((field) => {
-        const found = field.startsWith(`${kind} `) ? read(kind, field) : undefined;
+        const found = field.startsWith(`${kind} `) ? parseRun(kind, field) : undefined;
         return found === undefined ? [] : [[found.cluster, found] as const];
       }),
     );
-  const failed = { prune: read('failed', 'prune failed'), check: read('failed', 'check failed') };
+  const failed = { prune: parseRun('failed', 'prune failed'), check: parseRun('failed', 'check failed') };
   return {
-    prune: read('prune'),
-    check: read('check'),
+    prune: parseRun('prune'),
+    check: parseRun('check'),
     failed,
     drills: new Map(drills),
-    failedBackups: byCluster('backup'),
-    followed: byCluster('followed'),
-    massDeletions: byCluster('deletion'),
+    failedBackups: collectByCluster('backup'),
+    followed: collectByCluster('followed'),
+    massDeletions: collectByCluster('deletion'),
   };
 }
 

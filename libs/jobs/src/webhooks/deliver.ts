@@ -84,7 +84,7 @@ export async function postToWebhook(
   options.signal?.throwIfAborted();
 
   const start = performance.now();
-  const answer = await post(webhook, url, {
+  const answer = await postAndClassifyErrors(webhook, url, {
     body,
     headers: {
       'user-agent': 'etcd-kloset',
@@ -118,7 +118,7 @@ function parseWebhookUrl(webhook: WebhookTarget): URL {
   return url;
 }
 
-async function post(
+async function postAndClassifyErrors(
   webhook: WebhookTarget,
   url: URL,
   options: Parameters<typeof postOnce>[1],

@@ -46,20 +46,20 @@ export function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> 
   // Use new agents, because environment variables can route the global agents through a proxy.
   const request =
     url.protocol === 'https:'
-      ? https.request(url, { ...common, agent: new https.Agent(), ca: pem(ca), rejectUnauthorized: true })
+      ? https.request(url, { ...common, agent: new https.Agent(), ca: toPemOption(ca), rejectUnauthorized: true })
       : http.request(url, { ...common, agent: new http.Agent() });
 
   return new Promise((resolve, reject) => {
-    const limit = (ms: number, what: string) =>
+    const startTimeout = (ms: number, what: string) =>
       setTimeout(() => request.destroy(timeoutError(url, what, ms)), ms);
-    const connecting = limit(limits.connectMs, 'connect');
-    const answering = limit(limits.answerMs ?? limits.wholeMs, 'answer');
-    const whole = limit(limits.wholeMs, 'finish');
-    const done = (): void => [connecting, answering, whole].forEach((timer) => clearTimeout(timer));
+    const connecting = startTimeout(limits.connectMs, 'connect');
+    const answering = startTimeout(limits.answerMs ?? limits.wholeMs, 'answer');
+    const whole = startTimeout(limits.wholeMs, 'finish');
+    const clearTimers = (): void => [connecting, answering, whole].forEach((timer) => clearTimeout(timer));
 
     let known: PostedAnswer | undefined;
     request.once('socket', (socket) => onceConnected(socket, () => clearTimeout(connecting)));
-    request.once('close', done);
+    request.once('close', clearTimers);
     request.on('error', (error) => {
       // Once the status is known, errors while reading the body do not matter.
       if (known !== undefined) resolve(known);
@@ -86,7 +86,7 @@ function onceConnected(socket: Socket, connected: () => void): void {
   socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', connected);
 }
 
-function pem(bytes: string | Uint8Array | undefined): string | Buffer | undefined {
+function toPemOption(bytes: string | Uint8Array | undefined): string | Buffer | undefined {
   return bytes instanceof Uint8Array ? Buffer.from(bytes) : bytes;
 }
 

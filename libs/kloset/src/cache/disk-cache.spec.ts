@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { snapshotName, tableName } from '../format/names.ts';
-import { diskCache, type ObjectCache } from './disk-cache.ts';
+import { createDiskCache, type ObjectCache } from './disk-cache.ts';
 
 const store = 'a'.repeat(32);
 const cluster = 'c'.repeat(32);
@@ -33,7 +33,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 const open = (maxBytes?: number, of = store): ObjectCache =>
-  diskCache(of, {
+  createDiskCache(of, {
     folder: path.join(folder, 'cache'),
     maxBytes,
     warn: (sentence) => warnings.push(sentence),

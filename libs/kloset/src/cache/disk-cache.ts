@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { chownFile, makeFolderForOwner } from '@etcd-kloset/storage';
-import { type ObjectKind, parseName } from '../format/names.ts';
+import { type ObjectKind, parseObjectName } from '../format/names.ts';
 
 /**
  * A local cache for the immutable objects of one store. A cached object may no longer exist in the store, and
@@ -36,11 +36,11 @@ const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
 const PARTIAL_OBJECTS = /\/(key-sections|followed-heads)\//;
 
 function isCacheable(name: string): boolean {
-  return isAggregate(name) || PARTIAL_OBJECTS.test(name) || CACHED_KINDS.has(parseName(name).kind);
+  return isAggregateEntry(name) || PARTIAL_OBJECTS.test(name) || CACHED_KINDS.has(parseObjectName(name).kind);
 }
 
 /** Entries that replace many reads with one. They are worth caching even for a local store. */
-function isAggregate(name: string): boolean {
+function isAggregateEntry(name: string): boolean {
   return name.endsWith('/summaries') || name.includes('/key-lists/');
 }
 
@@ -69,11 +69,11 @@ const LARGEST_SHARE = 1 / 4;
  *
  * @param store the store's id, which keeps the entries of different stores apart
  */
-export function diskCache(
+export function createDiskCache(
   store: string,
   { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore = false, warn }: DiskCacheOptions,
 ): ObjectCache {
-  const shouldCache = isBesideStore ? isAggregate : isCacheable;
+  const shouldCache = isBesideStore ? isAggregateEntry : isCacheable;
   let isBroken = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
   let total: number | undefined;

@@ -45,21 +45,21 @@ export async function deriveTimelines(
   const rows = new RowComparison(cluster, signal);
   const drafts: TimelineDraft[] = [];
   const histories = new Map<string | undefined, History>();
-  const history = (etcdCluster: string | undefined): History => {
+  const getOrCreateHistory = (etcdCluster: string | undefined): History => {
     if (!histories.has(etcdCluster))
       histories.set(etcdCluster, { current: undefined, runs: [], waiting: [] });
     return histories.get(etcdCluster)!;
   };
-  const runs = linkRuns(segments);
-  const placeRunsBefore = async (timeMs: number, upcoming: readonly SnapshotSummary[]): Promise<void> => {
+  const runs = linkConsecutiveSegments(segments);
+  const assignRunsBefore = async (timeMs: number, upcoming: readonly SnapshotSummary[]): Promise<void> => {
     while (runs.length > 0 && runs[0]![0]!.receivedMs <= timeMs) {
       const run = runs.shift()!;
-      await placeRun(run, history(run[0]!.etcdCluster), upcoming, rows);
+      await assignRunToTimeline(run, getOrCreateHistory(run[0]!.etcdCluster), upcoming, rows);
     }
   };
   for (const [index, snapshot] of snapshots.entries()) {
-    if (runs.length > 0) await placeRunsBefore(Date.parse(snapshot.time), snapshots.slice(index));
-    const own = history(snapshot.etcd.clusterId);
+    if (runs.length > 0) await assignRunsBefore(Date.parse(snapshot.time), snapshots.slice(index));
+    const own = getOrCreateHistory(snapshot.etcd.clusterId);
     let draft = await findTimeline(snapshot, own, drafts, rows);
     if (draft === undefined)
       drafts.push(
@@ -71,13 +71,13 @@ export async function deriveTimelines(
     draft.snapshots.push(snapshot);
     for (const run of own.waiting.splice(0)) if (!(await rows.isUndone(run, snapshot))) own.runs.push(run);
   }
-  await placeRunsBefore(Infinity, []);
+  await assignRunsBefore(Infinity, []);
   for (const each of histories.values()) endTimeline(each, Infinity);
   return drafts;
 }
 
 /** Links segments into runs, ordered by the time of their first segment. A retraction is a run of its own. */
-function linkRuns(segments: readonly SegmentOutline[]): Run[] {
+function linkConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   const runs: Run[] = [];
   const byEnd = new Map<string, Run>();
   for (const segment of segments) {
@@ -106,7 +106,7 @@ function linkRuns(segments: readonly SegmentOutline[]): Run[] {
  * Adds a run of consecutive segments to the current timeline. If the run may belong to a later snapshot, such as the first
  * one after a rollback, it goes to `history.waiting` instead.
  */
-async function placeRun(
+async function assignRunToTimeline(
   run: Run,
   history: History,
   upcoming: readonly SnapshotSummary[],
@@ -121,7 +121,7 @@ async function placeRun(
     ({ to, receivedMs }) =>
       to > first.to && receivedMs < first.receivedMs - SKEW_MS && first.writeTimes !== '',
   );
-  if (hasFallen || (await rows.startDiffers(first, base))) {
+  if (hasFallen || (await rows.startsFromDifferentRow(first, base))) {
     endTimeline(history, first.receivedMs);
     return void history.waiting.push(run);
   }
@@ -194,7 +194,7 @@ class RowComparison {
   }
 
   /** Whether a segment starts from a different row than the snapshot has at that revision. */
-  async startDiffers({ after, before }: SegmentOutline, snapshot: SnapshotSummary): Promise<boolean> {
+  async startsFromDifferentRow({ after, before }: SegmentOutline, snapshot: SnapshotSummary): Promise<boolean> {
     const found = before === undefined ? undefined : await this.#read(snapshot, after);
     return found !== undefined && found.crc !== before;
   }

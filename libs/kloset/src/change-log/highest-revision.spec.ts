@@ -1,6 +1,6 @@
-import { newId, snapshotName } from '../format/names.ts';
+import { newTimestampedId, snapshotName } from '../format/names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { rawRows, someRows } from '../check/testing/plain-rows.ts';
+import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster.ts';
@@ -20,7 +20,7 @@ beforeEach(async () => {
 afterEach(() => test.remove());
 
 async function putSnapshot(revision: number, clusterId = 'a1'): Promise<string> {
-  const id = newId(nextTime());
+  const id = newTimestampedId(nextTime());
   const summary = sampleSummary({ id, revision, etcd: { ...sampleSummary().etcd, clusterId } });
   const map = { rowChunks: [], tables: [], bucketChunks: [] };
   await test.storage.put(
@@ -34,7 +34,7 @@ async function addSegment(to: number, etcdCluster = 'a1'): Promise<void> {
   await putSegment(
     cluster,
     { etcdCluster, after: to - 1, to, times: [] },
-    rawRows(someRows(to, 1)),
+    encodeRawRows(sampleRows(to, 1)),
     nextTime(),
   );
 }
@@ -59,7 +59,7 @@ describe('the highest stored revision', () => {
 
   it('skips corrupt records, implausible revisions and the excluded etcd cluster', async () => {
     await putSnapshot(20);
-    await test.storage.put(snapshotName(cluster.id, newId(nextTime())), [Buffer.from('corrupt')]);
+    await test.storage.put(snapshotName(cluster.id, newTimestampedId(nextTime())), [Buffer.from('corrupt')]);
     await putSnapshot(Number.MAX_SAFE_INTEGER);
     await putSnapshot(800, 'b2');
     await addSegment(801, 'b2');

@@ -5,9 +5,9 @@ import fc from 'fast-check';
 import { openStorage } from '@etcd-kloset/storage';
 import { newStore } from '../testing/new-store.ts';
 import { damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
-import { newId } from '../format/names.ts';
+import { newTimestampedId } from '../format/names.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster.ts';
-import { joinSegments, openJoined, readJoined } from './joined-segments.ts';
+import { joinSegments, verifyAndListJoined, listJoinedSegments } from './joined-segments.ts';
 
 const BEGIN = Date.parse('2026-06-01T00:00:00Z');
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -27,7 +27,7 @@ const stretches = fc
   .map((all) =>
     all.map((each, at) => ({
       ...each,
-      id: newId(new Date(BEGIN + at * 1000)),
+      id: newTimestampedId(new Date(BEGIN + at * 1000)),
       arrived: new Date(BEGIN + each.arrived),
     })),
   );
@@ -49,7 +49,7 @@ describe('a merged object', () => {
       fc.property(stretches, (all) => {
         const { id, parts } = joinSegments(cluster, all);
         const object = Buffer.concat(parts);
-        const found = openJoined(cluster, id, object).segments;
+        const found = verifyAndListJoined(cluster, id, object).segments;
         expect(
           found.map(({ offset, size, head, ...each }) => ({
             ...each,
@@ -67,13 +67,13 @@ describe('a merged object', () => {
         const { id, parts } = joinSegments(cluster, all);
         const beginning = Buffer.concat(parts.slice(0, 2));
         const other = damage(beginning);
-        const read = readOrRefuse(() => openJoined(cluster, id, other));
-        readOrRefuse(() => readJoined(other, 'x'));
+        const read = readOrRefuse(() => verifyAndListJoined(cluster, id, other));
+        readOrRefuse(() => listJoinedSegments(other, 'x'));
         // The bytes after the signature are not checked here.
         const isSame = Buffer.compare(beginning, other.subarray(0, beginning.length)) === 0;
         expect(read instanceof Error).toBe(!isSame);
         const renamed = id.replace(/.{8}-joined$/, '00000000-joined');
-        expect(readOrRefuse(() => openJoined(cluster, renamed, beginning))).toMatchObject({
+        expect(readOrRefuse(() => verifyAndListJoined(cluster, renamed, beginning))).toMatchObject({
           code: 'seal.not-the-keeper',
         });
       }),

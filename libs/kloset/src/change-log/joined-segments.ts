@@ -3,13 +3,13 @@ import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/bytes.ts';
 import { changeLogObjectName, joinedId } from '../format/names.ts';
-import { parseAs } from '../format/parse-json.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
-import { pack, unpack } from '../objects/metadata-object.ts';
+import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
 
@@ -76,7 +76,7 @@ export function joinSegments(
     ...{ id, arrived: arrived.toISOString(), epoch },
     ...{ head: head.length, chunk: chunk.length },
   }));
-  const directory = pack([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
+  const directory = compressWithSize([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
   const heads = Buffer.concat(segments.map(({ head }) => head));
   const sizes = Buffer.alloc(8);
   sizes.writeUInt32LE(directory.length);
@@ -87,7 +87,7 @@ export function joinSegments(
     signatureContext(ring, cluster, id, ring.epoch),
     signed,
   );
-  return { id, parts: withTrailer([signed, signature, ...segments.map(({ chunk }) => chunk)]) };
+  return { id, parts: appendChecksumTrailer([signed, signature, ...segments.map(({ chunk }) => chunk)]) };
 }
 
 /**
@@ -97,20 +97,20 @@ export function joinSegments(
  * @param beginning the object's first bytes, including all headers
  * @throws `object.malformed`, `store.newer-format`
  */
-export function readJoined(beginning: Uint8Array, name: string): readonly Placed[] {
+export function listJoinedSegments(beginning: Uint8Array, name: string): readonly Placed[] {
   decodeHeader('KLJ', beginning, name);
   const reader = new ByteReader(beginning.subarray(HEADER_BYTES), name);
   const [directoryBytes, headsBytes] = [reader.u32(), reader.u32()];
-  const directory = unpack(reader.raw(directoryBytes), name);
+  const directory = decompressWithSize(reader.raw(directoryBytes), name);
   const heads = new ByteReader(reader.raw(headsBytes), name);
   let offset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
-  const entries = parseAs(schema, directory, name).stretches;
+  const entries = parseJsonWithSchema(schema, directory, name).stretches;
   const segments = entries.map(({ id, arrived, epoch, head, chunk: size }): Placed => {
     const placed = { id, arrived: new Date(arrived), epoch, head: heads.raw(head), offset, size };
     offset += size;
     return placed;
   });
-  heads.end();
+  heads.requireEnd();
   return segments;
 }
 
@@ -119,13 +119,13 @@ export function readJoined(beginning: Uint8Array, name: string): readonly Placed
  *
  * @throws `object.malformed`, `store.newer-format`, `seal.not-the-keeper`, `key.epoch`
  */
-export function openJoined(
+export function verifyAndListJoined(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   id: string,
   beginning: Uint8Array,
 ): { readonly epoch: number; readonly segments: readonly Placed[] } {
   const name = changeLogObjectName(cluster, id);
-  const segments = readJoined(beginning, name);
+  const segments = listJoinedSegments(beginning, name);
   const epoch = decodeHeader('KLJ', beginning, name);
   const end = findHeadersEnd(beginning, name);
   verifySignature(
@@ -143,12 +143,12 @@ export function openJoined(
  *
  * @throws also `key.ended`
  */
-export function openJoinedUnlessRevoked(
+export function verifyAndListUnlessRevoked(
   cluster: Pick<Cluster, 'ring' | 'id'>,
   { id, modified }: { readonly id: string; readonly modified: Date },
   beginning: Uint8Array,
 ): readonly Placed[] {
-  const { epoch, segments } = openJoined(cluster, id, beginning);
+  const { epoch, segments } = verifyAndListJoined(cluster, id, beginning);
   if (!arrivedAfterEpochEnd(cluster.ring, epoch, modified, 0)) return segments;
   const object = changeLogObjectName(cluster.id, id);
   throw new KlosetStoreError(

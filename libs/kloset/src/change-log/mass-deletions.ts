@@ -87,27 +87,27 @@ export function findMassDeletions(
   const byMinute = Map.groupBy(collectActivity(segments), ({ minute }) => minute);
   const minutes = [...byMinute.keys()].sort((a, b) => a - b);
   const counts = new Map(minutes.map((minute) => [minute, countDeleted(byMinute.get(minute)!)]));
-  const count = (minute: number): number => counts.get(minute) ?? 0;
+  const deletionsInMinute = (minute: number): number => counts.get(minute) ?? 0;
   const found: MassDeletion[] = [];
   let handledUpTo = -Infinity;
   for (const minute of minutes) {
-    if (minute <= handledUpTo || count(minute) === 0) continue;
+    if (minute <= handledUpTo || deletionsInMinute(minute) === 0) continue;
     const start = Math.max(minute - WINDOW_MINUTES + 1, handledUpTo + 1);
-    const usual = median(range(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(count));
-    const excess = (each: number): number => Math.max(0, count(each) - 2 * usual);
-    const total = range(start, minute).reduce((sum, each) => sum + excess(each), 0);
+    const usual = median(inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute));
+    const excessDeletions = (each: number): number => Math.max(0, deletionsInMinute(each) - 2 * usual);
+    const total = inclusiveRange(start, minute).reduce((sum, each) => sum + excessDeletions(each), 0);
     if (total < minKeys) continue;
     const before =
       snapshots.findLast(({ time }) => Date.parse(time) < (minute + 1) * MINUTE_MS) ?? snapshots[0];
     if (100 * total < minPercent * (before?.rows.total ?? 0)) continue;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
-    const isSubstantial = (each: number): boolean => 10 * excess(each) >= total;
-    let first = range(start, minute).find(isSubstantial)!;
-    if (first > start && excess(first - 1) > 0) first--;
+    const isSubstantial = (each: number): boolean => 10 * excessDeletions(each) >= total;
+    let first = inclusiveRange(start, minute).find(isSubstantial)!;
+    if (first > start && excessDeletions(first - 1) > 0) first--;
     let last = minute;
     while (isSubstantial(last + 1)) last++;
-    if (excess(last + 1) > 0) last++;
-    found.push(summarize(byMinute, first, last));
+    if (excessDeletions(last + 1) > 0) last++;
+    found.push(summarizeMassDeletion(byMinute, first, last));
     handledUpTo = last;
   }
   return found;
@@ -117,12 +117,12 @@ function countDeleted(entries: readonly SegmentActivity[]): number {
   return entries.reduce((sum, { kind, deleted }) => sum + (isRoutineKind(kind) ? 0 : deleted), 0);
 }
 
-function summarize(
+function summarizeMassDeletion(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
   first: number,
   last: number,
 ): MassDeletion {
-  const entriesFrom = (from: number) => range(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
+  const entriesFrom = (from: number) => inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
   const deletions = entriesFrom(first).filter(({ kind, deleted }) => deleted > 0 && !isRoutineKind(kind));
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
@@ -141,7 +141,7 @@ function summarize(
   };
 }
 
-function range(from: number, to: number): number[] {
+function inclusiveRange(from: number, to: number): number[] {
   return Array.from({ length: Math.max(0, to - from + 1) }, (_, offset) => from + offset);
 }
 

@@ -41,14 +41,14 @@ export function planReplay(
   const sorted = candidates
     .filter(({ id, to, missed }) => missed === undefined && to > reached && !unusable.has(id))
     .sort((a, b) => a.after - b.after);
-  const continues = ({ after, before }: SegmentOutline): boolean =>
+  const continuesChain = ({ after, before }: SegmentOutline): boolean =>
     after < reached || before === undefined || crc === undefined || before === crc;
   const segments: SegmentOutline[] = [];
   let overlapping: SegmentOutline[] = [];
   let index = 0;
   while (reached < limit) {
     while (index < sorted.length && sorted[index]!.after <= reached) overlapping.push(sorted[index++]!);
-    overlapping = overlapping.filter((each) => each.to > reached && continues(each));
+    overlapping = overlapping.filter((each) => each.to > reached && continuesChain(each));
     // An exact link is checked by its checksum, so it is preferred to an overlap.
     const next = overlapping.find(({ after }) => after === reached) ?? overlapping[0];
     if (next === undefined) break;

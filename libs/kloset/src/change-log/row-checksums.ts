@@ -1,6 +1,6 @@
 import { type Cluster } from '../cluster/cluster.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
-import { liveRows, tableReader } from '../rows/live-rows.ts';
+import { iterateLiveRows, createTableLoader } from '../rows/live-rows.ts';
 
 /** Identifies the first row of a revision. After a rollback, the same revision has a different row. */
 export interface RowChecksums {
@@ -20,13 +20,13 @@ export async function readRowChecksums(
   { tables, rowChunks }: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
   revision: number,
 ): Promise<RowChecksums | undefined> {
-  const loadTable = tableReader(cluster, tables);
+  const loadTable = createTableLoader(cluster, tables);
   const possible = rowChunks
     .filter(({ firstMain }) => firstMain <= revision)
     .sort((a, b) => b.firstMain - a.firstMain);
   // The row is nearly always in the chunk that starts last, so the other tables are rarely read.
   for (const chunks of [possible.slice(0, 1), possible.slice(1)]) {
-    for await (const { count, main, sub, crc, hash } of liveRows(chunks, loadTable)) {
+    for await (const { count, main, sub, crc, hash } of iterateLiveRows(chunks, loadTable)) {
       for (let row = 0; row < count; row++) {
         if (main[row] !== revision || sub[row] !== 0) continue;
         return { crc: crc[row]!, hash: Buffer.from(hash.subarray(row * 16, row * 16 + 16)).toString('hex') };

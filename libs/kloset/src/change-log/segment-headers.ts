@@ -5,14 +5,14 @@ import {
   changeLogObjectName,
   hourOfId,
   isJoinedId,
-  newId,
+  newTimestampedId,
   timeOfId,
 } from '../format/names.ts';
-import { checkTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
-import { SEGMENT_BYTES, openSegmentHeader, splitSegment, type SegmentHeader } from './segment.ts';
-import { findHeadersEnd, openJoinedUnlessRevoked } from './joined-segments.ts';
+import { SEGMENT_BYTES, openSegmentHeader, splitSegmentObject, type SegmentHeader } from './segment.ts';
+import { findHeadersEnd, verifyAndListUnlessRevoked } from './joined-segments.ts';
 import {
   readHeaderBytes,
   sortUniqueById,
@@ -48,7 +48,7 @@ export async function* readSegmentHeaders(
   since: Date,
   signal?: AbortSignal,
 ): AsyncGenerator<StoredSegment> {
-  const after = changeLogObjectName(cluster.id, newId(new Date(since.getTime() - 1)));
+  const after = changeLogObjectName(cluster.id, newTimestampedId(new Date(since.getTime() - 1)));
   // Credentials that were issued before continuous backup was set up may not list this prefix.
   const listed = (await ignoreObjectError(listSegmentObjects(cluster, { after, signal }), signal)) ?? [];
   const hours = Map.groupBy(listed, ({ id }) => hourOfId(id));
@@ -132,7 +132,7 @@ export async function readHeadersOfObject(
 ): Promise<readonly StoredSegment[]> {
   const name = changeLogObjectName(cluster.id, object.id);
   const isMany = isJoinedId(object.id);
-  const open = (bytes: Uint8Array): readonly StoredSegment[] =>
+  const decodeHeaders = (bytes: Uint8Array): readonly StoredSegment[] =>
     (isMany ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes);
   // A single segment is not cached, because it will soon be merged.
   const cache = isMany ? cluster.store.cache : undefined;
@@ -140,7 +140,7 @@ export async function readHeadersOfObject(
   const kept = await cache?.get(keptAs);
   if (kept !== undefined) {
     try {
-      return open(kept);
+      return decodeHeaders(kept);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       await cache?.forget(keptAs);
@@ -148,14 +148,14 @@ export async function readHeadersOfObject(
   }
   try {
     const beginning = await readHeaderBytes(cluster, object, signal);
-    const heads = open(beginning);
+    const heads = decodeHeaders(beginning);
     if (isMany) await cache?.put(keptAs, beginning.subarray(0, findHeadersEnd(beginning, name)));
     return heads;
   } catch (error) {
     if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;
     // A versioned bucket may still have an intact older version.
-    const verify = (bytes: Buffer): readonly StoredSegment[] => open(checkTrailer(bytes, name));
-    return readObject(cluster.store, name, SEGMENT_BYTES, verify, signal);
+    const verifyAndDecodeHeaders = (bytes: Buffer): readonly StoredSegment[] => decodeHeaders(verifyChecksumTrailer(bytes, name));
+    return readObject(cluster.store, name, SEGMENT_BYTES, verifyAndDecodeHeaders, signal);
   }
 }
 
@@ -164,7 +164,7 @@ function decodeSingleHeader(
   { id, modified: arrived, size }: ListedSegment,
   beginning: Uint8Array,
 ): readonly StoredSegment[] {
-  const { epoch, head, chunkAt: offset } = splitSegment(beginning, changeLogObjectName(cluster.id, id));
+  const { epoch, head, chunkAt: offset } = splitSegmentObject(beginning, changeLogObjectName(cluster.id, id));
   const rows = { object: id, offset, size: size - offset - TRAILER_BYTES };
   return [{ ...openSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
 }
@@ -175,7 +175,7 @@ function decodeMergedHeaders(
   beginning: Uint8Array,
 ): readonly StoredSegment[] {
   const held = new Set(cluster.ring.epochs.map((each) => each.epoch));
-  return openJoinedUnlessRevoked(cluster, object, beginning)
+  return verifyAndListUnlessRevoked(cluster, object, beginning)
     .filter((each) => held.has(each.epoch))
     .map(({ arrived, offset, size, ...sealed }) => ({
       ...openSegmentHeader(cluster, sealed),

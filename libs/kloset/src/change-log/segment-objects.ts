@@ -7,13 +7,13 @@ import {
   changeLogPrefix,
   hourOfId,
   isJoinedId,
-  parseName,
+  parseObjectName,
 } from '../format/names.ts';
-import { checkTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
-import { findHeadersEnd, readJoined } from './joined-segments.ts';
+import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 
 /** A listing entry for a segment or a merged object. */
@@ -55,7 +55,7 @@ export async function listSegmentObjects(
 ): Promise<readonly ListedSegment[]> {
   const found: ListedSegment[] = [];
   for await (const { name, modified, size } of store.storage.list(changeLogPrefix(cluster), options)) {
-    const { kind, id } = parseName(name);
+    const { kind, id } = parseObjectName(name);
     if (kind === 'followed') found.push({ id, modified, size });
   }
   return found.sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -82,7 +82,7 @@ export async function listSegmentsInObject(
   if (!isJoinedId(object.id)) return [object];
   const name = changeLogObjectName(cluster.id, object.id);
   const read = async (): Promise<readonly ListedSegment[]> =>
-    readJoined(await readHeaderBytes(cluster, object, signal), name).map(({ id, arrived, head, size }) => ({
+    listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(({ id, arrived, head, size }) => ({
       ...{ id, modified: arrived },
       size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
     }));
@@ -102,7 +102,7 @@ export async function listObjectsOfHour(
     signal,
   })) {
     if (!name.startsWith(after)) break;
-    const parsed = parseName(name);
+    const parsed = parseObjectName(name);
     if (parsed.kind === 'followed') found.push({ id: parsed.id, modified, size });
   }
   return found;
@@ -137,7 +137,7 @@ export function readEncryptedSegment(
 ): Promise<Buffer> {
   const name = changeLogObjectName(cluster, id);
   return readObject(store, name, SEGMENT_BYTES, (bytes) => {
-    decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', checkTrailer(bytes, name), name);
+    decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', verifyChecksumTrailer(bytes, name), name);
     return bytes;
   });
 }

@@ -2,11 +2,11 @@ import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, isJoinedId } from '../format/names.ts';
-import { checkTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster.ts';
-import { type Segment, SEGMENT_BYTES, openSegment, openSegmentHeader, requireRows } from './segment.ts';
+import { type Segment, SEGMENT_BYTES, openSegment, openSegmentHeader, requireChunkMatchesHeader } from './segment.ts';
 import { type StoredSegment, readHeadersOfObject } from './segment-headers.ts';
-import { openJoined } from './joined-segments.ts';
+import { verifyAndListJoined } from './joined-segments.ts';
 import { listObjectsOfHour } from './segment-objects.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 
@@ -45,7 +45,7 @@ export async function* readRowsOfSegments<Head extends Omit<StoredSegment, 'time
   heads: readonly Head[],
   signal?: AbortSignal,
 ): AsyncGenerator<{ readonly head: Head; readonly chunk: Uint8Array | undefined }> {
-  const read = (run: readonly Head[]) => readRun(cluster, run, signal);
+  const read = (run: readonly Head[]) => readAdjacentChunks(cluster, run, signal);
   for await (const { item, result } of mapInOrder(groupAdjacent(heads), RUNS_AT_ONCE, read))
     for (const [at, head] of item.entries()) yield { head, chunk: result[at] };
 }
@@ -69,7 +69,7 @@ function groupAdjacent<Head extends Pick<StoredSegment, 'rows'>>(
   return runs;
 }
 
-async function readRun(
+async function readAdjacentChunks(
   cluster: Cluster,
   run: readonly Omit<StoredSegment, 'times'>[],
   signal: AbortSignal | undefined,
@@ -103,7 +103,7 @@ async function readChunkAtKnownOffset(
   const chunk = await withMemoryBudget(store.storage.url, length, () =>
     store.storage.get(name, { offset, length }, { signal }),
   );
-  requireRows(head, chunk, name);
+  requireChunkMatchesHeader(head, chunk, name);
   return chunk;
 }
 
@@ -119,13 +119,13 @@ export async function readSegment(cluster: Cluster, id: string, signal?: AbortSi
     return await readObject(cluster.store, name, SEGMENT_BYTES, open, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const joined = await ignoreObjectError(readFromJoined(cluster, id, signal), signal);
+    const joined = await ignoreObjectError(readSegmentFromJoinedObject(cluster, id, signal), signal);
     if (joined === undefined) throw error;
     return joined;
   }
 }
 
-async function readFromJoined(
+async function readSegmentFromJoinedObject(
   cluster: Cluster,
   id: string,
   signal: AbortSignal | undefined,
@@ -151,9 +151,9 @@ async function readFromJoined(
 export function openSegments(cluster: Cluster, id: string, bytes: Uint8Array): readonly Segment[] {
   if (!isJoinedId(id)) return [openSegment(cluster, id, bytes)];
   const name = changeLogObjectName(cluster.id, id);
-  checkTrailer(bytes, name);
-  return openJoined(cluster, id, bytes).segments.map(({ offset, size, ...sealed }) => {
+  verifyChecksumTrailer(bytes, name);
+  return verifyAndListJoined(cluster, id, bytes).segments.map(({ offset, size, ...sealed }) => {
     const chunk = bytes.subarray(offset, offset + size);
-    return { ...requireRows(openSegmentHeader(cluster, sealed), chunk, name), chunk };
+    return { ...requireChunkMatchesHeader(openSegmentHeader(cluster, sealed), chunk, name), chunk };
   });
 }

@@ -1,5 +1,5 @@
-import { damage, flipBit } from '../check/testing/damage.ts';
-import { rawRows, someRows } from '../check/testing/plain-rows.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
+import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { changeLogObjectName } from '../format/names.ts';
@@ -26,7 +26,7 @@ const segment: SegmentDescription = {
   to: 110,
   times: [[110, 1_795_548_700]],
 };
-const put = (from = 101): Promise<string> => putSegment(cluster, segment, rawRows(someRows(from, 10)), now);
+const put = (from = 101): Promise<string> => putSegment(cluster, segment, encodeRawRows(sampleRows(from, 10)), now);
 
 describe('a change-log segment', () => {
   it('is read back with its rows, and is stored outside the prefix that backups list', async () => {
@@ -38,7 +38,7 @@ describe('a change-log segment', () => {
     const chunk = openChunk(found.chunk, (epoch) => test.ring.dataPrivateKey(epoch), place, 'the chunk');
     const rows = decodeRowsPayload(chunk.index(), chunk.values());
     expect(Array.from({ length: rows.count }, (_, row) => rows.main(row)).sort()).toEqual(
-      someRows(101, 10).map(({ main }) => main),
+      sampleRows(101, 10).map(({ main }) => main),
     );
     expect((await listCluster(cluster)).bytes).toBe(0);
   });
@@ -47,7 +47,7 @@ describe('a change-log segment', () => {
     const later = await putSegment(
       cluster,
       { ...segment, after: 110, to: 111 },
-      rawRows(someRows(111, 1)),
+      encodeRawRows(sampleRows(111, 1)),
       new Date(now.getTime() + 60_000),
     );
     const first = await put();
@@ -65,7 +65,7 @@ describe('a change-log segment', () => {
     const elsewhere = clusterByName(test.store, test.ring, 'other');
     expect(await codeOf(() => openSegment(elsewhere, id, bytes))).toBe('seal.does-not-open');
     expect(await codeOf(() => openSegment(cluster, id, bytes.subarray(0, 200)))).toBe('object.rotten');
-    await damage(test.folder, name, (all) => flipBit(all, all.length - 50));
+    await damageObject(test.folder, name, (all) => flipBit(all, all.length - 50));
     await expect(readSegment(cluster, id)).rejects.toMatchObject({ code: 'object.rotten' });
   });
 });

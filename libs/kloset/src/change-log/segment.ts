@@ -1,17 +1,17 @@
 import { hash } from 'node:crypto';
-import { crc32c, readMain } from '@etcd-kloset/mvcc';
+import { crc32c, readMainRevision } from '@etcd-kloset/mvcc';
 import type * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/bytes.ts';
-import { changeLogObjectName, newId } from '../format/names.ts';
-import { parseAs } from '../format/parse-json.ts';
+import { changeLogObjectName, newTimestampedId } from '../format/names.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
-import { checkTrailer, ROW_HASH_BYTES, rowHasher, withTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, ROW_HASH_BYTES, createRowHasher, appendChecksumTrailer } from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
-import { pack, unpack } from '../objects/metadata-object.ts';
+import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
 import { descriptionSchema, headerSchema, type SegmentDescription } from './segment-schema.ts';
@@ -46,7 +46,7 @@ export async function putSegment(
   description: SegmentDescription,
   rows: RawRows,
   now: Date,
-  id = newId(now),
+  id = newTimestampedId(now),
 ): Promise<string> {
   const { epoch } = ring;
   const chunk = Buffer.concat(
@@ -70,12 +70,12 @@ export async function putSegment(
   };
   const head = encryptMetadata(
     { key: ring.metadataKey(cluster, epoch), context: encryptionContext(ring.store, cluster, id, epoch) },
-    pack([Buffer.from(JSON.stringify(fields))]),
+    compressWithSize([Buffer.from(JSON.stringify(fields))]),
   );
   const size = Buffer.alloc(4);
   size.writeUInt32LE(head.length);
   // A segment is kept for only about a week, so it never goes to a cold storage class.
-  const object = withTrailer([encodeHeader('KLF', epoch), size, head, chunk]);
+  const object = appendChecksumTrailer([encodeHeader('KLF', epoch), size, head, chunk]);
   await store.storage.put(changeLogObjectName(cluster, id), object);
   return id;
 }
@@ -104,7 +104,7 @@ export function putRetraction(
 function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array | undefined {
   let at = 0;
   for (const length of lengths) {
-    if (readMain(bytes, at) === revision) return bytes.subarray(at, at + length);
+    if (readMainRevision(bytes, at) === revision) return bytes.subarray(at, at + length);
     at += length;
   }
   return undefined;
@@ -117,7 +117,7 @@ function listTransactionChecksums({ bytes, lengths }: RawRows): number[][] | und
   const revisions: number[][] = [];
   let at = 0;
   for (const length of lengths) {
-    const main = readMain(bytes, at);
+    const main = readMainRevision(bytes, at);
     const crc = crc32c(bytes.subarray(at, (at += length)));
     if (revisions.at(-1)?.[0] === main) revisions.at(-1)!.push(crc);
     else revisions.push([main, crc]);
@@ -129,7 +129,7 @@ function listTransactionChecksums({ bytes, lengths }: RawRows): number[][] | und
 /** Returns the keyed hash of a row's key and value, in hexadecimal. */
 export function hashOfRow(idKey: Uint8Array, row: Uint8Array): string {
   const out = Buffer.alloc(ROW_HASH_BYTES);
-  rowHasher(idKey)(row, 0, row.length, out, 0);
+  createRowHasher(idKey)(row, 0, row.length, out, 0);
   return out.toString('hex');
 }
 
@@ -146,7 +146,7 @@ interface SegmentParts {
  * @param beginning the object's first bytes, including the header
  * @throws `object.malformed`, `store.newer-format`
  */
-export function splitSegment(beginning: Uint8Array, name: string): SegmentParts {
+export function splitSegmentObject(beginning: Uint8Array, name: string): SegmentParts {
   const epoch = decodeHeader('KLF', beginning, name);
   const reader = new ByteReader(beginning.subarray(HEADER_BYTES), name);
   const head = reader.raw(reader.u32());
@@ -162,14 +162,14 @@ export function findHeaderEnd(beginning: Uint8Array, name: string): number {
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
 export function openSegment(cluster: Cluster, id: string, bytes: Uint8Array): Segment {
   const name = changeLogObjectName(cluster.id, id);
-  const body = checkTrailer(bytes, name);
-  const { epoch, head, chunkAt } = splitSegment(body, name);
+  const body = verifyChecksumTrailer(bytes, name);
+  const { epoch, head, chunkAt } = splitSegmentObject(body, name);
   const chunk = body.subarray(chunkAt);
-  return { ...requireRows(openSegmentHeader(cluster, { id, epoch, head }), chunk, name), chunk };
+  return { ...requireChunkMatchesHeader(openSegmentHeader(cluster, { id, epoch, head }), chunk, name), chunk };
 }
 
 /** @throws `object.malformed` if the chunk does not have the digest that the header names */
-export function requireRows<Head extends Pick<SegmentHeader, 'digest'>>(
+export function requireChunkMatchesHeader<Head extends Pick<SegmentHeader, 'digest'>>(
   head: Head,
   chunk: Uint8Array,
   name: string,
@@ -191,7 +191,7 @@ export function openSegmentHeader(
     { key: ring.metadataKey(cluster, epoch), context: encryptionContext(ring.store, cluster, id, epoch) },
     head,
   );
-  const { format: _format, chunk: digest, ...fields } = parseAs(headerSchema, unpack(plain, name), name);
+  const { format: _format, chunk: digest, ...fields } = parseJsonWithSchema(headerSchema, decompressWithSize(plain, name), name);
   return { ...fields, id, epoch, digest };
 }
 

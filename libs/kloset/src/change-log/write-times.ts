@@ -18,7 +18,7 @@ export function encodeWriteTimes(times: readonly WriteTime[]): string {
   const stepMs = times.length <= MAX_ENTRIES ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / MAX_ENTRIES));
   const writer = new ByteWriter();
   let previous: WriteTime = [0, 0];
-  for (const entry of lastOfEachStep(times, stepMs)) {
+  for (const entry of keepLastPerInterval(times, stepMs)) {
     writer.varint(entry[0] - previous[0]).varint(entry[1] - previous[1]);
     previous = entry;
   }
@@ -26,9 +26,9 @@ export function encodeWriteTimes(times: readonly WriteTime[]): string {
 }
 
 /** Keeps the last entry of each interval of `stepMs`. */
-export function lastOfEachStep(times: readonly WriteTime[], stepMs: number): readonly WriteTime[] {
-  const step = (entry: WriteTime | undefined): number => Math.floor((entry?.[1] ?? Infinity) / stepMs);
-  return times.filter((entry, index) => step(entry) !== step(times[index + 1]));
+export function keepLastPerInterval(times: readonly WriteTime[], stepMs: number): readonly WriteTime[] {
+  const intervalIndex = (entry: WriteTime | undefined): number => Math.floor((entry?.[1] ?? Infinity) / stepMs);
+  return times.filter((entry, index) => intervalIndex(entry) !== intervalIndex(times[index + 1]));
 }
 
 /** Returns the encoded write times of a segment. Version 0.1 recorded only seconds, so the end of the second is the bound. */

@@ -5,12 +5,12 @@ import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { listSegments, listSegmentObjects } from '../change-log/segment-objects.ts';
-import { joinNow } from '../testing/index.ts';
+import { joinSegmentsNow } from '../testing/index.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { checkStore } from './check-store.ts';
-import { damage, flipBit } from './testing/damage.ts';
-import { rawRows, someRows } from './testing/plain-rows.ts';
+import { damageObject, flipBit } from './testing/damage.ts';
+import { encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -23,7 +23,7 @@ describe('a check of the change log', () => {
     cluster = clusterByName(test.store, test.ring, 'prod');
     await putSnapshot(test, {
       cluster: 'prod',
-      chunks: [someRows(2, 9)],
+      chunks: [sampleRows(2, 9)],
       time,
       change: ({ summary, ...parts }) => {
         const etcd = { ...summary.etcd, clusterId: 'cdf818194e3a8c32' };
@@ -37,7 +37,7 @@ describe('a check of the change log', () => {
     putSegment(
       cluster,
       { etcdCluster: 'cdf818194e3a8c32', after, to, times: [] },
-      rawRows(someRows(after + 1, to - after)),
+      encodeRawRows(sampleRows(after + 1, to - after)),
       time,
     );
 
@@ -61,7 +61,7 @@ describe('a check of the change log', () => {
   it('reports a corrupt segment, which a repair removes', async () => {
     const [bad, good] = [await follow(10, 12), await follow(12, 13)];
     const object = changeLogObjectName(cluster.id, bad);
-    await damage(test.folder, object, (bytes) => flipBit(bytes, 100));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, 100));
     expect((await checkStore(test)).problems).toMatchObject([
       { object, kind: 'followed', problem: 'rotten', cluster: cluster.id, neededBy: [] },
     ]);
@@ -74,12 +74,12 @@ describe('a check of the change log', () => {
 
   it('reads merged objects, and a repair keeps their intact segments', async () => {
     const ids = [await follow(10, 12), await follow(12, 13), await follow(13, 15)];
-    await joinNow(cluster);
+    await joinSegmentsNow(cluster);
     const [joined] = await listSegmentObjects(cluster);
     const object = changeLogObjectName(cluster.id, joined!.id);
     for (const options of [{}, { ring: test.ring, readData: true }])
       expect(await checkStore(test, options)).toMatchObject({ sound: true, warnings: [], gaps: [] });
-    await damage(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
     const { problems } = await checkStore(test);
     expect(problems).toMatchObject([{ object, kind: 'followed', problem: 'rotten', neededBy: [] }]);
     const plan = await planRepair(test.store, test.ring);
@@ -140,7 +140,7 @@ describe('a check of the change log', () => {
   });
 
   it('reads no segments in a quick check', async () => {
-    await damage(test.folder, changeLogObjectName(cluster.id, await follow(10, 12)), (bytes) =>
+    await damageObject(test.folder, changeLogObjectName(cluster.id, await follow(10, 12)), (bytes) =>
       flipBit(bytes, 100),
     );
     const { sound, listed } = await checkStore(test, { reads: 'none' });

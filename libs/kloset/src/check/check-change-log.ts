@@ -1,4 +1,4 @@
-import { randomSuffix, changeLogObjectName, isJoinedId } from '../format/names.ts';
+import { suffixOfId, changeLogObjectName, isJoinedId } from '../format/names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster.ts';
@@ -43,12 +43,12 @@ export async function checkChangeLog(
   }
   // Damage notes do not cover segments, so a repair reads them all. The random part of an id spreads segments
   // evenly, as a digest does.
-  const due = all.filter((each) => options.reads === 'noted' || check.isDue(randomSuffix(each.id)));
+  const due = all.filter((each) => options.reads === 'noted' || check.isDue(suffixOfId(each.id)));
   const isDue = new Set(due);
   for (const each of all) if (!isDue.has(each)) report.passed(each.size);
   const segments: HeldRevisions[] = [];
   const listedAs = new Map(due.map((each) => [each.id, each]));
-  const open = (each: string, bytes: Buffer): void => {
+  const checkSegmentsOfObject = (each: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
       for (const found of openSegments(cluster, each, bytes))
@@ -65,7 +65,7 @@ export async function checkChangeLog(
   };
   for (const [magic, objects] of Map.groupBy(due, (each) => (isJoinedId(each.id) ? 'KLJ' : 'KLF'))) {
     const names = new Map(objects.map((each) => [each.id, changeLogObjectName(id, each.id)]));
-    await checkSmallObjects(check, magic, names, open, SEGMENT_BYTES.most);
+    await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
   if (due.length < all.length) return;
   for (const gap of findGaps(segments, bySnapshots)) report.gaps.push({ cluster: id, ...gap });

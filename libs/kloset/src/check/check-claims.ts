@@ -35,13 +35,13 @@ export interface MapClaims {
   readonly contradictions: readonly { readonly chunk: string; readonly snapshot: string }[];
 }
 
-export function createMapClaims(): MapClaims {
+export function createChunkClaimIndex(): MapClaims {
   const claims = new Map<string, Map<string, Claim>>();
   const refuted = new Set<string>();
   const kinds = new Map<string, ChunkKind>();
   const contradictions: { chunk: string; snapshot: string }[] = [];
 
-  const mark = (chunk: string, kind: ChunkKind, snapshot: string): void => {
+  const recordChunkKind = (chunk: string, kind: ChunkKind, snapshot: string): void => {
     const known = kinds.get(chunk) ?? kind;
     kinds.set(chunk, known);
     if (known !== kind) contradictions.push({ chunk, snapshot });
@@ -50,14 +50,14 @@ export function createMapClaims(): MapClaims {
     contradictions,
     add(snapshot, { encoding, attachments }, map) {
       for (const { table, live: _, ...claim } of map.rowChunks) {
-        mark(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshot);
+        recordChunkKind(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshot);
         const tableClaims = claims.get(table) ?? new Map<string, Claim>();
         claims.set(table, tableClaims);
         const key = claimKey(claim);
         if (!tableClaims.has(key)) tableClaims.set(key, claim);
       }
-      for (const { digest } of map.bucketChunks) mark(digest, 'buckets', snapshot);
-      for (const digest of attachments.flatMap(({ chunks }) => chunks)) mark(digest, 'blocks', snapshot);
+      for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshot);
+      for (const digest of attachments.flatMap(({ chunks }) => chunks)) recordChunkKind(digest, 'blocks', snapshot);
     },
     ofTable: (digest) => [...(claims.get(digest)?.values() ?? [])],
     refute: (table, claim) => refuted.add(`${table} ${claimKey(claim)}`),

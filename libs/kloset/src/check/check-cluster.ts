@@ -9,7 +9,7 @@ import {
   type MarkerKind,
   markerName,
   noteName,
-  parseName,
+  parseObjectName,
   snapshotName,
 } from '../format/names.ts';
 import { type PlainRecord } from '../objects/snapshot-record.ts';
@@ -27,7 +27,7 @@ import {
   findStillLost,
 } from '../damage/replacements.ts';
 import {
-  createMapClaims,
+  createChunkClaimIndex,
   reportTableDisagreement,
   reportRecordsContradictingTables,
   createTableChecker,
@@ -35,11 +35,11 @@ import {
 import { checkRootCopies } from './check-root-files.ts';
 import { checkChangeLog, type HeldRevisions, historyKey } from './check-change-log.ts';
 import { checkDigests, checkSmallObjects } from './check-objects.ts';
-import { checkMap, checkRecords, decryptContent } from './check-records.ts';
+import { checkSnapshotMap, checkRecords, decryptContent } from './check-records.ts';
 import {
   FULL_SHARE,
   type CheckedCluster,
-  isInShare,
+  isInReadShare,
   readLastCheckReport,
   EMPTY_SHARE,
   putCheckReport,
@@ -97,7 +97,7 @@ export async function checkCluster(
     isDue: (digest) =>
       options.reads === 'noted'
         ? knownDamage.damaged.has(digest) || knownDamage.lost.has(digest)
-        : isInShare(share, digest),
+        : isInReadShare(share, digest),
     removed,
     needs: createNeededObjectIndex(),
     findings: new Map(),
@@ -108,7 +108,7 @@ export async function checkCluster(
   const held = cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
   await checkChangeLog(check, followed && (followed.get(id) ?? []), held);
 
-  const found = await withoutPruned(check, collectProblems(check));
+  const found = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
   const known = new Set(found.filter((problem) => isKnownLoss(check, problem)));
   const problems = found.filter((problem) => !known.has(problem));
   const incomplete = [...knownDamage.incomplete.keys()].filter((snapshot) =>
@@ -221,14 +221,14 @@ async function checkWithoutKey(check: ClusterCheck): Promise<readonly HeldRevisi
 
 /** @returns the revision range that each snapshot covers */
 async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<readonly HeldRevisions[]> {
-  const claims = createMapClaims();
+  const claims = createChunkClaimIndex();
   const held: HeldRevisions[] = [];
   await checkRecords(
     check,
     (snapshot, record) => decryptContent(check, cluster, snapshot, record),
     (snapshot, record, content) => {
       reportRetiredKey(check, cluster, snapshot, record);
-      checkMap(check, snapshot, record, content, claims);
+      checkSnapshotMap(check, snapshot, record, content, claims);
       if (content === undefined) return;
       const { etcd, encoding, compactRevision, revision: to } = content.summary;
       held.push({
@@ -286,7 +286,7 @@ function reportRetiredKey(
 }
 
 /** Drops missing objects whose snapshots no longer exist, because they were pruned during the check. */
-async function withoutPruned(
+async function dropProblemsOfPrunedSnapshots(
   { storage, id, removed, options }: ClusterCheck,
   problems: readonly CheckProblem[],
 ): Promise<readonly CheckProblem[]> {
@@ -307,7 +307,7 @@ async function withoutPruned(
  * reported again.
  */
 function isKnownLoss({ incomplete }: ClusterCheck, { object, neededBy }: CheckProblem): boolean {
-  const { id: digest } = parseName(object);
+  const { id: digest } = parseObjectName(object);
   return neededBy.length > 0 && neededBy.every((snapshot) => incomplete.get(snapshot)?.has(digest) === true);
 }
 
@@ -340,7 +340,7 @@ export async function writeDamageNotes(
   if (options.note === false) return;
   const objects = problems
     .filter(({ kind, problem }) => (kind === 'chunk' || kind === 'table') && !NOT_NOTED.has(problem))
-    .map(({ object }) => parseName(object).id)
+    .map(({ object }) => parseObjectName(object).id)
     .filter((digest) => !alreadyNoted.has(digest));
   try {
     for (let start = 0; start < objects.length; start += MAX_NOTED_OBJECTS) {

@@ -3,7 +3,7 @@ import { chunkName, snapshotName } from '../format/names.ts';
 import { encodeColumns } from '../format/table.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { checkStore } from './check-store.ts';
-import { columnsOf, rawRows, someRows } from './testing/plain-rows.ts';
+import { buildRowColumns, encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import {
   putChunk,
   putSnapshot,
@@ -22,7 +22,7 @@ describe('a check of the data', () => {
   const put = (options: Partial<PutSnapshotOptions> = {}): Promise<SnapshotParts> =>
     putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(2, 30), someRows(32, 30)],
+      chunks: [sampleRows(2, 30), sampleRows(32, 30)],
       time: TIME,
       ...options,
     });
@@ -31,22 +31,22 @@ describe('a check of the data', () => {
 
   it('finds nothing wrong with snapshots that share chunks, in several key epochs', async () => {
     const first = await put({ attachment: 'a file' });
-    await put({ chunks: [someRows(62, 5)], kept: first });
+    await put({ chunks: [sampleRows(62, 5)], kept: first });
     await put({ cluster: 'two', attachment: 'a file' });
     const bundle = addEpoch(test.bundle);
     test = { ...test, bundle, ring: ownerRing(bundle) };
-    await put({ chunks: [someRows(2, 65)] });
+    await put({ chunks: [sampleRows(2, 65)] });
     expect(await check()).toMatchObject({ sound: true, problems: [], warnings: [], snapshots: 4 });
   });
 
   it('finds a chunk whose rows differ from its table', async () => {
-    const rows = someRows(2, 30);
+    const rows = sampleRows(2, 30);
     const forged = rows.map((row, i) => (i === 17 ? { ...row, value: 'evil' } : row));
     for (const what of ['value', 'crc', 'hash', 'count'] as const) {
       const snapshot = await put({
         chunks: [rows],
         changeSection: (section) => {
-          const columns = columnsOf(
+          const columns = buildRowColumns(
             what === 'value' ? forged : rows,
             test.ring.idKey(test.ring.clusterIdOf('one'), 1),
           );
@@ -59,7 +59,7 @@ describe('a check of the data', () => {
         change: (parts) => {
           const [chunk] = parts.map.rowChunks;
           if (what === 'crc' || what === 'hash') return parts;
-          const { length } = columnsOf(what === 'value' ? forged : rows, new Uint8Array(32));
+          const { length } = buildRowColumns(what === 'value' ? forged : rows, new Uint8Array(32));
           const rowCount = what === 'count' ? 29 : 30;
           const plainBytes = length.subarray(0, rowCount).reduce((sum, each) => sum + each, 0);
           return {
@@ -131,8 +131,8 @@ describe('a check of the data', () => {
   });
 
   it('finds a snapshot with a duplicate row', async () => {
-    const first = await put({ chunks: [someRows(2, 30)] });
-    const forgery = await put({ chunks: [someRows(31, 5)], kept: first });
+    const first = await put({ chunks: [sampleRows(2, 30)] });
+    const forgery = await put({ chunks: [sampleRows(31, 5)], kept: first });
     const { problems } = await check();
     expect(problems).toMatchObject([
       { object: record(forgery), problem: 'malformed', neededBy: [forgery.summary.id] },
@@ -215,7 +215,7 @@ describe('a check of the data', () => {
         rowChunks: parts.map.rowChunks.map((chunk) => ({ ...chunk, plainBytes: chunk.plainBytes + 1 })),
       },
     });
-    const first = await put({ chunks: [someRows(2, 30)], change });
+    const first = await put({ chunks: [sampleRows(2, 30)], change });
     const second = await put({ chunks: [], kept: first, time: new Date('2026-01-01T01:00:00Z') });
     const { problems } = await check();
     expect(problems.map(({ object, problem }) => [object, problem])).toEqual([
@@ -225,10 +225,10 @@ describe('a check of the data', () => {
   });
 
   it('finds a chunk that was encrypted for another cluster', async () => {
-    const other = await put({ cluster: 'two', chunks: [someRows(2, 3)] });
-    const stray = await putChunk(other.cluster, 'rows', encodeRowsPayload(rawRows(someRows(2, 30))));
+    const other = await put({ cluster: 'two', chunks: [sampleRows(2, 3)] });
+    const stray = await putChunk(other.cluster, 'rows', encodeRowsPayload(encodeRawRows(sampleRows(2, 30))));
     const forgery = await put({
-      chunks: [someRows(2, 30)],
+      chunks: [sampleRows(2, 30)],
       changeSection: (section) => ({ ...section, digest: stray.digest, objectSize: stray.size }),
       change: (parts) => {
         const [chunk] = parts.map.rowChunks;

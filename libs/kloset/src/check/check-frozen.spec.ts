@@ -2,8 +2,8 @@ import { StorageError, type Storage } from '@etcd-kloset/storage';
 import { chunkName, snapshotName, tableName } from '../format/names.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
-import { damage } from './testing/damage.ts';
-import { someRows } from './testing/plain-rows.ts';
+import { damageObject } from './testing/damage.ts';
+import { sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -18,7 +18,7 @@ describe('a check of a store with objects in cold storage', () => {
     const put = (chunk: number, hour: number, kept?: SnapshotParts) =>
       putSnapshot(test, {
         cluster: 'one',
-        chunks: [someRows(chunk, 20)],
+        chunks: [sampleRows(chunk, 20)],
         kept,
         time: new Date(`2026-01-01T0${hour}:00:00Z`),
         attachment: 'a: b',
@@ -62,7 +62,7 @@ describe('a check of a store with objects in cold storage', () => {
   it('still verifies the snapshots that have no frozen objects', async () => {
     const forgery = await putSnapshot(test, {
       cluster: 'two',
-      chunks: [someRows(2, 9)],
+      chunks: [sampleRows(2, 9)],
       time: new Date('2026-01-01T03:00:00Z'),
       change: (parts) => ({ ...parts, summary: { ...parts.summary, statusHash: 7 } }),
     });
@@ -77,7 +77,7 @@ describe('a check of a store with objects in cold storage', () => {
 
   it('finds a frozen object of the wrong size, without reading it', async () => {
     frozen.add(name(first, 0));
-    await damage(test.folder, name(first, 0), (bytes) => bytes.subarray(1));
+    await damageObject(test.folder, name(first, 0), (bytes) => bytes.subarray(1));
     const { problems, frozen: left } = await check(false);
     expect(problems).toMatchObject([{ object: name(first, 0), problem: 'wrong-size' }]);
     expect(left.objects).toBe(0);

@@ -8,7 +8,7 @@ import { requireDigest } from '../cluster/cluster.ts';
 import { findReplacement } from '../damage/replacements.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
-import { checkTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer } from '../crypto/digests.ts';
 
 export const READ_CONCURRENCY = 4;
 
@@ -48,7 +48,7 @@ export async function checkDigests(
       const size = listed.get(digest) ?? (await statSize(check, name));
       const isAsNeeded = listed.has(digest) && size === (needs.get(kind, digest)?.size ?? size);
       if (isAsNeeded && !isDue(digest)) return { listed: size };
-      const object = await unlessFrozen(() => digestObject(storage, name, size, options.signal));
+      const object = await readUnlessFrozen(() => digestObject(storage, name, size, options.signal));
       if (object === FROZEN) return checkFrozenSize(name, size, needs.get(kind, digest)?.size);
       report.read(object.size);
       return object;
@@ -71,7 +71,7 @@ export async function checkDigests(
     const object = damage === undefined ? read : await reportAndRecover(check, name, damage, need);
     if (object === undefined || isFinding(object)) continue;
     const result = await catchFinding(() =>
-      unlessFrozen(async () => {
+      readUnlessFrozen(async () => {
         decodeHeader(kind === 'chunk' ? 'KLC' : 'KLT', object.head, name);
         await onIntact(object);
       }),
@@ -144,7 +144,7 @@ function compareDigestAndSize(
 const FROZEN = Symbol('frozen');
 
 /** Returns the result of a read, or `FROZEN` if the object is in cold storage. */
-async function unlessFrozen<T>(read: () => Promise<T>): Promise<T | typeof FROZEN> {
+async function readUnlessFrozen<T>(read: () => Promise<T>): Promise<T | typeof FROZEN> {
   try {
     return await read();
   } catch (error) {
@@ -225,7 +225,7 @@ async function digestObject(
  * Reads an object with a size limit.
  * @throws StorageError
  */
-export function readSmall(
+export function readSmallObject(
   storage: Storage,
   name: string,
   maxBytes: number,
@@ -253,25 +253,25 @@ export async function checkSmallObjects(
   const { storage, report, options } = check;
   const read = ([, name]: readonly [string, string]) =>
     catchFinding(async () => {
-      const bytes = await readSmall(storage, name, maxBytes, options.signal);
+      const bytes = await readSmallObject(storage, name, maxBytes, options.signal);
       report.read(bytes.length);
       return bytes;
     });
   for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, read)) {
     const [id, name] = item;
-    const open = (each: Buffer): void => {
-      decodeHeader(magic, checkTrailer(each, name), name);
+    const verifyObject = (each: Buffer): void => {
+      decodeHeader(magic, verifyChecksumTrailer(each, name), name);
       onIntact(id, each);
     };
     const result = isFinding(bytes)
       ? bytes
       : await catchFinding(() => {
-          open(bytes);
+          verifyObject(bytes);
         });
     if (!isFinding(result)) continue;
     // An object that is missing now was deleted after the listing.
     if (result.found.problem === 'missing' && !check.removed.has(name)) continue;
-    const { found } = await tryOlderVersions(check, name, result.found, maxBytes, open);
+    const { found } = await tryOlderVersions(check, name, result.found, maxBytes, verifyObject);
     addFinding(check, name, found);
   }
 }

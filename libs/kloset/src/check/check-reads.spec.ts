@@ -1,14 +1,14 @@
 import { countingStorage, type CountingStorage, StorageError } from '@etcd-kloset/storage';
 import { chunkName, markerName, tableName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Cluster, listCluster } from '../cluster/cluster.ts';
 import { putReport } from '../markers/markers.ts';
 import { readLastCheckReport } from './check-reports.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckOptions } from './check-types.ts';
-import { damage, flipBit } from './testing/damage.ts';
-import { someRows } from './testing/plain-rows.ts';
+import { damageObject, flipBit } from './testing/damage.ts';
+import { sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -23,17 +23,17 @@ const undo: (() => Promise<void>)[] = [];
 
 beforeAll(async () => {
   test = await makeTestStore(countingStorage);
-  keeper = credentialRing(issueMaintenanceCredential(test.bundle));
+  keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   for (let hour = 0; hour < 6; hour++) {
     const kept = snapshots.at(-1);
-    const chunks = [someRows(2 + hour * 20, 20)];
+    const chunks = [sampleRows(2 + hour * 20, 20)];
     snapshots.push(
       await putSnapshot(test, { cluster: 'one', chunks, kept, time: new Date(Date.UTC(2026, 0, 1, hour)) }),
     );
   }
   await putSnapshot(test, {
     cluster: 'two',
-    chunks: [someRows(2, 9)],
+    chunks: [sampleRows(2, 9)],
     time: new Date('2026-01-01T00:00:00Z'),
   });
   one = snapshots[0]!.cluster;
@@ -47,7 +47,7 @@ afterEach(async () => {
 afterAll(() => test.remove());
 
 const corrupt = async (name: string, change: (bytes: Buffer) => Buffer | undefined): Promise<void> => {
-  undo.push(await damage(test.folder, name, change));
+  undo.push(await damageObject(test.folder, name, change));
 };
 const check = (options: CheckOptions) => checkStore(test, { note: false, ...options });
 const day = (number: number) => () => new Date(Date.UTC(2026, 1, 1) + number * DAY);
@@ -102,7 +102,7 @@ describe('a check that reads a share of the data', () => {
 
   it('reads one day’s share if it cannot write reports, regardless of earlier reports', async () => {
     await check({ ring: keeper, reads: TEN_DAYS, report: true, now: day(0) });
-    const writer = credentialRing(issueWriterCredential(test.bundle));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle));
     const { listed } = await check({ ring: writer, reads: TEN_DAYS, report: true, now: day(8) });
     expect(listed.objects).toBeGreaterThan(7 * 3 - 8);
   });
@@ -126,7 +126,7 @@ describe('the report of a check', () => {
   it('records what was found and read, unless the check uses a writer key', async () => {
     const chunk = chunkName(one.id, snapshots[0]!.map.rowChunks[0]!.digest);
     await corrupt(chunk, (bytes) => flipBit(bytes, 1200));
-    await check({ ring: credentialRing(issueWriterCredential(test.bundle)), report: true });
+    await check({ ring: createCredentialRing(issueWriterCredential(test.bundle)), report: true });
     expect(await reports()).toEqual([]);
     await check({ ring: test.ring, readData: true, report: true, now: day(0) });
     expect(await readLastCheckReport(one, await reports())).toMatchObject({

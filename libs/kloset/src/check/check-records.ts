@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { snapshotName } from '../format/names.ts';
-import { type PlainRecord, readRecord } from '../objects/snapshot-record.ts';
-import { checkTrailer } from '../crypto/digests.ts';
+import { type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import {
   type Cluster,
   decryptRecordMap,
@@ -11,7 +11,7 @@ import {
 import { SMALL_BYTES } from '../store/read-object.ts';
 import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replacements.ts';
 import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
-import { READ_CONCURRENCY, readSmall } from './check-objects.ts';
+import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
@@ -37,7 +37,7 @@ export async function checkRecords<Content>(
   const { storage, id, listing, needs, options, report } = check;
   const read = (snapshot: string, maxBytes: number) =>
     catchFinding(async () => {
-      const bytes = await readSmall(storage, snapshotName(id, snapshot), maxBytes, options.signal);
+      const bytes = await readSmallObject(storage, snapshotName(id, snapshot), maxBytes, options.signal);
       report.read(bytes.length);
       return bytes;
     });
@@ -60,20 +60,20 @@ export async function checkRecords<Content>(
     if (isFinding(bytes) && bytes.found.problem === 'missing' && !check.removed.has(name)) continue;
     report.snapshots.push(snapshot);
     const tryDecrypt = async (each: Buffer) => {
-      const plain = readRecord(each, name);
+      const plain = parseSnapshotRecord(each, name);
       return { plain, content: (await catchFinding(() => open(snapshot, plain))) as Content | Found };
     };
     let record = isFinding(bytes) ? bytes : await catchFinding(() => tryDecrypt(bytes));
     const fault = isFinding(bytes)
       ? bytes.found
       : isFinding(record)
-        ? await refineFinding(record.found, bytes, name)
+        ? await preferChecksumFinding(record.found, bytes, name)
         : isFinding(record.content)
           ? record.content.found
           : undefined;
     if (fault !== undefined) {
       const older = await tryOlderVersions(check, name, fault, MAX_RECORD_BYTES, (each) => {
-        const plain = readRecord(each, name);
+        const plain = parseSnapshotRecord(each, name);
         return { plain, content: open(snapshot, plain) };
       });
       addFinding(check, name, older.found);
@@ -98,8 +98,8 @@ export async function checkRecords<Content>(
  * Prefers a checksum error to a header error, because a flipped header bit can look like another kind or a
  * newer format.
  */
-async function refineFinding(found: Finding, bytes: Buffer, name: string): Promise<Finding> {
-  const trailer = await catchFinding(() => checkTrailer(bytes, name));
+async function preferChecksumFinding(found: Finding, bytes: Buffer, name: string): Promise<Finding> {
+  const trailer = await catchFinding(() => verifyChecksumTrailer(bytes, name));
   if (found.problem !== 'newer-format') return isFinding(trailer) ? trailer.found : found;
   const doubt = isFinding(trailer)
     ? ' (or it is damaged: its checksum is not valid in the current format)'
@@ -134,7 +134,7 @@ export function decryptContent(
 }
 
 /** Checks that a record is self-consistent, and adds its statements about chunks to `claims`. */
-export function checkMap(
+export function checkSnapshotMap(
   check: ClusterCheck,
   snapshot: string,
   record: PlainRecord,

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import {
   FULL_SHARE,
   findLastFullReadStart,
-  isInShare,
+  isInReadShare,
   advanceProgress,
   type ReadProgress,
   shareToRead,
@@ -23,7 +23,7 @@ function longestUnread(days: readonly number[], withinDays: number, isWritten = 
     const share = shareToRead(withinDays * DAY, now, read);
     if (isWritten) read = advanceProgress(share, now, read);
     for (const digest of digests) {
-      if (!isInShare(share, digest)) continue;
+      if (!isInReadShare(share, digest)) continue;
       longest = Math.max(longest, day - lastRead.get(digest)!);
       lastRead.set(digest, day);
     }

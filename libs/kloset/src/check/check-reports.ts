@@ -181,7 +181,7 @@ export interface ReadProgress {
   readonly runs: readonly { readonly width: number; readonly time: string }[];
 }
 
-export function isInShare({ from, width }: Share, digest: string): boolean {
+export function isInReadShare({ from, width }: Share, digest: string): boolean {
   const place = Number.parseInt(digest.slice(0, 8), 16);
   return (place - from + RING) % RING < width;
 }
@@ -198,7 +198,7 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
   const since = last === undefined ? DAY_MS : now.getTime() - Date.parse(last.time);
   // If the last report's time is in the future or invalid, assume one day.
   const gap = since >= 0 ? since : DAY_MS;
-  const width = shareWidth(gap, allWithinMs);
+  const width = readShareWidth(gap, allWithinMs);
   if (width === RING) return FULL_SHARE;
   if (before !== undefined) return { from: before.next, width };
   const day = Math.floor(now.getTime() / DAY_MS);
@@ -206,7 +206,7 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
 }
 
 /** Sizes the arc so that a full round, plus one more interval, fits into the period. */
-function shareWidth(gap: number, allWithinMs: number): number {
+function readShareWidth(gap: number, allWithinMs: number): number {
   if (gap * 2 >= allWithinMs) return RING;
   return Math.ceil((RING * gap) / (allWithinMs - gap));
 }

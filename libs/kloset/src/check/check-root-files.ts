@@ -1,5 +1,5 @@
 import { mapInOrder } from '@etcd-kloset/timing';
-import { KEYS_PREFIX, parseName, rootCopyName, STORE_FILE } from '../format/names.ts';
+import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/names.ts';
 import { parseSignedObject } from '../objects/signed-object.ts';
 import { checkKeyFile, epochOfKeyFile } from '../keys/key-file.ts';
 import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/removed-key.ts';
@@ -13,7 +13,7 @@ import {
   type StoreFile,
 } from '../open/root-files.ts';
 import { type CheckProblem } from './check-types.ts';
-import { READ_CONCURRENCY, readSmall } from './check-objects.ts';
+import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import {
   type CheckContext,
   catchFinding,
@@ -46,7 +46,7 @@ export async function checkRootFiles(
   const { storage, report } = checked;
   const { signal } = checked.options;
   const read = async (name: string): Promise<Buffer> => {
-    const bytes = await readSmall(storage, name, MAX_ROOT_BYTES, signal);
+    const bytes = await readSmallObject(storage, name, MAX_ROOT_BYTES, signal);
     report.read(bytes.length);
     return bytes;
   };
@@ -59,7 +59,7 @@ export async function checkRootFiles(
   const recoveredKeys: CheckProblem[] = [];
   let intactKeys = 0;
   const verify = (name: string, bytes: Buffer): void => {
-    if (parseName(name).kind === 'epoch') parseSignedObject('KLM', bytes, name);
+    if (parseObjectName(name).kind === 'epoch') parseSignedObject('KLM', bytes, name);
     else checkKeyFile(name.slice(KEYS_PREFIX.length), bytes);
   };
   const check = (name: string) =>
@@ -98,7 +98,7 @@ export async function checkRootFiles(
   };
 }
 
-const rootFileKind = (name: string): 'key' | 'epoch' => (parseName(name).kind === 'epoch' ? 'epoch' : 'key');
+const rootFileKind = (name: string): 'key' | 'epoch' => (parseObjectName(name).kind === 'epoch' ? 'epoch' : 'key');
 
 /**
  * Whether an owner's secret can open this file. Epoch key files and announcements give no access on their
@@ -179,7 +179,7 @@ function endSentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }
 
-/** Checks the root file copies in a cluster's folder, and keeps the newest for {@link reviseWithRootCopies}. */
+/** Checks the root file copies in a cluster's folder, and keeps the newest for {@link reviseProblemsWithRootCopies}. */
 export async function checkRootCopies(check: ClusterCheck): Promise<void> {
   const { storage, report, options, listing, id } = check;
   const oldestFirst = [...listing.roots]
@@ -187,7 +187,7 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
     .map(([each]) => rootCopyName(id, each));
   const read = (name: string) =>
     catchFinding(async () => {
-      const bytes = await readSmall(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
+      const bytes = await readSmallObject(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
       report.read(bytes.length);
       return decodeRootCopy(bytes, name);
     });
@@ -207,7 +207,7 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
  * @param store the store id from `kloset.json` or a key, if known. Copies from other stores are ignored
  * @param found the problems that were found without the copies
  */
-export async function reviseWithRootCopies(
+export async function reviseProblemsWithRootCopies(
   checked: CheckContext,
   { keyFiles, announcements }: Pick<Survey, 'keyFiles' | 'announcements'>,
   store: string | undefined,
@@ -239,7 +239,7 @@ export async function reviseWithRootCopies(
       : 'Backups restore it within a week; a check with --undelete restores it now.';
     problems.push({
       object,
-      kind: parseName(object).kind as CheckProblem['kind'],
+      kind: parseObjectName(object).kind as CheckProblem['kind'],
       cluster: undefined,
       problem: 'copied',
       message: `${object} is ${exists ? 'damaged' : 'missing'}; the store has an intact copy of it, which is used. ${done ?? advice}`,

@@ -18,7 +18,7 @@ import {
 } from '@etcd-kloset/mvcc';
 import { chunkName, snapshotName, tableName } from '../format/names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { liveRows, type LoadTable, tableReader } from '../rows/live-rows.ts';
+import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
 import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster.ts';
 import { type ClusterCheck, effectiveMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
@@ -61,11 +61,11 @@ export async function checkSnapshots(
     const faults = await catchFinding(async () => {
       const { summary, map: written } = await readSnapshot(cluster, snapshot);
       const map = effectiveMap(check, snapshot, written);
-      const loadTable = tableReader(cluster, map.tables);
+      const loadTable = createTableLoader(cluster, map.tables);
       const found =
         summary.encoding === 'rows'
           ? await verifyHashes(summary, map, data, loadTable, temporaryFolder)
-          : await verifyOpaque(summary, map, openBlocks, loadTable);
+          : await verifyOpaqueSnapshot(summary, map, openBlocks, loadTable);
       for (const attachment of summary.attachments) {
         const { chunks, size, sha256 } = attachment;
         const key = JSON.stringify([chunks, size, sha256]);
@@ -91,7 +91,7 @@ export async function checkSnapshots(
 type OpenBlocks = (digest: string) => Promise<readonly PlainBlock[]>;
 
 /** @returns a description of each mismatch in an opaque snapshot */
-async function verifyOpaque(
+async function verifyOpaqueSnapshot(
   { stream }: SnapshotSummary,
   { rowChunks }: SnapshotMap,
   openBlocks: OpenBlocks,
@@ -100,7 +100,7 @@ async function verifyOpaque(
   const digest = createHash('sha256');
   const chunks = createChunkCache(rowChunks, openBlocks);
   let size = 0;
-  for await (const block of liveRows(rowChunks, loadTable)) {
+  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
       const blocks = chunks.ready(chunk) ?? (await chunks.load(chunk));
@@ -167,9 +167,9 @@ async function verifyHashes(
     if (log.count > 0) rows.add(0, log.count);
     const others = map.bucketChunks.flatMap(({ digest }) => data.buckets.get(digest) ?? []);
     return [
-      ...bucketFaults(summary, others, { rows: rows.count, bytes }),
-      ...statusFaults(summary, others, rows),
-      ...hashKvFaults(summary, rows),
+      ...findBucketMismatches(summary, others, { rows: rows.count, bytes }),
+      ...findStatusHashMismatches(summary, others, rows),
+      ...findHashKvMismatches(summary, rows),
     ];
   } finally {
     log.close();
@@ -191,7 +191,7 @@ async function gatherRows(
     });
   });
   let bytes = 0;
-  for await (const block of liveRows(rowChunks, loadTable)) {
+  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
       const chunkHashes = hashes.ready(chunk) ?? (await hashes.load(chunk));
@@ -211,13 +211,13 @@ async function gatherRows(
   return bytes;
 }
 
-function bucketFaults(
+function findBucketMismatches(
   { buckets }: SnapshotSummary,
   others: readonly BucketTotals[],
   key: { rows: number; bytes: number },
 ): string[] {
   const counted = new Map(
-    others.map(({ name, rows, bytes, sequence }) => [latin1(name), `${rows} ${bytes} ${sequence}`]),
+    others.map(({ name, rows, bytes, sequence }) => [toLatin1(name), `${rows} ${bytes} ${sequence}`]),
   );
   const sequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
   counted.set(KEY_BUCKET, `${key.rows} ${key.bytes} ${sequence}`);
@@ -229,7 +229,7 @@ function bucketFaults(
     .map((name) => `its bucket ${JSON.stringify(name)} does not have the rows and bytes that were recorded`);
 }
 
-function statusFaults(
+function findStatusHashMismatches(
   { statusHash }: SnapshotSummary,
   others: readonly BucketTotals[],
   rows: RowSequence,
@@ -240,16 +240,16 @@ function statusFaults(
     { name: Buffer.from(KEY_BUCKET), facts: undefined },
   ].sort((a, b) => a.name.compare(b.name));
   for (const { name, facts } of all) {
-    status.bucket(name);
-    if (facts === undefined) status.rows(rows);
-    else status.crc(facts.crc, facts.bytes);
+    status.addBucket(name);
+    if (facts === undefined) status.addRows(rows);
+    else status.addRowByCrc(facts.crc, facts.bytes);
   }
   if (status.value() === statusHash) return [];
   return [`its rows give the status hash ${status.value()}, but the record has ${statusHash}`];
 }
 
 /** Checks that comparing our HashKV with each member's answer gives the result that the summary recorded. */
-function hashKvFaults(summary: SnapshotSummary, rows: RowSequence): string[] {
+function findHashKvMismatches(summary: SnapshotSummary, rows: RowSequence): string[] {
   const faults: string[] = [];
   for (const [revision, answers] of Map.groupBy(summary.hashKV, (answer) => answer.revision)) {
     const compactRevisions = [...new Set(answers.map(({ compactRevision }) => compactRevision))];
@@ -268,7 +268,7 @@ function hashKvFaults(summary: SnapshotSummary, rows: RowSequence): string[] {
   return faults;
 }
 
-function latin1(bytes: Uint8Array): string {
+function toLatin1(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('latin1');
 }
 

@@ -1,8 +1,8 @@
 import { chunkName, snapshotName, tableName, STORE_FILE } from '../format/names.ts';
 import { withDigest } from '../cluster/cluster.ts';
 import { checkStore } from './check-store.ts';
-import { damage, flipBit } from './testing/damage.ts';
-import { someRows } from './testing/plain-rows.ts';
+import { damageObject, flipBit } from './testing/damage.ts';
+import { sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -17,18 +17,18 @@ describe('a check without a key', () => {
     test = await makeTestStore();
     first = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(2, 20), someRows(22, 20)],
+      chunks: [sampleRows(2, 20), sampleRows(22, 20)],
       time: new Date('2026-01-01T00:00:00Z'),
     });
     second = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(42, 9)],
+      chunks: [sampleRows(42, 9)],
       kept: first,
       time: new Date('2026-01-01T01:00:00Z'),
     });
     other = await putSnapshot(test, {
       cluster: 'two',
-      chunks: [someRows(2, 5)],
+      chunks: [sampleRows(2, 5)],
       attachment: 'a: b',
       time: new Date('2026-01-01T02:00:00Z'),
     });
@@ -39,7 +39,7 @@ describe('a check without a key', () => {
   afterAll(() => test.remove());
 
   const corrupt = async (name: string, change: (bytes: Buffer) => Buffer | undefined): Promise<void> => {
-    undo.push(await damage(test.folder, name, change));
+    undo.push(await damageObject(test.folder, name, change));
   };
   const ids = (...snapshots: SnapshotParts[]): string[] => snapshots.map(({ summary }) => summary.id);
 

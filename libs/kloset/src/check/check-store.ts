@@ -5,10 +5,10 @@ import { noSuchClusterError } from '../cluster/require-cluster.ts';
 import { resolveClusterName } from '../cluster/cluster-config.ts';
 import { findHarmfulRules } from '../store/bucket-rules.ts';
 import { checkCluster } from './check-cluster.ts';
-import { checkRootFiles, reviseWithRootCopies } from './check-root-files.ts';
+import { checkRootFiles, reviseProblemsWithRootCopies } from './check-root-files.ts';
 import { type CheckOptions, type CheckProblem, type CheckResult } from './check-types.ts';
-import { newReport } from './findings.ts';
-import { type Survey, surveyStore } from './survey.ts';
+import { createCheckTracker } from './findings.ts';
+import { type Survey, listStoreContents } from './survey.ts';
 import { type Store } from '../store/store.ts';
 
 /**
@@ -35,7 +35,7 @@ export async function checkStore(
   const only = cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
   // A full check takes hours, so it lists each cluster again when it gets there instead of keeping these
   // listings.
-  const survey = await surveyStore(
+  const survey = await listStoreContents(
     storage,
     only,
     options.reads !== undefined && options.reads !== 'all',
@@ -43,7 +43,7 @@ export async function checkStore(
   );
   if (!survey.hasStoreFile && survey.clusters.length === 0) throw notAStoreError(storage, survey);
 
-  const report = newReport(survey.bytes, progress);
+  const report = createCheckTracker(survey.bytes, progress);
   const checked = { storage, options, report };
   const roots = await checkRootFiles(checked, [...survey.keyFiles, ...survey.announcements]);
   if (ring !== undefined && roots.storeFile !== undefined && roots.storeFile.store !== ring.store) {
@@ -70,7 +70,7 @@ export async function checkStore(
     await checkCluster(storage, id, opened, options, report, survey);
   }
   warnAboutUnknownNames(survey, report.warnings);
-  const rootResult = await reviseWithRootCopies(
+  const rootResult = await reviseProblemsWithRootCopies(
     checked,
     survey,
     ring?.store ?? roots.storeFile?.store,

@@ -5,7 +5,7 @@ import { versionedStorage, type VersionedStorage } from '../spec-support/version
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { flipBit } from './testing/damage.ts';
-import { someRows } from './testing/plain-rows.ts';
+import { sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -15,8 +15,8 @@ let second: SnapshotParts;
 beforeEach(async () => {
   test = await makeTestStore(versionedStorage);
   const time = (hour: number): Date => new Date(Date.UTC(2026, 0, 1, hour));
-  first = await putSnapshot(test, { cluster: 'one', chunks: [someRows(2, 20)], time: time(0) });
-  second = await putSnapshot(test, { cluster: 'one', chunks: [someRows(22, 5)], kept: first, time: time(1) });
+  first = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 20)], time: time(0) });
+  second = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(22, 5)], kept: first, time: time(1) });
 });
 afterEach(() => test.remove());
 

@@ -2,14 +2,14 @@ import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
 import { snapshotName, tableName } from '../format/names.ts';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { listCluster } from '../cluster/cluster.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { checkStore } from './check-store.ts';
-import { damage, flipBit } from './testing/damage.ts';
-import { someRows } from './testing/plain-rows.ts';
+import { damageObject, flipBit } from './testing/damage.ts';
+import { sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -21,21 +21,21 @@ describe('a check with a key', () => {
 
   beforeEach(async () => {
     test = await makeTestStore();
-    first = await putSnapshot(test, { cluster: 'one', chunks: [someRows(2, 20)], time: HOUR(0) });
+    first = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 20)], time: HOUR(0) });
   });
   afterEach(() => test.remove());
 
   const rings = () => ({
     owner: test.ring,
-    writer: credentialRing(issueWriterCredential(test.bundle)),
-    'writer of one cluster': credentialRing(issueWriterCredential(test.bundle, 'one')),
-    keeper: credentialRing(issueMaintenanceCredential(test.bundle)),
+    writer: createCredentialRing(issueWriterCredential(test.bundle)),
+    'writer of one cluster': createCredentialRing(issueWriterCredential(test.bundle, 'one')),
+    keeper: createCredentialRing(issueMaintenanceCredential(test.bundle)),
   });
   const record = ({ cluster, summary }: SnapshotParts): string => snapshotName(cluster.id, summary.id);
 
   it('finds nothing wrong with an intact store, with any kind of key', async () => {
-    await putSnapshot(test, { cluster: 'two', chunks: [someRows(2, 3)], time: HOUR(1), attachment: 'x' });
-    await putSnapshot(test, { cluster: 'one', chunks: [someRows(22, 3)], time: HOUR(2), kept: first });
+    await putSnapshot(test, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1), attachment: 'x' });
+    await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(22, 3)], time: HOUR(2), kept: first });
     for (const ring of Object.values(rings())) {
       expect(await checkStore(test, { ring })).toMatchObject({ problems: [], warnings: [], snapshots: 3 });
     }
@@ -67,10 +67,10 @@ describe('a check with a key', () => {
   });
 
   it('finds a record that was renamed, or replayed under another id', async () => {
-    const second = await putSnapshot(test, { cluster: 'one', chunks: [someRows(2, 3)], time: HOUR(1) });
+    const second = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 3)], time: HOUR(1) });
     const replayed = snapshotName(first.cluster.id, '20300101t000000000z-00000000');
     await copyFile(path.join(test.folder, record(first)), path.join(test.folder, replayed));
-    const undo = await damage(test.folder, record(second), () => undefined);
+    const undo = await damageObject(test.folder, record(second), () => undefined);
     await copyFile(path.join(test.folder, record(first)), path.join(test.folder, record(second)));
 
     expect((await checkStore(test)).sound).toBe(true);
@@ -85,11 +85,11 @@ describe('a check with a key', () => {
   });
 
   it('finds a record and a configuration that were copied from another cluster', async () => {
-    const other = await putSnapshot(test, { cluster: 'two', chunks: [someRows(2, 3)], time: HOUR(1) });
+    const other = await putSnapshot(test, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1) });
     const stray = snapshotName(first.cluster.id, other.summary.id);
     await copyFile(path.join(test.folder, record(other)), path.join(test.folder, stray));
     const config = `clusters/${first.cluster.id}/config/00000001`;
-    await damage(test.folder, config, () => undefined);
+    await damageObject(test.folder, config, () => undefined);
     await copyFile(
       path.join(test.folder, `clusters/${other.cluster.id}/config/00000001`),
       path.join(test.folder, config),
@@ -104,7 +104,7 @@ describe('a check with a key', () => {
   it('finds a table and a record that do not agree', async () => {
     const forgery = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(2, 9)],
+      chunks: [sampleRows(2, 9)],
       time: HOUR(1),
       change: (parts) => ({
         ...parts,
@@ -123,7 +123,7 @@ describe('a check with a key', () => {
   it('finds a live map that contradicts the row count in the summary', async () => {
     const forgery = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(2, 9)],
+      chunks: [sampleRows(2, 9)],
       time: HOUR(1),
       change: (parts) => ({
         ...parts,
@@ -140,7 +140,7 @@ describe('a check with a key', () => {
   it('finds an attachment whose chunk the record does not list', async () => {
     const forgery = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(2, 9)],
+      chunks: [sampleRows(2, 9)],
       attachment: 'kind: EncryptionConfiguration',
       time: HOUR(1),
       change: (parts) => ({
@@ -155,16 +155,16 @@ describe('a check with a key', () => {
   it('writes one damage note for a corrupt object, and none for a missing one', async () => {
     const second = await putSnapshot(test, {
       cluster: 'one',
-      chunks: [someRows(22, 9)],
+      chunks: [sampleRows(22, 9)],
       time: HOUR(1),
       kept: first,
     });
     const corrupt = first.map.tables[0]!.digest;
-    await damage(test.folder, tableName(first.cluster.id, corrupt), (bytes) => flipBit(bytes, 50));
-    await damage(test.folder, tableName(first.cluster.id, second.map.tables[1]!.digest), () => undefined);
+    await damageObject(test.folder, tableName(first.cluster.id, corrupt), (bytes) => flipBit(bytes, 50));
+    await damageObject(test.folder, tableName(first.cluster.id, second.map.tables[1]!.digest), () => undefined);
 
     expect(await checkStore(test, { ring: test.ring, note: false })).toMatchObject({ noted: [] });
-    const { ring } = { ring: credentialRing(issueWriterCredential(test.bundle, 'one')) };
+    const { ring } = { ring: createCredentialRing(issueWriterCredential(test.bundle, 'one')) };
     expect(await checkStore(test, { ring })).toMatchObject({ sound: false, noted: [corrupt] });
     expect(await checkStore(test, { ring: test.ring })).toMatchObject({ sound: false, noted: [] });
     const { notes } = await listCluster(first.cluster);
@@ -174,7 +174,7 @@ describe('a check with a key', () => {
 
   it('continues with a warning if the damage note cannot be written', async () => {
     const corrupt = first.map.tables[0]!.digest;
-    await damage(test.folder, tableName(first.cluster.id, corrupt), (bytes) => flipBit(bytes, 50));
+    await damageObject(test.folder, tableName(first.cluster.id, corrupt), (bytes) => flipBit(bytes, 50));
     const { storage } = test;
     // A file with this name prevents the creation of the notes folder.
     await storage.put(`clusters/${first.cluster.id}/notes`, Buffer.from('x'));
@@ -184,10 +184,10 @@ describe('a check with a key', () => {
   });
 
   it('checks what an outdated credential can decrypt, and warns about the rest', async () => {
-    const old = credentialRing(issueWriterCredential(test.bundle));
+    const old = createCredentialRing(issueWriterCredential(test.bundle));
     const bundle = addEpoch(test.bundle);
     const rotated = { ...test, bundle, ring: ownerRing(bundle) };
-    await putSnapshot(rotated, { cluster: 'two', chunks: [someRows(2, 3)], time: HOUR(1) });
+    await putSnapshot(rotated, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1) });
     const result = await checkStore(test, { ring: old });
     expect(result).toMatchObject({ sound: true, problems: [] });
     expect(result.warnings).toContainEqual(expect.stringContaining('key epoch 2'));
@@ -205,7 +205,7 @@ describe('a check with a key', () => {
       at === 0 ? each : { ...each, created: HOUR(2).toISOString() },
     );
     const earlier = ownerRing({ ...rotated, epochs });
-    const thief = await putSnapshot(test, { cluster: 'one', chunks: [someRows(2, 3)], time: HOUR(9) });
+    const thief = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 3)], time: HOUR(9) });
     const found = await checkStore(test, { ring: earlier });
     expect(wrong(found.problems)).toEqual([[record(thief), 'ended-keys']]);
 
@@ -213,7 +213,7 @@ describe('a check with a key', () => {
     for await (const { name } of test.storage.list('keys/')) names.push(name);
     const ofEpoch = names.find((name) => name.startsWith('keys/epoch-2'))!;
     for (const name of [ofEpoch, 'epochs/00000002']) {
-      await damage(test.folder, name, (bytes) => flipBit(bytes, 50));
+      await damageObject(test.folder, name, (bytes) => flipBit(bytes, 50));
     }
     expect(wrong((await checkStore(test)).problems)).toEqual([
       ['epochs/00000002', 'copied'],

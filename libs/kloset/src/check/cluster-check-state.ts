@@ -1,6 +1,6 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
-import { type ObjectKind, parseName } from '../format/names.ts';
+import { type ObjectKind, parseObjectName } from '../format/names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster.ts';
 import { applyReplacementsToMap, type Replacements } from '../damage/replacements.ts';
 import { type CheckOptions, type CheckProblem } from './check-types.ts';
@@ -59,7 +59,7 @@ export function tryDecrypt<T>({ cluster, report }: ClusterCheck, open: () => T):
 /** Turns the findings into problems, each with the snapshots that it affects. */
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
   const { findings, needs, id } = check;
-  const damaged = new Map([...findings].map(([object, found]) => [object, { found, ...parseName(object) }]));
+  const damaged = new Map([...findings].map(([object, found]) => [object, { found, ...parseObjectName(object) }]));
   const byDigest = new Map(
     [...damaged.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
   );

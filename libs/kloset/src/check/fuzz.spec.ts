@@ -5,21 +5,21 @@ import fc from 'fast-check';
 import { isStorageError } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../format/bucket-and-block-payloads.ts';
-import { chunkName, newId, noteName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
+import { chunkName, newTimestampedId, noteName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../format/rows-payload.ts';
-import { encodeMap, type NeededObject } from '../format/snapshot-map.ts';
+import { encodeSnapshotMap, type NeededObject } from '../format/snapshot-map.ts';
 import { encodeSummary } from '../format/summary.ts';
 import { encodeTable } from '../format/table.ts';
 import { type ChunkKind } from '../objects/chunk-object.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecordParts } from '../spec-support/record-parts.ts';
 import { withDigest, type EncryptedObject } from '../cluster/cluster.ts';
 import { decodeStoreFile } from '../open/root-files.ts';
 import { checkStore } from './check-store.ts';
-import { damage } from './testing/damage.ts';
+import { damageObject } from './testing/damage.ts';
 import { mutation, type Mutation } from './testing/mutations.ts';
-import { rawRows, someRows } from './testing/plain-rows.ts';
+import { encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import { putChunk, putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -30,7 +30,7 @@ import { makeTestStore, type TestStore } from './testing/test-store.ts';
 describe('a check of maliciously crafted objects', () => {
   let test: TestStore;
   let base: SnapshotParts;
-  const rows = someRows(2, 40);
+  const rows = sampleRows(2, 40);
 
   beforeAll(async () => {
     test = await makeTestStore();
@@ -69,7 +69,7 @@ describe('a check of maliciously crafted objects', () => {
 
   it('survives any chunk', () => {
     const payloads: Record<ChunkKind, PayloadSections> = {
-      rows: encodeRowsPayload(rawRows(rows)),
+      rows: encodeRowsPayload(encodeRawRows(rows)),
       buckets: encodeBucketsPayload([
         {
           name: Buffer.from('meta'),
@@ -95,7 +95,7 @@ describe('a check of maliciously crafted objects', () => {
     const parts = fc.constantFrom('summary', 'map', 'list', 'record');
     return fc.assert(
       fc.asyncProperty(parts, mutation, async (part, mutate) => {
-        const id = newId(new Date());
+        const id = newTimestampedId(new Date());
         const object = mutatedRecord(id, part, mutate);
         await putRaw(snapshotName(base.cluster.id, id), object, check);
       }),
@@ -105,7 +105,7 @@ describe('a check of maliciously crafted objects', () => {
 
   it('survives any note and any configuration', () =>
     each(8, async (mutate) => {
-      const id = newId(new Date());
+      const id = newTimestampedId(new Date());
       const note = { format: 1, time: '2026-01-01T00:00:00Z', type: 'damaged', objects: ['00'] };
       const what = { magic: 'KLN', kind: 'note', id } as const;
       const plain = mutate(Buffer.from(JSON.stringify(note)));
@@ -154,7 +154,7 @@ describe('a check of maliciously crafted objects', () => {
       const file = { ...(JSON.parse(sound.toString()) as Record<string, unknown>), [field]: value };
       delete file['sha256'];
       const sha256 = hash('sha256', JSON.stringify(file), 'hex');
-      const undo = await damage(test.folder, STORE_FILE, () =>
+      const undo = await damageObject(test.folder, STORE_FILE, () =>
         Buffer.from(`${JSON.stringify({ ...file, sha256 })}\n`),
       );
       const result = await checkStore(test, { ring: test.ring }).catch((error: unknown) => {
@@ -172,7 +172,7 @@ describe('a check of maliciously crafted objects', () => {
     work: () => Promise<void>,
   ): Promise<void> {
     const { cluster, map, summary } = base;
-    const id = newId(new Date());
+    const id = newTimestampedId(new Date());
     const { table, chunk } = changed;
     const swap = <T extends { digest: string; size: number }>(kind: ChunkKind, object: T): T =>
       chunk?.kind === kind ? { ...object, digest: chunk.digest, size: chunk.size } : object;
@@ -196,7 +196,7 @@ describe('a check of maliciously crafted objects', () => {
     const record = encryptRecordParts(base.cluster, id, {
       summary: encodeSummary({ ...summary, id, attachments }),
       list: encodeNeeds(needs),
-      map: encodeMap({ tables, rowChunks, bucketChunks }, needs),
+      map: encodeSnapshotMap({ tables, rowChunks, bucketChunks }, needs),
     });
     const name = table && tableName(cluster.id, table.digest);
     if (name !== undefined) await test.storage.put(name, table!.parts);
@@ -207,14 +207,14 @@ describe('a check of maliciously crafted objects', () => {
   function mutatedRecord(id: string, part: string, mutate: Mutation): Uint8Array[] {
     const plain = {
       summary: encodeSummary({ ...base.summary, id }),
-      map: encodeMap(base.map, base.needs),
+      map: encodeSnapshotMap(base.map, base.needs),
       list: encodeNeeds(base.needs),
     };
     if (part === 'summary' || part === 'map' || part === 'list') {
       return encryptRecordParts(base.cluster, id, { ...plain, [part]: mutate(plain[part]) });
     }
     const whole = Buffer.concat(encryptRecordParts(base.cluster, id, plain));
-    return withTrailer([mutate(whole.subarray(0, -32))]);
+    return appendChecksumTrailer([mutate(whole.subarray(0, -32))]);
   }
 });
 

@@ -4,7 +4,7 @@ import { clusterByName, listCluster } from '../cluster/cluster.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { type CheckProblem } from './check-types.ts';
 import { writeDamageNotes } from './check-cluster.ts';
-import { newReport } from './findings.ts';
+import { createCheckTracker } from './findings.ts';
 import { makeTestStore } from './testing/test-store.ts';
 
 describe('the damage notes of a check', () => {
@@ -16,7 +16,7 @@ describe('the damage notes of a check', () => {
       const object = chunkName(cluster.id, digest);
       return { object, kind: 'chunk', cluster: cluster.id, problem: 'rotten', message: '', neededBy: ['x'] };
     });
-    const report = newReport(0, undefined);
+    const report = createCheckTracker(0, undefined);
     await writeDamageNotes({ options: {}, report }, cluster, problems, new Set());
     expect(report.noted).toEqual(digests);
 

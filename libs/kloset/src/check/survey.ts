@@ -3,7 +3,7 @@ import {
   clusterPrefix,
   changeLogPrefix,
   type ParsedName,
-  parseName,
+  parseObjectName,
   ROOT_PREFIXES,
   STORE_FILE,
 } from '../format/names.ts';
@@ -41,7 +41,7 @@ export interface Survey {
  * @param cluster the folder id of the only cluster to list, or undefined for all
  * @param isHeld whether to keep the listings of the clusters
  */
-export async function surveyStore(
+export async function listStoreContents(
   storage: Storage,
   cluster: string | undefined,
   keepListings: boolean,
@@ -59,7 +59,7 @@ export async function surveyStore(
   let hasStoreFile = false;
   for await (const object of listObjects(storage, cluster, signal)) {
     const { name, size } = object;
-    const parsed = parseName(name);
+    const parsed = parseObjectName(name);
     if (parsed.kind === 'unknown') {
       if (++count <= MAX_UNKNOWN) unknown.push(name);
       continue;
@@ -86,11 +86,11 @@ export async function surveyStore(
     signal,
   );
   for (const name of removed) {
-    const parsed = parseName(name);
+    const parsed = parseObjectName(name);
     if (parsed.kind === 'snapshot') clusters.add(parsed.cluster);
   }
   // Deleted key files matter only if none is left, because owners remove single ones on purpose.
-  if (keyFiles.length === 0) keyFiles.push(...[...removed].filter((name) => parseName(name).kind === 'key'));
+  if (keyFiles.length === 0) keyFiles.push(...[...removed].filter((name) => parseObjectName(name).kind === 'key'));
   return {
     bytes,
     hasStoreFile: hasStoreFile || removed.has(STORE_FILE),
@@ -127,7 +127,7 @@ export function withDeletedObjects(
   cluster: string,
   removed: ReadonlySet<string>,
 ): ClusterListing {
-  const names = [...removed].map(parseName).filter((name) => name.cluster === cluster);
+  const names = [...removed].map(parseObjectName).filter((name) => name.cluster === cluster);
   const listIds = (kind: 'snapshot' | 'config'): string[] =>
     names.filter((name) => name.kind === kind).map(({ id }) => id);
   return {

@@ -18,7 +18,7 @@ import { decodeColumns, type RowColumns, type TableSection } from '../format/tab
 import { type DecodedRows, decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { openChunk, type OpenChunk, checkChunkFitsMemory } from '../objects/chunk-object.ts';
-import { type HashRowInto, ROW_HASH_BYTES, rowHasher } from '../crypto/digests.ts';
+import { type HashRowInto, ROW_HASH_BYTES, createRowHasher } from '../crypto/digests.ts';
 import { type Cluster, readTable } from '../cluster/cluster.ts';
 import {
   type ChunkPlace,
@@ -65,7 +65,7 @@ export function createChunkVerifier(
   const keys = createKeyHashStore(temporaryFolder);
   const buckets = new Map<string, readonly BucketTotals[]>();
   const verifiedChunks = new Set<string>();
-  const readSection = sectionReader(cluster, check.needs);
+  const readSection = createSectionReader(cluster, check.needs);
   const hasherForEpoch = rowHashersByEpoch(cluster);
 
   const open = (digest: string, bytes: Uint8Array): OpenChunk => {
@@ -93,7 +93,7 @@ export function createChunkVerifier(
     const candidates = places.get(digest) ?? [undefined];
     const faults: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
     for (const place of candidates) {
-      const fault = await contentFault(chunk, digest, place, hashRow);
+      const fault = await findContentMismatch(chunk, digest, place, hashRow);
       if (fault !== undefined) faults.push({ place, fault });
     }
     verifiedChunks.add(digest);
@@ -103,7 +103,7 @@ export function createChunkVerifier(
   };
 
   /** @returns a description of the difference from the table, if there is one */
-  const contentFault = async (
+  const findContentMismatch = async (
     chunk: OpenChunk,
     digest: string,
     place: ChunkPlace | undefined,
@@ -118,12 +118,12 @@ export function createChunkVerifier(
       case 'blocks': {
         const blocks = decodeBlocksPayload(chunk.index(), chunk.values());
         // An attachment has no table. It is verified against the checksum in its snapshots later.
-        return place && verifier.blocks(blocks, await columnsAt(place), hashRow);
+        return place && verifier.verifyBlocks(blocks, await columnsAt(place), hashRow);
       }
       case 'rows': {
         const rows = decodeRowsPayload(chunk.index(), chunk.values());
         if (place === undefined) return undefined;
-        const verified = verifier.rows(rows, await columnsAt(place), hashRow);
+        const verified = verifier.verifyRows(rows, await columnsAt(place), hashRow);
         if ('fault' in verified) return verified.fault;
         keys.put(digest, verified.keyHashes);
         return undefined;
@@ -148,7 +148,7 @@ function reportWrongTable(check: ClusterCheck, table: string, chunk: string, fau
 }
 
 /** Keeps only the last table in memory, because chunks are verified in table order. */
-function sectionReader(
+function createSectionReader(
   cluster: Cluster,
   needs: NeededObjectIndex,
 ): (place: ChunkPlace) => Promise<TableSection> {
@@ -166,7 +166,7 @@ function rowHashersByEpoch({ ring, id }: Cluster): (epoch: number) => HashRowInt
   const made = new Map<number, HashRowInto>();
   return (epoch) => {
     let hasher = made.get(epoch);
-    if (hasher === undefined) made.set(epoch, (hasher = rowHasher(ring.idKey(id, epoch))));
+    if (hasher === undefined) made.set(epoch, (hasher = createRowHasher(ring.idKey(id, epoch))));
     return hasher;
   };
 }
@@ -194,11 +194,11 @@ function inconsistentFinding(name: string, fault: string) {
 
 /** Orders chunks by table and section, so that each table is read once. Chunks without a table come last. */
 export function createTableSectionComparator(places: ChunkPlaces): (a: string, b: string) => number {
-  const key = (digest: string): string => {
+  const sortKey = (digest: string): string => {
     const place = places.get(digest)?.[0];
     return place === undefined ? `~${digest}` : `${place.table} ${String(place.section).padStart(8, '0')}`;
   };
-  return (a, b) => (key(a) < key(b) ? -1 : 1);
+  return (a, b) => (sortKey(a) < sortKey(b) ? -1 : 1);
 }
 
 /** The key hash of each row (alternating low and high words), or a description of the first mismatch. */
@@ -212,7 +212,7 @@ class RowVerifier {
   #scratch = Buffer.alloc(1 << 20);
 
   /** @param hashRow uses the id key of the chunk's epoch */
-  rows(rows: DecodedRows, table: RowColumns, hashRow: HashRowInto): VerifiedRows {
+  verifyRows(rows: DecodedRows, table: RowColumns, hashRow: HashRowInto): VerifiedRows {
     if (rows.count !== table.count) return { fault: `it holds ${rows.count} rows instead of ${table.count}` };
     const keyHashes = new Uint32Array(rows.count * 2);
     for (let row = 0; row < rows.count; row++) {
@@ -227,7 +227,7 @@ class RowVerifier {
       }
       if (size > this.#scratch.length) this.#scratch = Buffer.alloc(size * 2);
       rows.write(row, this.#scratch, 0);
-      if (!this.#isRow(this.#scratch, size, table, row, hashRow)) return rowDiffers(row, table);
+      if (!this.#matchesTableRow(this.#scratch, size, table, row, hashRow)) return rowMismatchFault(row, table);
       if (!findUserKey(this.#scratch, rows.keySize(row), size, this.#key)) {
         return { fault: `its row ${row} (revision ${table.main[row]!}) has no user key` };
       }
@@ -239,18 +239,18 @@ class RowVerifier {
   }
 
   /** Verifies the blocks of an opaque snapshot, and returns a description of the first mismatch. */
-  blocks(blocks: readonly PlainBlock[], table: RowColumns, hashRow: HashRowInto): string | undefined {
+  verifyBlocks(blocks: readonly PlainBlock[], table: RowColumns, hashRow: HashRowInto): string | undefined {
     if (blocks.length !== table.count) return `it holds ${blocks.length} blocks instead of ${table.count}`;
     for (const [row, { number, bytes }] of blocks.entries()) {
       if (number !== table.main[row] || bytes.length !== table.length[row]) {
         return `its block ${row} is not the expected block ${table.main[row]!} of the file`;
       }
-      if (!this.#isRow(bytes, bytes.length, table, row, hashRow)) return rowDiffers(row, table).fault;
+      if (!this.#matchesTableRow(bytes, bytes.length, table, row, hashRow)) return rowMismatchFault(row, table).fault;
     }
     return undefined;
   }
 
-  #isRow(bytes: Uint8Array, size: number, table: RowColumns, row: number, hashRow: HashRowInto): boolean {
+  #matchesTableRow(bytes: Uint8Array, size: number, table: RowColumns, row: number, hashRow: HashRowInto): boolean {
     if (crc32c(bytes.subarray(0, size)) !== table.crc[row]) return false;
     hashRow(bytes, 0, size, this.#hash, 0);
     const from = row * ROW_HASH_BYTES;
@@ -258,7 +258,7 @@ class RowVerifier {
   }
 }
 
-function rowDiffers(row: number, table: RowColumns): { fault: string } {
+function rowMismatchFault(row: number, table: RowColumns): { fault: string } {
   return { fault: `its row ${row} (revision ${table.main[row]!}) differs from what was backed up` };
 }
 

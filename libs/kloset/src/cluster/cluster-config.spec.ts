@@ -1,8 +1,8 @@
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { configName, snapshotName } from '../format/names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
@@ -31,7 +31,7 @@ const ensure = async (name: string, ring = test.ring): Promise<string[]> => {
 const namesFor = async (ring = test.ring): Promise<string[]> =>
   (await listClusters(test.store, ring)).map(({ name }) => name);
 const corrupt = (name: string, number: number) =>
-  damage(test.folder, configName(clusterOf(name).id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, configName(clusterOf(name).id, number), (bytes) => flipBit(bytes, 40));
 
 describe('the name of a cluster', () => {
   it('is written once, and clusters are listed by name', async () => {
@@ -55,7 +55,7 @@ describe('the name of a cluster', () => {
     // A store written by an earlier version may contain both forms.
     await ensure(composed);
     expect([await named(composed), await named(apart)]).toEqual([composed, apart]);
-    const writer = credentialRing(issueWriterCredential(test.bundle, apart));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle, apart));
     expect(await named(composed, writer)).toBe(apart);
   });
 
@@ -96,10 +96,10 @@ describe('the name of a cluster', () => {
   it('is the only name that a single-cluster writer key can list', async () => {
     await ensure('prod');
     await ensure('test');
-    const writer = credentialRing(issueWriterCredential(test.bundle, 'prod'));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     expect(await namesFor(writer)).toEqual(['prod']);
     expect(await listAccessibleClusterIds(test.store, writer)).toEqual([clusterOf('prod').id]);
-    expect(await namesFor(credentialRing(issueWriterCredential(test.bundle)))).toEqual(['prod', 'test']);
+    expect(await namesFor(createCredentialRing(issueWriterCredential(test.bundle)))).toEqual(['prod', 'test']);
   });
 
   it.each(['{', 'null', '{"format":1}', '{"format":2,"name":"x","created":"y"}'])(

@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, CLUSTERS_PREFIX, configName, parseName } from '../format/names.ts';
+import { clusterPrefix, CLUSTERS_PREFIX, configName, parseObjectName } from '../format/names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Cluster, clusterById, listCluster, readSummary, withoutFallbacks } from './cluster.ts';
 import { type Store } from '../store/store.ts';
-import { parseAs } from '../format/parse-json.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireNameMatchesFolder } from '../objects/header.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
-import { checkTrailer } from '../crypto/digests.ts';
-import { listBounded, putObject, readObject } from '../store/read-object.ts';
+import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
 
 interface ConfigObject {
   readonly name: string;
@@ -53,10 +53,10 @@ export async function ensureConfig(
     await putConfig(cluster, 1, { name, created });
     return;
   }
-  if (!(await isDamaged(cluster, newest))) return;
+  if (!(await isConfigDamaged(cluster, newest))) return;
   // Another process may have repaired it or written a new definition since `configs` was listed.
   const last = (await listConfigs(cluster)).at(-1) ?? newest;
-  if (last !== newest && !(await isDamaged(cluster, last))) return;
+  if (last !== newest && !(await isConfigDamaged(cluster, last))) return;
   const before = await readDefinition(cluster);
   const kept = definitionToCarryOver(before);
   const number = Number(last) + 1;
@@ -134,12 +134,12 @@ export function decryptConfigName(cluster: Cluster, id: string, bytes: Uint8Arra
 }
 
 /** Bypasses the cache, because an intact cached copy could hide damage in the store. */
-async function isDamaged(cluster: Cluster, id: string): Promise<boolean> {
+async function isConfigDamaged(cluster: Cluster, id: string): Promise<boolean> {
   try {
     await readConfig(withoutFallbacks(cluster), id);
     return false;
   } catch (error) {
-    return isDamage(error);
+    return isCorruptionError(error);
   }
 }
 
@@ -240,7 +240,7 @@ export async function writeDefinition(
   if (cluster.ring.clusterIdOf(name) !== cluster.id) {
     throw badDefinitionError(name, `its folder is ${cluster.ring.clusterIdOf(name)}, not ${cluster.id}`);
   }
-  const what = (number: number): Pick<ConfigObject, 'definition' | 'removed'> =>
+  const buildConfigChange = (number: number): Pick<ConfigObject, 'definition' | 'removed'> =>
     change === 'removed'
       ? { removed: true }
       : {
@@ -256,7 +256,7 @@ export async function writeDefinition(
   const number = newest + 1;
   if (number > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
-  const outcome = await putConfig(cluster, number, { name, created: now.toISOString(), ...what(number) });
+  const outcome = await putConfig(cluster, number, { name, created: now.toISOString(), ...buildConfigChange(number) });
   if (outcome === 'exists') throw conflictError(name);
   return number;
 }
@@ -320,8 +320,8 @@ function conflictError(name: string): KlosetStoreError {
 /** Lists a cluster's configuration numbers in ascending order, zero-padded as in object names. */
 export async function listConfigs({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
   const configs: string[] = [];
-  for await (const { name } of listBounded(store.storage, `${clusterPrefix(id)}config/`)) {
-    const parsed = parseName(name);
+  for await (const { name } of listWithinMemoryLimit(store.storage, `${clusterPrefix(id)}config/`)) {
+    const parsed = parseObjectName(name);
     if (parsed.kind === 'config') configs.push(parsed.id);
   }
   return configs.sort();
@@ -340,7 +340,7 @@ export async function readConfig(cluster: Cluster, id: string): Promise<ConfigOb
 function decryptConfig(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
   const object = configName(cluster.id, Number(id));
   const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
-  const { format: _, ...config } = parseAs(schema, plain, object, "is not a cluster's configuration");
+  const { format: _, ...config } = parseJsonWithSchema(schema, plain, object, "is not a cluster's configuration");
   requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   return config;
 }
@@ -350,7 +350,7 @@ function decryptConfig(cluster: Cluster, id: string, bytes: Uint8Array): ConfigO
  * @throws `object.rotten`, `object.malformed`, `store.newer-format`
  */
 export function requireIntactConfig(bytes: Uint8Array, name: string): void {
-  decodeHeader('KLG', checkTrailer(bytes, name), name);
+  decodeHeader('KLG', verifyChecksumTrailer(bytes, name), name);
 }
 
 /**
@@ -379,7 +379,7 @@ export async function putConfig(
 }
 
 /** An object that needs a newer program or key does not count as damaged. */
-function isDamage(error: unknown): boolean {
+function isCorruptionError(error: unknown): boolean {
   if (!(error instanceof KlosetStoreError)) throw error;
   return error.code !== 'key.epoch' && error.code !== 'store.newer-format';
 }

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { type Storage } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { configName } from '../format/names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type Cluster, clusterByName, listCluster } from './cluster.ts';
 import {
   ensureConfig,
@@ -29,7 +29,7 @@ const write = (definition: unknown, after?: number): Promise<number> =>
   writeDefinition(cluster, 'prod', { definition }, now, after);
 const remove = (): Promise<number> => writeDefinition(cluster, 'prod', 'removed', now);
 const corrupt = (number: number) =>
-  damage(test.folder, configName(cluster.id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, configName(cluster.id, number), (bytes) => flipBit(bytes, 40));
 const configs = async () => (await listCluster(cluster)).configs;
 async function ensure(): Promise<string[]> {
   const warnings: string[] = [];
@@ -118,7 +118,7 @@ describe('the definition of a cluster', () => {
   });
 
   it('can be read and written with the writer key of that cluster', async () => {
-    const writer = credentialRing(issueWriterCredential(test.bundle, 'prod'));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     const own = clusterByName(test.store, writer, 'prod');
     await writeDefinition(own, 'prod', { definition: { a: 1 } }, now);
     expect(await readDefinition(own)).toMatchObject({ definition: { a: 1 } });

@@ -1,12 +1,12 @@
 import { countingStorage } from '@etcd-kloset/storage';
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, configName, noteName, rootCopyName, snapshotName, tableName } from '../format/names.ts';
-import { tableReader } from '../rows/live-rows.ts';
+import { createTableLoader } from '../rows/live-rows.ts';
 import { encodeSummary } from '../format/summary.ts';
-import { pack } from '../objects/metadata-object.ts';
+import { compressWithSize } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/metadata.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
@@ -83,7 +83,7 @@ describe('objects of a cluster', () => {
     expect(await readTable(cluster, digest)).toEqual(
       sections!.map((each) => ({ ...each, columns: expect.anything() as unknown })),
     );
-    const repair = await damage(test.folder, tableName(cluster.id, digest), (bytes) => flipBit(bytes, 40));
+    const repair = await damageObject(test.folder, tableName(cluster.id, digest), (bytes) => flipBit(bytes, 40));
     expect(await codeOf(() => readTable(cluster, digest))).toBe('object.rotten');
     await expect(readTable(cluster, digest)).rejects.toMatchObject({
       context: { object: tableName(cluster.id, digest) },
@@ -95,7 +95,7 @@ describe('objects of a cluster', () => {
     expect(chunk.size).toBe(8);
     await test.storage.put(chunkName(cluster.id, chunk.digest), chunk.parts);
     expect((await readChunk(cluster, chunk.digest)).toString()).toBe('anything');
-    await damage(test.folder, chunkName(cluster.id, chunk.digest), (bytes) => bytes.subarray(1));
+    await damageObject(test.folder, chunkName(cluster.id, chunk.digest), (bytes) => bytes.subarray(1));
     expect(await codeOf(() => readChunk(cluster, chunk.digest))).toBe('object.rotten');
   });
 
@@ -118,7 +118,7 @@ describe('objects of a cluster', () => {
     await test.storage.put(chunkName(big.id, chunk.digest), chunk.parts);
     await test.storage.put(tableName(big.id, table.digest), table.parts);
     await test.storage.put(noteName(big.id, note), megabyte);
-    const load = tableReader(big, [{ size: table.size - 1 }]);
+    const load = createTableLoader(big, [{ size: table.size - 1 }]);
     for (const [read, name] of [
       [() => readChunk(big, chunk.digest, 17), chunkName(big.id, chunk.digest)],
       [() => load(table.digest), tableName(big.id, table.digest)],
@@ -154,10 +154,10 @@ describe('objects of a cluster', () => {
       epoch: 1,
     };
     const [head, , ...rest] = parts.slice(0, -1) as [Uint8Array, Uint8Array, ...Uint8Array[]];
-    const sealed = encryptMetadata({ key, context }, pack([encodeSummary(summary)]));
+    const sealed = encryptMetadata({ key, context }, compressWithSize([encodeSummary(summary)]));
     const newHead = Buffer.from(head);
     newHead.writeUInt32LE(sealed.length, 9);
-    await test.storage.put(snapshotName(cluster.id, misnamed), withTrailer([newHead, sealed, ...rest]));
+    await test.storage.put(snapshotName(cluster.id, misnamed), appendChecksumTrailer([newHead, sealed, ...rest]));
     expect(await codeOf(() => readSummary(cluster, misnamed))).toBe('object.malformed');
   });
 });
@@ -167,7 +167,7 @@ describe('the table reader of a snapshot', () => {
     const digest = await putTable();
     const storage = countingStorage(test.storage);
     const counted = { ...cluster, store: { ...test.store, storage } };
-    const load = tableReader(counted, [{ size: 1000 }]);
+    const load = createTableLoader(counted, [{ size: 1000 }]);
     const tables = await Promise.all([load(digest), load(digest)]);
     expect(await load(digest)).toBe(tables[0]);
     expect(storage.counts.get).toBe(1);
@@ -176,7 +176,7 @@ describe('the table reader of a snapshot', () => {
   it('reads a table again on each use if the tables are too large to keep in memory', async () => {
     const digest = await putTable();
     const storage = countingStorage(test.storage);
-    const load = tableReader({ ...cluster, store: { ...test.store, storage } }, [
+    const load = createTableLoader({ ...cluster, store: { ...test.store, storage } }, [
       { size: 2 ** 30 },
       { size: 1 },
     ]);

@@ -7,7 +7,7 @@ import {
   clusterPrefix,
   type MarkerKind,
   type ParsedName,
-  parseName,
+  parseObjectName,
   snapshotName,
   tableName,
 } from '../format/names.ts';
@@ -15,8 +15,8 @@ import { type SnapshotSummary } from '../format/summary.ts';
 import { decodeTable, encodeTable, type TableSection } from '../format/table.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
-import { decryptMap, decryptSummary, type PlainRecord, readRecord } from '../objects/snapshot-record.ts';
-import { listBounded, readObject, type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
+import { decryptMap, decryptSummary, type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import { listWithinMemoryLimit, readObject, type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 
 /** A handle for one cluster's folder in a store, with the keys to access it. */
@@ -92,8 +92,8 @@ export async function listCluster(
   signal?: AbortSignal,
 ): Promise<ClusterListing> {
   const { add, listing } = createListingBuilder();
-  for await (const object of listBounded(store.storage, clusterPrefix(id), { signal })) {
-    add(object, parseName(object.name));
+  for await (const object of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
+    add(object, parseObjectName(object.name));
   }
   return listing();
 }
@@ -170,7 +170,7 @@ export async function readPlainRecord(
   snapshot: string,
 ): Promise<PlainRecord> {
   const name = snapshotName(id, snapshot);
-  return readObject(store, name, RECORD_BYTES, (bytes) => readRecord(bytes, name));
+  return readObject(store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name));
 }
 
 export async function readSummary(cluster: Cluster, snapshot: string): Promise<SnapshotSummary> {
@@ -183,7 +183,7 @@ export async function readSummaryAndEpoch(
 ): Promise<{ readonly summary: SnapshotSummary; readonly epoch: number }> {
   const name = snapshotName(cluster.id, snapshot);
   return readObject(cluster.store, name, RECORD_BYTES, (bytes) => {
-    const record = readRecord(bytes, name);
+    const record = parseSnapshotRecord(bytes, name);
     return { summary: decryptRecordSummary(cluster, snapshot, record), epoch: record.epoch };
   });
 }
@@ -199,7 +199,7 @@ export interface SnapshotContent {
 export async function readSnapshot(cluster: Cluster, snapshot: string): Promise<SnapshotContent> {
   const name = snapshotName(cluster.id, snapshot);
   return readObject(cluster.store, name, RECORD_BYTES, (bytes) => {
-    const record = readRecord(bytes, name);
+    const record = parseSnapshotRecord(bytes, name);
     return {
       record,
       summary: decryptRecordSummary(cluster, snapshot, record),

@@ -1,6 +1,6 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { snapshotName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
@@ -24,9 +24,9 @@ const clusterOf = (name: string, ring: KeyRing = test.ring) => clusterByName(tes
 const stolen = () => forgedCluster(test.store, test.bundle, 'mine', 'prod');
 const rings = (): readonly KeyRing[] => [
   test.ring,
-  credentialRing(issueWriterCredential(test.bundle)),
-  credentialRing(issueMaintenanceCredential(test.bundle)),
-  credentialRing(issueWriterCredential(test.bundle, 'mine')),
+  createCredentialRing(issueWriterCredential(test.bundle)),
+  createCredentialRing(issueMaintenanceCredential(test.bundle)),
+  createCredentialRing(issueWriterCredential(test.bundle, 'mine')),
 ];
 
 describe('a cluster name that does not match its folder', () => {
@@ -140,7 +140,7 @@ describe('cluster names', () => {
     const cluster = clusterOf(name);
     await putConfigWithDefinition(cluster, 1, name);
     await putRecord(cluster, { id: TRUE, cluster: name });
-    for (const ring of [...rings().slice(0, 3), credentialRing(issueWriterCredential(test.bundle, name))]) {
+    for (const ring of [...rings().slice(0, 3), createCredentialRing(issueWriterCredential(test.bundle, name))]) {
       const its = clusterOf(name, ring);
       expect((await readSummary(its, TRUE)).cluster).toBe(name);
       expect((await readConfig(its, '00000001')).name).toBe(name);

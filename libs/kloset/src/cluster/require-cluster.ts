@@ -1,4 +1,4 @@
-import { suggest } from '@etcd-kloset/errors';
+import { suggestClosestName } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { listClusterIds, resolveClusterName, listClusters } from './cluster-config.ts';
@@ -36,7 +36,7 @@ export async function noSuchClusterError(
 export async function suggestClusters(store: Store, ring: KeyRing, name: string): Promise<string> {
   const names = (await listClusters(store, ring)).map((each) => each.name);
   if (names.length === 0) return 'The store has no backups yet.';
-  const meant = suggest(name, names);
+  const meant = suggestClosestName(name, names);
   const more = names.length - MAX_NAMES;
   const some = `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
   return `${meant === undefined ? '' : `Did you mean ${meant}? `}There are backups of ${some}.`;

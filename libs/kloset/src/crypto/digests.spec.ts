@@ -1,6 +1,6 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import fc from 'fast-check';
-import { checkTrailer, ROW_HASH_BYTES, rowHasher, TRAILER_BYTES, withTrailer } from './digests.ts';
+import { verifyChecksumTrailer, ROW_HASH_BYTES, createRowHasher, TRAILER_BYTES, appendChecksumTrailer } from './digests.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 
 const idKey = new Uint8Array(randomBytes(32));
@@ -16,7 +16,7 @@ const expected = (row: Uint8Array): Buffer =>
 
 describe('the keyed hash of a row', () => {
   it('is the first half of SHA-256 over the derived key and the row, written at the given offset', () => {
-    const hashRowInto = rowHasher(idKey);
+    const hashRowInto = createRowHasher(idKey);
     fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 400 }),
@@ -39,7 +39,7 @@ describe('the keyed hash of a row', () => {
   it.each([0, 1, (1 << 18) - 1, 1 << 18, (1 << 18) + 1, 1_500_000])(
     'is correct for a row of %d bytes, regardless of the previous row',
     (length) => {
-      const hashRowInto = rowHasher(idKey);
+      const hashRowInto = createRowHasher(idKey);
       const out = Buffer.alloc(ROW_HASH_BYTES);
       hashRowInto(randomBytes(5000), 0, 5000, out, 0);
       const row = new Uint8Array(randomBytes(length));
@@ -51,14 +51,14 @@ describe('the keyed hash of a row', () => {
   it('differs under another key', () => {
     const [mine, other] = [idKey, new Uint8Array(randomBytes(32))].map((key) => {
       const out = Buffer.alloc(ROW_HASH_BYTES);
-      rowHasher(key)(Buffer.from('a row'), 0, 5, out, 0);
+      createRowHasher(key)(Buffer.from('a row'), 0, 5, out, 0);
       return out;
     });
     expect(mine).not.toEqual(other);
   });
 
   it('rejects offsets outside of the input or output buffer', () => {
-    const hashRowInto = rowHasher(idKey);
+    const hashRowInto = createRowHasher(idKey);
     expect(() => hashRowInto(Buffer.alloc(10), 0, 11, Buffer.alloc(16), 0)).toThrow(RangeError);
     expect(() => hashRowInto(Buffer.alloc(10), 6, 5, Buffer.alloc(16), 0)).toThrow(RangeError);
     expect(() => hashRowInto(Buffer.alloc(10), 0, 10, Buffer.alloc(16), 1)).toThrow(RangeError);
@@ -69,23 +69,23 @@ describe('an object with a trailer', () => {
   it('returns its body, however the parts were split', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (parts) => {
-        const object = Buffer.concat(withTrailer(parts));
+        const object = Buffer.concat(appendChecksumTrailer(parts));
         expect(object).toHaveLength(Buffer.concat(parts).length + TRAILER_BYTES);
-        expect(Buffer.from(checkTrailer(object, 'an object'))).toEqual(Buffer.concat(parts));
+        expect(Buffer.from(verifyChecksumTrailer(object, 'an object'))).toEqual(Buffer.concat(parts));
       }),
     );
   });
 
   it('is reported by name as corrupt after any bit flip, truncation or addition', async () => {
-    const object = Buffer.concat(withTrailer([Buffer.from('a small record')]));
+    const object = Buffer.concat(appendChecksumTrailer([Buffer.from('a small record')]));
     for (let bit = 0; bit < object.length * 8; bit += 1) {
       const altered = Buffer.from(object);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      expect(await codeOf(() => checkTrailer(altered, 'x'))).toBe('object.rotten');
+      expect(await codeOf(() => verifyChecksumTrailer(altered, 'x'))).toBe('object.rotten');
     }
     for (let length = 0; length < object.length; length += 1) {
-      expect(await codeOf(() => checkTrailer(object.subarray(0, length), 'x'))).toBe('object.rotten');
+      expect(await codeOf(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe('object.rotten');
     }
-    expect(() => checkTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(/snapshots\/1/);
+    expect(() => verifyChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(/snapshots\/1/);
   });
 });

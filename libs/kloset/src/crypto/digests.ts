@@ -29,7 +29,7 @@ export const TRAILER_BYTES = 32;
  * Appends the SHA-256 of all parts, so that corruption can be detected without a key. The trailer does not
  * protect against tampering; the encryption or signature inside the object does.
  */
-export function withTrailer(parts: readonly Uint8Array[]): Uint8Array[] {
+export function appendChecksumTrailer(parts: readonly Uint8Array[]): Uint8Array[] {
   const digest = createHash('sha256');
   for (const part of parts) digest.update(part);
   return [...parts, digest.digest()];
@@ -40,7 +40,7 @@ export function withTrailer(parts: readonly Uint8Array[]): Uint8Array[] {
  * @returns the object without its trailer, as a view
  * @throws `object.rotten`
  */
-export function checkTrailer(bytes: Uint8Array, name: string): Uint8Array {
+export function verifyChecksumTrailer(bytes: Uint8Array, name: string): Uint8Array {
   if (bytes.length < TRAILER_BYTES) throw corruptError(name, `it has only ${bytes.length} bytes`);
   const body = bytes.subarray(0, bytes.length - TRAILER_BYTES);
   if (!hash('sha256', body, 'buffer').equals(bytes.subarray(body.length))) {
@@ -68,7 +68,7 @@ function corruptError(name: string, reason: string): KlosetStoreError {
  * @param idKey `KeyRing.idKey(cluster, epoch)`, 32 bytes
  * @returns a function that is not reentrant, because it reuses one buffer
  */
-export function rowHasher(idKey: Uint8Array): HashRowInto {
+export function createRowHasher(idKey: Uint8Array): HashRowInto {
   const key = deriveKey(idKey, 'row-hash');
   const scratch = Buffer.allocUnsafeSlow(KEY_BYTES + SCRATCH_BYTES);
   scratch.set(key);

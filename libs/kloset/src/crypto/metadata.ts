@@ -28,7 +28,7 @@ export interface MetadataKeyAndContext {
  */
 export function encryptMetadata({ key, context }: MetadataKeyAndContext, plain: Uint8Array): Uint8Array {
   const salt = randomBytes(SALT_BYTES);
-  const sealed = encryptWithOneTimeKey(objectKey(key, salt), encodeContext(context), plain);
+  const sealed = encryptWithOneTimeKey(deriveObjectKey(key, salt), encodeContext(context), plain);
   return Buffer.concat([salt, sealed]);
 }
 
@@ -40,7 +40,7 @@ export function decryptMetadata({ key, context }: MetadataKeyAndContext, sealed:
   if (sealed.length < METADATA_OVERHEAD) throw decryptionError(context);
   const salt = sealed.subarray(0, SALT_BYTES);
   const plain = decryptWithOneTimeKey(
-    objectKey(key, salt),
+    deriveObjectKey(key, salt),
     encodeContext(context),
     sealed.subarray(SALT_BYTES),
   );
@@ -48,7 +48,7 @@ export function decryptMetadata({ key, context }: MetadataKeyAndContext, sealed:
   return plain;
 }
 
-function objectKey(key: Uint8Array, salt: Uint8Array): Uint8Array {
+function deriveObjectKey(key: Uint8Array, salt: Uint8Array): Uint8Array {
   return deriveKey(key, 'metadata-object', [], salt);
 }
 

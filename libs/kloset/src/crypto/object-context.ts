@@ -37,12 +37,12 @@ const HEX_ID = /^[0-9a-f]{32}$/;
 export function encodeContext(context: ObjectContext): Uint8Array {
   return lengthPrefixed(
     'etcd-kloset/v1/context',
-    u32(context.format),
+    encodeU32(context.format),
     idBytes(context.store),
     context.cluster === undefined ? '' : idBytes(context.cluster),
     context.kind,
     context.id,
-    u32(context.epoch),
+    encodeU32(context.epoch),
   );
 }
 
@@ -89,13 +89,13 @@ export function lengthPrefixed(...fields: readonly (string | Uint8Array)[]): Buf
   const parts: Uint8Array[] = [];
   for (const field of fields) {
     const bytes = typeof field === 'string' ? Buffer.from(field, 'utf8') : field;
-    parts.push(u32(bytes.length), bytes);
+    parts.push(encodeU32(bytes.length), bytes);
   }
   return Buffer.concat(parts);
 }
 
 /** A number as 4 bytes, big-endian. */
-export function u32(value: number): Buffer {
+export function encodeU32(value: number): Buffer {
   const bytes = Buffer.allocUnsafe(4);
   bytes.writeUInt32BE(value);
   return bytes;

@@ -71,13 +71,13 @@ export function expandXWingSeed(seed: Uint8Array): XWingPrivateKey {
     .digest();
   const mlKem = privateFromDer(DER.mlKemSeed, expanded.subarray(0, ML_KEM_SEED_BYTES));
   const x25519 = privateFromDer(DER.x25519Private, expanded.subarray(ML_KEM_SEED_BYTES));
-  return { mlKem, x25519, x25519PublicBytes: rawPublic(x25519, DER.x25519Public) };
+  return { mlKem, x25519, x25519PublicBytes: exportRawPublicKey(x25519, DER.x25519Public) };
 }
 
 /** The public key (1,216 bytes) that belongs to a seed. */
 export function deriveXWingPublicKey(seed: Uint8Array): Uint8Array {
   const { mlKem, x25519PublicBytes } = expandXWingSeed(seed);
-  return new Uint8Array(Buffer.concat([rawPublic(mlKem, DER.mlKemPublic), x25519PublicBytes]));
+  return new Uint8Array(Buffer.concat([exportRawPublicKey(mlKem, DER.mlKemPublic), x25519PublicBytes]));
 }
 
 /** Returns a new shared secret (32 bytes) and its encapsulation (1,120 bytes). */
@@ -87,10 +87,10 @@ export function xWingEncapsulate(publicKey: XWingPublicKey): {
 } {
   const mlKem = crypto.encapsulate(publicKey.mlKem);
   const ephemeral = crypto.generateKeyPairSync('x25519');
-  const ephemeralPublic = rawPublic(ephemeral.publicKey, DER.x25519Public);
+  const ephemeralPublic = exportRawPublicKey(ephemeral.publicKey, DER.x25519Public);
   const x25519 = crypto.diffieHellman({ privateKey: ephemeral.privateKey, publicKey: publicKey.x25519 });
   return {
-    sharedSecret: combine(mlKem.sharedKey, x25519, ephemeralPublic, publicKey.x25519Bytes),
+    sharedSecret: combineSharedSecrets(mlKem.sharedKey, x25519, ephemeralPublic, publicKey.x25519Bytes),
     encapsulation: Buffer.concat([mlKem.ciphertext, ephemeralPublic]),
   };
 }
@@ -113,10 +113,10 @@ export function xWingDecapsulate(privateKey: XWingPrivateKey, encapsulation: Uin
       format: 'jwk',
     }),
   });
-  return combine(mlKem, x25519, ephemeralPublic, privateKey.x25519PublicBytes);
+  return combineSharedSecrets(mlKem, x25519, ephemeralPublic, privateKey.x25519PublicBytes);
 }
 
-function combine(
+function combineSharedSecrets(
   mlKemSecret: Uint8Array,
   x25519Secret: Uint8Array,
   ephemeralPublic: Uint8Array,
@@ -134,7 +134,7 @@ function privateFromDer(prefix: Uint8Array, raw: Uint8Array): KeyObject {
   return crypto.createPrivateKey({ key: Buffer.concat([prefix, raw]), format: 'der', type: 'pkcs8' });
 }
 
-function rawPublic(key: KeyObject, prefix: Uint8Array): Uint8Array {
+function exportRawPublicKey(key: KeyObject, prefix: Uint8Array): Uint8Array {
   const publicKey = key.type === 'private' ? crypto.createPublicKey(key) : key;
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(prefix.length);
 }

@@ -1,5 +1,5 @@
 import { StorageError } from '@etcd-kloset/storage';
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { noteName } from '../format/names.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
@@ -45,7 +45,7 @@ describe('damage notes', () => {
     const one = await putDamageNote(cluster, { type: 'damaged', objects: [digest('a'), digest('b')] }, now);
     const other = await putDamageNote(cluster, { type: 'damaged', objects: [digest('b'), digest('c')] }, now);
     const rotten = await putDamageNote(cluster, { type: 'damaged', objects: [digest('d')] }, now);
-    await damage(test.folder, noteName(cluster.id, rotten), (bytes) => flipBit(bytes, 30));
+    await damageObject(test.folder, noteName(cluster.id, rotten), (bytes) => flipBit(bytes, 30));
     const unreadable: unknown[] = [];
     const damaged = await readDamagedDigests(cluster, [one, other, rotten], (note, error) => {
       unreadable.push([note, (error as { code: string }).code]);

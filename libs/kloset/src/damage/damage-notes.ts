@@ -1,8 +1,8 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { newId, noteName } from '../format/names.ts';
-import { parseAs } from '../format/parse-json.ts';
+import { newTimestampedId, noteName } from '../format/names.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { putObject, readObject } from '../store/read-object.ts';
@@ -31,7 +31,7 @@ export async function putDamageNote(
   note: Omit<Note, 'format' | 'time'>,
   now: Date,
 ): Promise<string> {
-  const id = newId(now);
+  const id = newTimestampedId(now);
   const plain = new TextEncoder().encode(JSON.stringify({ format: 1, time: now.toISOString(), ...note }));
   await putObject(
     cluster.store,
@@ -54,7 +54,7 @@ export async function readNote(cluster: Cluster, id: string): Promise<Note> {
 export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): Note {
   const name = noteName(cluster.id, id);
   const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, bytes, name);
-  const { format, type } = parseAs(kindSchema, plain, name, NOT_A_NOTE);
+  const { format, type } = parseJsonWithSchema(kindSchema, plain, name, NOT_A_NOTE);
   if (format > 1 || type !== 'damaged') {
     throw new KlosetStoreError(
       'store.newer-format',
@@ -65,7 +65,7 @@ export function decryptNote(cluster: Cluster, id: string, bytes: Uint8Array): No
       },
     );
   }
-  return parseAs(schema, plain, name, NOT_A_NOTE);
+  return parseJsonWithSchema(schema, plain, name, NOT_A_NOTE);
 }
 
 /** Digests of all objects that were found damaged. A note that is itself damaged is passed to `onUnreadable`. */

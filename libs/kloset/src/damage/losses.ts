@@ -4,7 +4,7 @@ import { createSectionDecrypter, encryptSections } from '../objects/chunk-object
 import { countLiveRows, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { pack, unpack } from '../objects/metadata-object.ts';
+import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { joinWithAnd, ignoreObjectError } from '../errors.ts';
@@ -61,7 +61,7 @@ export async function readLoss(cluster: Cluster, snapshot: string): Promise<Loss
  * @param names the distinct names of the affected etcd keys
  * @throws `key.needs-keeper`; StorageError
  */
-export async function putLoss(
+export async function putIncompleteMarker(
   cluster: Cluster,
   snapshot: string,
   loss: Omit<Loss, 'keys' | 'names'>,
@@ -146,8 +146,8 @@ export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names
     1,
   );
   const what = `the list of lost keys of snapshot ${snapshot}`;
-  const reader = new ByteReader(unpack(opener.open(0, Buffer.from(names.sealed, 'base64')), what), what);
-  return Array.from({ length: reader.count(1) }, () => reader.sized());
+  const reader = new ByteReader(decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), what), what);
+  return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
 }
 
 function encryptKeyNames(
@@ -159,11 +159,11 @@ function encryptKeyNames(
   let bytes = 0;
   const first = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
   const out = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
-  for (const name of first) out.sized(name);
+  for (const name of first) out.lengthPrefixed(name);
   const { enc, sealed } = encryptSections(
     ring.dataPublicKey(epoch),
     lostKeysContext(ring.store, id, snapshot, epoch),
-    [{ plain: pack([out.finish()]) }],
+    [{ plain: compressWithSize([out.finish()]) }],
   );
   return {
     epoch,

@@ -2,8 +2,8 @@ import { utimes } from 'node:fs/promises';
 import path from 'node:path';
 import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
-import { damage, flipBit } from '../check/testing/damage.ts';
-import { someRows } from '../check/testing/plain-rows.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
+import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, markerName } from '../format/names.ts';
@@ -12,7 +12,7 @@ import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, listCluster } from '../cluster/cluster.ts';
-import { putLoss } from './losses.ts';
+import { putIncompleteMarker } from './losses.ts';
 import { findSnapshot, listSnapshots, resolveSnapshot } from '../snapshots/snapshots.ts';
 import {
   putReplacement,
@@ -33,7 +33,7 @@ beforeEach(async () => {
   test = await makeTestStore();
   parts = await putSnapshot(test, {
     cluster: 'prod',
-    chunks: [someRows(2, 20), someRows(22, 20)],
+    chunks: [sampleRows(2, 20), sampleRows(22, 20)],
     time: new Date('2026-11-24T10:00:00Z'),
   });
   ({ cluster } = parts);
@@ -74,7 +74,7 @@ describe('a replacement object', () => {
     ['truncated', (bytes: Buffer) => bytes.subarray(0, 9)],
     ['damaged', (bytes: Buffer) => flipBit(bytes, 99)],
   ])('is used while the original is %s, and ignored once that is restored', async (_, how) => {
-    const undoDamage = await damage(test.folder, name(), how);
+    const undoDamage = await damageObject(test.folder, name(), how);
     expect(await activeReplacements()).toEqual([original.digest]);
     expect((await read()).loss).toMatchObject({ rows: 12, ofRows: 40 });
     const found = await findSnapshot(test.store, test.ring, parts.summary.id);
@@ -119,7 +119,7 @@ describe('a replacement object', () => {
   });
 
   it('is ignored if its marker was signed with a retired maintenance key', async () => {
-    await damage(test.folder, name(), () => undefined);
+    await damageObject(test.folder, name(), () => undefined);
     const ring = ownerRing(addEpoch(test.bundle, new Date('2025-11-24T10:00:00Z')));
     const file = path.join(test.folder, markerName(cluster.id, 'replaced', original.digest));
     const counts = async (hoursLater: number): Promise<number> => {
@@ -150,8 +150,8 @@ it('a snapshot is listed as incomplete only while its lost chunk is missing', as
   const isIncomplete = async () =>
     (await listSnapshots([cluster])).snapshots.map((each) => each.isIncomplete);
   const loss = { objects: [other.digest], rows: 20, ofRows: 40, buckets: false, files: [] };
-  const undoDamage = await damage(test.folder, chunkName(cluster.id, other.digest), () => undefined);
-  await putLoss(cluster, parts.summary.id, loss, [], now);
+  const undoDamage = await damageObject(test.folder, chunkName(cluster.id, other.digest), () => undefined);
+  await putIncompleteMarker(cluster, parts.summary.id, loss, [], now);
   expect(await isIncomplete()).toEqual([true]);
   await undoDamage();
   expect(await isIncomplete()).toEqual([false]);

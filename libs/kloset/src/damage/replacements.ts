@@ -1,7 +1,7 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
-import { chunkName, clusterPrefix, markerName, parseName, tableName } from '../format/names.ts';
+import { chunkName, clusterPrefix, markerName, parseObjectName, tableName } from '../format/names.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type Cluster, MAX_CHUNK_OBJECT_BYTES, requireDigest, withoutFallbacks } from '../cluster/cluster.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
@@ -72,7 +72,7 @@ export async function putReplacement(
  *
  * @throws `key.needs-keeper`; StorageError
  */
-export async function markUnreplaced(cluster: Cluster, lost: string, now: Date): Promise<void> {
+export async function recordNoReplacement(cluster: Cluster, lost: string, now: Date): Promise<void> {
   if ((await putMarker(cluster, 'replaced', lost, NOTHING, now)) === 'created') return;
   // The existing marker names a replacement, which is now lost too.
   if ((await readReplacements(cluster, [lost])).has(lost)) await putReplacement(cluster, lost, NOTHING, now);
@@ -136,7 +136,7 @@ async function listReplaced(
 ): Promise<string[]> {
   const replaced: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(id)}replaced/`, { signal })) {
-    if (parseName(name).kind === 'replaced') replaced.push(parseName(name).id);
+    if (parseObjectName(name).kind === 'replaced') replaced.push(parseObjectName(name).id);
   }
   return replaced;
 }
@@ -149,8 +149,8 @@ async function findActiveReplacements(
 ): Promise<Replacements> {
   const active = new Map<string, Replacement>();
   const left = new Set(replaced);
-  const take = (digests: readonly string[]): string[] => digests.filter((digest) => left.delete(digest));
-  let next = left.size === 0 ? [] : take(needs?.map(({ digest }) => digest) ?? replaced);
+  const takeUnvisited = (digests: readonly string[]): string[] => digests.filter((digest) => left.delete(digest));
+  let next = left.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
   while (next.length > 0) {
     const found = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {
       const mark = await cachePerListing(replaced, `mark ${digest}`, () => read(digest));
@@ -161,7 +161,7 @@ async function findActiveReplacements(
       active.set(digest, replacement);
       return replacementObjects(replacement).map((each) => each.digest);
     });
-    next = take(found.flat());
+    next = takeUnvisited(found.flat());
   }
   return active;
 }

@@ -29,12 +29,12 @@ export function encodeBlocksPayload(blocks: readonly PlainBlock[]): PayloadSecti
 export function decodeBlocksPayload(index: Uint8Array, values: Uint8Array): PlainBlock[] {
   const reader = new ByteReader(index, 'a chunk of blocks');
   const content = new ByteReader(values, 'a chunk of blocks');
-  const blocks = Array.from({ length: reader.count(2) }, () => {
+  const blocks = Array.from({ length: reader.itemCount(2) }, () => {
     const number = reader.varint();
     return { number, bytes: content.raw(reader.varint()) };
   });
-  reader.end();
-  content.end();
+  reader.requireEnd();
+  content.requireEnd();
   return blocks;
 }
 
@@ -60,7 +60,7 @@ export function encodeBucketsPayload(buckets: readonly PlainBucket[]): PayloadSe
   const index = new ByteWriter().varint(buckets.length);
   const values = new ByteWriter(4096);
   for (const bucket of buckets) {
-    index.sized(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
+    index.lengthPrefixed(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
     for (const { key, value } of bucket.rows) {
       index.varint(key.length).varint(value.length);
       values.raw(key).raw(value);
@@ -73,16 +73,16 @@ export function encodeBucketsPayload(buckets: readonly PlainBucket[]): PayloadSe
 export function decodeBucketsPayload(index: Uint8Array, values: Uint8Array): PlainBucket[] {
   const reader = new ByteReader(index, 'a chunk of buckets');
   const content = new ByteReader(values, 'a chunk of buckets');
-  const buckets = Array.from({ length: reader.count(10) }, () => ({
-    name: reader.sized(),
+  const buckets = Array.from({ length: reader.itemCount(10) }, () => ({
+    name: reader.lengthPrefixed(),
     sequence: reader.u64(),
-    rows: Array.from({ length: reader.count(2) }, () => {
+    rows: Array.from({ length: reader.itemCount(2) }, () => {
       const keySize = reader.varint();
       const valueSize = reader.varint();
       return { key: content.raw(keySize), value: content.raw(valueSize) };
     }),
   }));
-  reader.end();
-  content.end();
+  reader.requireEnd();
+  content.requireEnd();
   return buckets;
 }

@@ -9,7 +9,7 @@ const whole = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 127, 128, 2 ** 32 - 1
 type Item =
   | readonly [kind: 'u8' | 'u32' | 'varint', value: number]
   | readonly ['u64', bigint]
-  | readonly ['raw' | 'sized', Uint8Array];
+  | readonly ['raw' | 'lengthPrefixed', Uint8Array];
 const bytes = fc.uint8Array({ maxLength: 300 });
 const item: fc.Arbitrary<Item> = fc.oneof(
   fc.tuple(fc.constant('u8' as const), fc.nat({ max: 255 })),
@@ -17,13 +17,13 @@ const item: fc.Arbitrary<Item> = fc.oneof(
   fc.tuple(fc.constant('u64' as const), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })),
   fc.tuple(fc.constant('varint' as const), whole),
   fc.tuple(fc.constant('raw' as const), bytes),
-  fc.tuple(fc.constant('sized' as const), bytes),
+  fc.tuple(fc.constant('lengthPrefixed' as const), bytes),
 );
 
 function write(out: ByteWriter, [kind, value]: Item): void {
   if (kind === 'u64') out.u64(value);
   else if (kind === 'raw') out.raw(value);
-  else if (kind === 'sized') out.sized(value);
+  else if (kind === 'lengthPrefixed') out.lengthPrefixed(value);
   else out[kind](value as number);
 }
 
@@ -41,13 +41,13 @@ describe('ByteWriter and ByteReader', () => {
         const back = new ByteReader(all, 'a thing');
         for (const [kind, value] of items) {
           const got = kind === 'raw' ? back.raw(value.length) : back[kind]();
-          if (kind === 'raw' || kind === 'sized')
+          if (kind === 'raw' || kind === 'lengthPrefixed')
             expect(Buffer.from(got as Uint8Array)).toEqual(Buffer.from(value));
           else expect(got).toBe(value);
         }
         expect(back.position).toBe(length);
-        expect(back.left).toBe(0);
-        back.end();
+        expect(back.remaining).toBe(0);
+        back.requireEnd();
       }),
     );
   });
@@ -82,10 +82,10 @@ describe('ByteReader on invalid input', () => {
     ['a varint that ends early', () => reader(0x80).varint()],
     ['a 32-bit varint that overflows', () => reader(0x80, 0x80, 0x80, 0x80, 0x10).u32Varint()],
     ['raw bytes that extend past the end', () => reader(1, 2).raw(3)],
-    ['length-prefixed bytes that extend past the end', () => reader(3, 1, 2).sized()],
-    ['trailing bytes', () => reader(1).end()],
-    ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).count(1)],
-    ['a count of items that cannot fit into the remaining bytes', () => reader(2, 1, 2, 3, 4, 5).count(3)],
+    ['length-prefixed bytes that extend past the end', () => reader(3, 1, 2).lengthPrefixed()],
+    ['trailing bytes', () => reader(1).requireEnd()],
+    ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).itemCount(1)],
+    ['a count of items that cannot fit into the remaining bytes', () => reader(2, 1, 2, 3, 4, 5).itemCount(3)],
   ])('rejects %s', async (_, read) => {
     expect(await codeOf(read)).toBe('object.malformed');
   });
@@ -93,8 +93,8 @@ describe('ByteReader on invalid input', () => {
   it('accepts values exactly at the limits and reports where it failed', () => {
     expect(reader(0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f).varint()).toBe(MOST);
     expect(reader(0xff, 0xff, 0xff, 0xff, 0x0f).u32Varint()).toBe(2 ** 32 - 1);
-    expect(reader(2, 1, 2, 3, 4, 5, 6).count(3)).toBe(2);
-    expect(reader(0).count(50)).toBe(0);
+    expect(reader(2, 1, 2, 3, 4, 5, 6).itemCount(3)).toBe(2);
+    expect(reader(0).itemCount(50)).toBe(0);
     const read = readOrRefuse(() => reader(1, 2).u32());
     expect(read).toMatchObject({
       message: expect.stringContaining('a thing') as string,

@@ -16,17 +16,17 @@ export class ByteReader {
     return this.#position;
   }
 
-  get left(): number {
+  get remaining(): number {
     return this.#bytes.length - this.#position;
   }
 
   u8(): number {
-    this.#need(1);
+    this.#requireBytes(1);
     return this.#bytes[this.#position++]!;
   }
 
   u32(): number {
-    this.#need(4);
+    this.#requireBytes(4);
     const at = this.#position;
     this.#position += 4;
     const b = this.#bytes;
@@ -56,26 +56,26 @@ export class ByteReader {
       }
       scale *= 128;
     }
-    throw this.malformed('a number is not in its shortest form');
+    throw this.malformedError('a number is not in its shortest form');
   }
 
   /** A varint that fits into 32 bits. */
   u32Varint(): number {
     const value = this.varint();
-    if (value > 0xffff_ffff) throw this.malformed('a number does not fit into 32 bits');
+    if (value > 0xffff_ffff) throw this.malformedError('a number does not fit into 32 bits');
     return value;
   }
 
   /** Reads a count of items that take at least `unit` bytes each, and rejects it if they cannot fit. */
-  count(unit: number): number {
+  itemCount(unit: number): number {
     const value = this.varint();
-    if (value * unit > this.left) throw this.malformed('a count exceeds the remaining data');
+    if (value * unit > this.remaining) throw this.malformedError('a count exceeds the remaining data');
     return value;
   }
 
   /** A view, not a copy. */
   raw(length: number): Uint8Array {
-    this.#need(length);
+    this.#requireBytes(length);
     const bytes = this.#bytes.subarray(this.#position, this.#position + length);
     this.#position += length;
     return bytes;
@@ -83,29 +83,29 @@ export class ByteReader {
 
   /** Skips bytes and returns their starting position. */
   skip(length: number): number {
-    this.#need(length);
+    this.#requireBytes(length);
     const at = this.#position;
     this.#position += length;
     return at;
   }
 
-  sized(): Uint8Array {
+  lengthPrefixed(): Uint8Array {
     return this.raw(this.varint());
   }
 
   /** @throws if unread bytes remain, because no format allows trailing data. */
-  end(): void {
-    if (this.left !== 0) throw this.malformed(`${this.left} bytes are left over`);
+  requireEnd(): void {
+    if (this.remaining !== 0) throw this.malformedError(`${this.remaining} bytes are left over`);
   }
 
-  malformed(why: string): KlosetStoreError {
+  malformedError(why: string): KlosetStoreError {
     return new KlosetStoreError('object.malformed', `${this.#what} cannot be read: ${why}`, {
       context: { position: this.#position },
     });
   }
 
-  #need(length: number): void {
-    if (length > this.left) throw this.malformed('it is truncated');
+  #requireBytes(length: number): void {
+    if (length > this.remaining) throw this.malformedError('it is truncated');
   }
 }
 
@@ -161,7 +161,7 @@ export class ByteWriter {
   }
 
   /** Writes the length as a varint, followed by the bytes. */
-  sized(bytes: Uint8Array): this {
+  lengthPrefixed(bytes: Uint8Array): this {
     return this.varint(bytes.length).raw(bytes);
   }
 

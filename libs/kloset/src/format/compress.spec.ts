@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
 import fc from 'fast-check';
-import { compress, decompress, joinFrame, splitFrame } from './compress.ts';
+import { compress, decompress, prependPlainBytesToFrame, splitPlainBytesFromFrame } from './compress.ts';
 
 describe('compression', () => {
   it('round-trips any input, including an empty one, at every level in use', () => {
@@ -58,17 +58,17 @@ describe('a frame joined from plain bytes and a compressed frame', () => {
     'decompresses to both parts and can be split again: %i and %i bytes',
     (...lengths) => {
       const [plain, rest] = lengths.map(repeatingBytes) as [Buffer, Buffer];
-      const joined = Buffer.concat(joinFrame(plain, compress(rest)));
+      const joined = Buffer.concat(prependPlainBytesToFrame(plain, compress(rest)));
       expect(decompress(joined, plain.length + rest.length).equals(Buffer.concat([plain, rest]))).toBe(true);
-      const split = splitFrame(joined, lengths)!;
+      const split = splitPlainBytesFromFrame(joined, lengths)!;
       expect(split.plain.equals(plain)).toBe(true);
       expect(decompress(split.frame, rest.length).equals(rest)).toBe(true);
     },
   );
 
   it('is not confused with an ordinary or truncated frame', () => {
-    expect(splitFrame(compress(repeatingBytes(5000)), [1000, 4000])).toBeUndefined();
-    const joined = Buffer.concat(joinFrame(repeatingBytes(1000), compress(repeatingBytes(4000))));
-    expect(splitFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
+    expect(splitPlainBytesFromFrame(compress(repeatingBytes(5000)), [1000, 4000])).toBeUndefined();
+    const joined = Buffer.concat(prependPlainBytesToFrame(repeatingBytes(1000), compress(repeatingBytes(4000))));
+    expect(splitPlainBytesFromFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
   });
 });

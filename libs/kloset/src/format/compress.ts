@@ -68,7 +68,7 @@ const MAX_BLOCK = 128 * 1024;
  * @param frame the output of {@link compress}
  * @returns the parts of the new frame
  */
-export function joinFrame(plain: Uint8Array, frame: Uint8Array): Uint8Array[] {
+export function prependPlainBytesToFrame(plain: Uint8Array, frame: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [JOINED_HEADER];
   for (let at = 0; at < plain.length; at += MAX_BLOCK) {
     const block = plain.subarray(at, at + MAX_BLOCK);
@@ -83,12 +83,12 @@ export function joinFrame(plain: Uint8Array, frame: Uint8Array): Uint8Array[] {
 }
 
 /**
- * Reverses {@link joinFrame} without decompressing anything.
+ * Reverses {@link prependPlainBytesToFrame} without decompressing anything.
  *
  * @param sizes the size of the plain bytes and the decompressed size of the rest
- * @returns undefined if {@link joinFrame} did not build this frame
+ * @returns undefined if {@link prependPlainBytesToFrame} did not build this frame
  */
-export function splitFrame(
+export function splitPlainBytesFromFrame(
   joined: Buffer,
   [plainBytes, restBytes]: readonly [number, number],
 ): { readonly plain: Buffer; readonly frame: Buffer } | undefined {

@@ -10,9 +10,9 @@ import {
   isBackdatedId,
   markerName,
   newBackdatedId,
-  newId,
+  newTimestampedId,
   noteName,
-  parseName,
+  parseObjectName,
   rootCopyName,
   snapshotName,
   timestampPrefix,
@@ -23,15 +23,15 @@ import {
 
 const TIME = new Date('2026-05-01T02:03:04.005Z');
 
-const isId = (id: string): boolean => parseName(snapshotName('a'.repeat(32), id)).kind === 'snapshot';
+const isId = (id: string): boolean => parseObjectName(snapshotName('a'.repeat(32), id)).kind === 'snapshot';
 
 describe('a backdated snapshot id', () => {
   it('is a valid id that sorts before all normal ids', () => {
     const aside = newBackdatedId(TIME);
     expect(isId(aside)).toBe(true);
     expect(aside.startsWith('00260501t020304005z-')).toBe(true);
-    expect([newId(new Date(0)), aside, newId(TIME)].sort()[0]).toBe(aside);
-    expect([isBackdatedId(aside), isBackdatedId(newId(TIME)), isBackdatedId(newId(new Date(0)))]).toEqual([
+    expect([newTimestampedId(new Date(0)), aside, newTimestampedId(TIME)].sort()[0]).toBe(aside);
+    expect([isBackdatedId(aside), isBackdatedId(newTimestampedId(TIME)), isBackdatedId(newTimestampedId(new Date(0)))]).toEqual([
       true,
       false,
       false,
@@ -43,7 +43,7 @@ describe('a backdated snapshot id', () => {
 describe('an id between two ids of the same millisecond', () => {
   it('sorts between them', () => {
     // Start in the middle of the range. A random id could run out of space on one side.
-    const ids = [`${timestampPrefix(newId(TIME))}80000000`];
+    const ids = [`${timestampPrefix(newTimestampedId(TIME))}80000000`];
     for (let i = 0; i < 20; i++) {
       ids.push(idBetween(ids.at(-1), undefined)!);
       ids.unshift(idBetween(undefined, ids[0])!);
@@ -57,7 +57,7 @@ describe('an id between two ids of the same millisecond', () => {
   });
 
   it('is undefined if no id is free between them', () => {
-    const stamp = timestampPrefix(newId(TIME));
+    const stamp = timestampPrefix(newTimestampedId(TIME));
     expect(idBetween(`${stamp}ffffffff`, undefined)).toBeUndefined();
     expect(idBetween(undefined, `${stamp}00000000`)).toBeUndefined();
     expect(idBetween(`${stamp}00000007`, `${stamp}00000008`)).toBeUndefined();
@@ -84,33 +84,33 @@ describe('the name of an object', () => {
         time,
         fc.integer({ min: 1, max: 99_999_999 }),
         (cluster, digest, at, number) => {
-          const id = newId(at);
-          expect(parseName(chunkName(cluster, digest))).toEqual({ kind: 'chunk', cluster, id: digest });
-          expect(parseName(tableName(cluster, digest))).toEqual({ kind: 'table', cluster, id: digest });
-          expect(parseName(snapshotName(cluster, id))).toEqual({ kind: 'snapshot', cluster, id });
-          expect(parseName(noteName(cluster, id))).toEqual({ kind: 'note', cluster, id });
-          expect(parseName(deletionListName(cluster, id))).toEqual({ kind: 'doomed', cluster, id });
-          expect(parseName(rootCopyName(cluster, id))).toEqual({ kind: 'roots', cluster, id });
+          const id = newTimestampedId(at);
+          expect(parseObjectName(chunkName(cluster, digest))).toEqual({ kind: 'chunk', cluster, id: digest });
+          expect(parseObjectName(tableName(cluster, digest))).toEqual({ kind: 'table', cluster, id: digest });
+          expect(parseObjectName(snapshotName(cluster, id))).toEqual({ kind: 'snapshot', cluster, id });
+          expect(parseObjectName(noteName(cluster, id))).toEqual({ kind: 'note', cluster, id });
+          expect(parseObjectName(deletionListName(cluster, id))).toEqual({ kind: 'doomed', cluster, id });
+          expect(parseObjectName(rootCopyName(cluster, id))).toEqual({ kind: 'roots', cluster, id });
           for (const kind of ['forgotten', 'pinned', 'accepted', 'incomplete', 'report'] as const)
-            expect(parseName(markerName(cluster, kind, id))).toEqual({ kind, cluster, id });
-          expect(parseName(markerName(cluster, 'replaced', digest))).toEqual({
+            expect(parseObjectName(markerName(cluster, kind, id))).toEqual({ kind, cluster, id });
+          expect(parseObjectName(markerName(cluster, 'replaced', digest))).toEqual({
             kind: 'replaced',
             cluster,
             id: digest,
           });
           const id8 = epochId(number);
-          expect(parseName(markerName(cluster, 'epoch', id8))).toEqual({ kind: 'epoch', cluster, id: id8 });
-          expect(parseName(epochName(number))).toEqual({ kind: 'epoch', cluster: '', id: id8 });
+          expect(parseObjectName(markerName(cluster, 'epoch', id8))).toEqual({ kind: 'epoch', cluster, id: id8 });
+          expect(parseObjectName(epochName(number))).toEqual({ kind: 'epoch', cluster: '', id: id8 });
           const config = configName(cluster, number);
-          expect(parseName(config)).toEqual({ kind: 'config', cluster, id: config.slice(-8) });
+          expect(parseObjectName(config)).toEqual({ kind: 'config', cluster, id: config.slice(-8) });
           expect(Number(config.slice(-8))).toBe(number);
           for (const name of [chunkName(cluster, digest), config])
             expect(name.startsWith(clusterPrefix(cluster))).toBe(true);
         },
       ),
     );
-    expect(parseName(STORE_FILE)).toEqual({ kind: 'store', cluster: '', id: STORE_FILE });
-    expect(parseName('keys/laptop-0123456789abcdef.age')).toEqual({
+    expect(parseObjectName(STORE_FILE)).toEqual({ kind: 'store', cluster: '', id: STORE_FILE });
+    expect(parseObjectName('keys/laptop-0123456789abcdef.age')).toEqual({
       kind: 'key',
       cluster: '',
       id: 'laptop-0123456789abcdef',
@@ -129,7 +129,7 @@ describe('the name of an object', () => {
     `clusters/${cluster}/forgotten/20261124t193145123z`,
     `clusters/${cluster}/later/20261124t193145123z-9f86d081`,
   ])('of an unknown kind still belongs to its cluster: %s', (name) => {
-    expect(parseName(name)).toEqual({ kind: 'unknown', cluster, id: name });
+    expect(parseObjectName(name)).toEqual({ kind: 'unknown', cluster, id: name });
   });
 
   it.each([
@@ -139,7 +139,7 @@ describe('the name of an object', () => {
     'clusters/abc/chunks/x',
     `x/clusters/${cluster}/config/00000001`,
   ])('outside the cluster folders belongs to no cluster: %s', (name) => {
-    expect(parseName(name)).toEqual({ kind: 'unknown', cluster: '', id: name });
+    expect(parseObjectName(name)).toEqual({ kind: 'unknown', cluster: '', id: name });
   });
 });
 
@@ -147,17 +147,17 @@ describe('an id', () => {
   it('sorts by time, to the millisecond', () => {
     fc.assert(
       fc.property(time, time, (a, b) => {
-        const [one, other] = [newId(a), newId(b)];
+        const [one, other] = [newTimestampedId(a), newTimestampedId(b)];
         if (a < b) expect(one < other).toBe(true);
         if (a > b) expect(one > other).toBe(true);
         expect(timeOfId(one)).toEqual(a);
       }),
     );
-    expect(newId(new Date('2026-11-24T19:31:45.123Z'))).toMatch(/^20261124t193145123z-[0-9a-f]{8}$/);
+    expect(newTimestampedId(new Date('2026-11-24T19:31:45.123Z'))).toMatch(/^20261124t193145123z-[0-9a-f]{8}$/);
   });
 
   it('is unique even within one millisecond', () => {
     const now = new Date();
-    expect(new Set(Array.from({ length: 100 }, () => newId(now))).size).toBe(100);
+    expect(new Set(Array.from({ length: 100 }, () => newTimestampedId(now))).size).toBe(100);
   });
 });

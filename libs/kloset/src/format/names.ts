@@ -112,7 +112,7 @@ export function joinedId(last: string, digits: string): string {
 }
 
 /** Returns the random suffix of a change-log id. */
-export function randomSuffix(id: string): string {
+export function suffixOfId(id: string): string {
   return id.replace(JOINED, '').slice(-DIGITS);
 }
 
@@ -184,7 +184,7 @@ export interface ParsedName {
   readonly id: string;
 }
 
-export function parseName(name: string): ParsedName {
+export function parseObjectName(name: string): ParsedName {
   if (name === STORE_FILE) return { kind: 'store', cluster: '', id: name };
   for (const [kind, pattern] of PATTERNS) {
     const match = pattern.exec(name);
@@ -197,7 +197,7 @@ export function parseName(name: string): ParsedName {
  * A new id for a snapshot or a note: its time in UTC to the millisecond and 32 random bits, such as
  * `20261124t193145123z-9f86d081`. Ids sort by time.
  */
-export function newId(time: Date): string {
+export function newTimestampedId(time: Date): string {
   const stamp = time.toISOString().replace(/[-:.]/g, '').toLowerCase();
   return `${stamp}-${randomBytes(4).toString('hex')}`;
 }
@@ -217,7 +217,7 @@ const STEP = 2 ** 24;
  * imported damaged file. The id sorts before all normal ids, so this works without a key.
  */
 export function newBackdatedId(time: Date): string {
-  return newId(time).replace(/^2/, '0');
+  return newTimestampedId(time).replace(/^2/, '0');
 }
 
 export function isBackdatedId(id: string): boolean {

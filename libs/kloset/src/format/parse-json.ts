@@ -28,7 +28,7 @@ export function parseJson(plain: Uint8Array): unknown {
  * @param isNot the error message, which follows the object's name
  * @throws KlosetStoreError `object.malformed`
  */
-export function parseAs<Schema extends z.ZodType>(
+export function parseJsonWithSchema<Schema extends z.ZodType>(
   schema: Schema,
   plain: Uint8Array,
   object: string,

@@ -49,7 +49,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   for (let i = 0; walk.next(); i++) {
     // All versions of a key are adjacent and share one copy of the key.
     if (walk.isNewKey) keys.append(walk);
-    keys.take(i);
+    keys.assignToRow(i);
     flags[i] = walk.flags;
     main[i] = walk.main;
     sub[i] = walk.sub;
@@ -81,7 +81,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     main: (row) => main[order[row]!]!,
     sub: (row) => sub[order[row]!]!,
     isTombstone: (row) => (flags[order[row]!]! & ROW_TOMBSTONE) !== 0,
-    userKey: (row) => (flags[order[row]!]! & ROW_RAW ? undefined : keys.of(order[row]!)),
+    userKey: (row) => (flags[order[row]!]! & ROW_RAW ? undefined : keys.keyOfRow(order[row]!)),
     lease: (row) => lease[order[row]!]!,
     valueSize: (row) => valueSizeOf(order[row]!),
     value: (row) => valueOf(order[row]!),
@@ -99,7 +99,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
         out.set(value, at);
         return at + value.length;
       }
-      return writeKeyValue(out, at, keys.of(i), keyValueFields(i), value);
+      return writeKeyValue(out, at, keys.keyOfRow(i), keyValueFields(i), value);
     },
   };
 }
@@ -155,13 +155,13 @@ class ExpandedKeys {
       this.#bytes = more;
     }
     this.#bytes.copyWithin(start, this.#lastStart, this.#lastStart + shared);
-    walk.writeRest(this.#bytes, start + shared);
+    walk.writeKeySuffix(this.#bytes, start + shared);
     this.#lastStart = start;
     this.#end = end;
   }
 
   /** Assigns the most recently appended key to a row. */
-  take(row: number): void {
+  assignToRow(row: number): void {
     this.#starts[row] = this.#lastStart;
     this.#ends[row] = this.#end;
   }
@@ -170,7 +170,7 @@ class ExpandedKeys {
     return this.#ends[row]! - this.#starts[row]!;
   }
 
-  of(row: number): Uint8Array {
+  keyOfRow(row: number): Uint8Array {
     return this.#bytes.subarray(this.#starts[row], this.#ends[row]);
   }
 }
@@ -236,21 +236,21 @@ export class RowCursor {
   constructor(index: Uint8Array) {
     const reader = new ByteReader(index, 'a chunk');
     this.#reader = reader;
-    this.count = reader.count(1);
+    this.count = reader.itemCount(1);
     this.#base = reader.varint();
-    const column = () => new ByteReader(reader.sized(), 'a chunk');
-    const flags = column();
-    this.#prefixes = column();
-    this.#suffixes = column();
-    this.#rests = reader.sized();
+    const readNextColumn = () => new ByteReader(reader.lengthPrefixed(), 'a chunk');
+    const flags = readNextColumn();
+    this.#prefixes = readNextColumn();
+    this.#suffixes = readNextColumn();
+    this.#rests = reader.lengthPrefixed();
     this.#keyBytes = new ByteReader(this.#rests, 'a chunk');
-    this.#mains = column();
-    this.#subs = column();
-    this.#creates = column();
-    this.#versions = column();
-    this.#leases = column();
-    this.#lengths = column();
-    reader.end();
+    this.#mains = readNextColumn();
+    this.#subs = readNextColumn();
+    this.#creates = readNextColumn();
+    this.#versions = readNextColumn();
+    this.#leases = readNextColumn();
+    this.#lengths = readNextColumn();
+    reader.requireEnd();
     this.#flags = flags.raw(this.count);
     this.#keyBytesLeft = MAX_SHARED_BYTES + index.length;
     this.#columns = [
@@ -269,7 +269,7 @@ export class RowCursor {
 
   /** The total size of the key suffixes that have not been read yet. */
   get keyBytes(): number {
-    return this.#keyBytes.left;
+    return this.#keyBytes.remaining;
   }
 
   /** Whether the current row has a different key than the previous row. */
@@ -278,7 +278,7 @@ export class RowCursor {
   }
 
   /** Writes the suffix of the current key. */
-  writeRest(out: Uint8Array, offset: number): void {
+  writeKeySuffix(out: Uint8Array, offset: number): void {
     const start = this.#restAt;
     // Suffixes are short, so a loop is faster than a `set` call for each row.
     for (let i = 0; i < this.restSize; i++) out[offset + i] = this.#rests[start + i]!;
@@ -298,7 +298,7 @@ export class RowCursor {
     while (i < most && key[shared + i] === rests[start + i]) i++;
     const common = shared + i;
     if (i < most ? rests[start + i]! < key[common]! : common < size)
-      throw this.#reader.malformed('its keys are not in order');
+      throw this.#reader.malformedError('its keys are not in order');
     for (; i < restSize; i++) key[shared + i] = rests[start + i]!;
     return common;
   }
@@ -306,32 +306,32 @@ export class RowCursor {
   /** @returns false after the last row */
   next(): boolean {
     if (this.#at === this.count) {
-      for (const column of this.#columns) column.end();
+      for (const column of this.#columns) column.requireEnd();
       return false;
     }
     const flags = (this.flags = this.#flags[this.#at++]!);
     if (flags > 7 || (flags & ROW_LEASE && flags !== ROW_LEASE))
-      throw this.#reader.malformed('a row has unknown flags');
+      throw this.#reader.malformedError('a row has unknown flags');
     this.#keySize = this.shared + this.restSize;
     this.shared = this.#prefixes.varint();
     if (this.shared > this.#keySize)
-      throw this.#reader.malformed('a shared key prefix is longer than the previous key');
+      throw this.#reader.malformedError('a shared key prefix is longer than the previous key');
     this.restSize = this.#suffixes.varint();
     this.#restAt = this.#keyBytes.skip(this.restSize);
     if (this.isNewKey) {
       this.#keyBytesLeft -= this.shared + this.restSize;
       if (this.#keyBytesLeft < 0)
-        throw this.#reader.malformed('its keys expand to more than a chunk can hold');
+        throw this.#reader.malformedError('its keys expand to more than a chunk can hold');
     }
     const main = (this.main = this.#base + this.#mains.varint());
-    if (main > Number.MAX_SAFE_INTEGER) throw this.#reader.malformed('a row has a revision above 2^53');
+    if (main > Number.MAX_SAFE_INTEGER) throw this.#reader.malformedError('a row has a revision above 2^53');
     this.sub = this.#subs.u32Varint();
     this.createRevision = 0;
     this.version = 0;
     if ((flags & ~ROW_LEASE) === 0) {
       this.createRevision = main - this.#creates.varint();
       this.version = this.#versions.varint();
-      if (this.createRevision <= 0) throw this.#reader.malformed('a key was created before revision 1');
+      if (this.createRevision <= 0) throw this.#reader.malformedError('a key was created before revision 1');
     }
     this.lease = flags & ROW_LEASE ? this.#leases.u64() : 0n;
     this.valueStart = this.valueEnd;

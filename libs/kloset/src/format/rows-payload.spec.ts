@@ -44,10 +44,10 @@ function rebuilt(index: Uint8Array, change: (columns: Uint8Array[]) => void, bas
   const reader = new ByteReader(index, 'an index');
   const out = new ByteWriter().varint(reader.varint());
   const from = reader.varint();
-  const columns = Array.from({ length: 10 }, () => reader.sized());
+  const columns = Array.from({ length: 10 }, () => reader.lengthPrefixed());
   change(columns);
   out.varint(base ?? from);
-  for (const column of columns) out.sized(column);
+  for (const column of columns) out.lengthPrefixed(column);
   return out.finish();
 }
 
@@ -249,7 +249,7 @@ describe('a corrupt chunk of rows', () => {
     const reader = new ByteReader(index, 'an index');
     reader.varint();
     const out = new ByteWriter().varint(count).varint(reader.varint());
-    for (const width of widths) out.sized(again(reader.sized(), width));
+    for (const width of widths) out.lengthPrefixed(again(reader.lengthPrefixed(), width));
     expect(out.length).toBeLessThan(400_000);
     expect(await codeOf(() => decodeRowsPayload(out.finish(), undefined))).toBe('object.malformed');
   });

@@ -1,9 +1,9 @@
 import {
   emptyFields,
   isRevisionKey,
-  parseCanonical,
-  readMain,
-  readSub,
+  parseCanonicalKeyValue,
+  readMainRevision,
+  readSubRevision,
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
@@ -85,7 +85,7 @@ export function encodeRowsPayload(
   let filled = 0;
   for (const row of parsed) {
     flags.u8(row.flags);
-    const shared = sharedPrefix(previous, row.keyBytes);
+    const shared = sharedPrefixLength(previous, row.keyBytes);
     prefix.varint(shared);
     suffix.varint(row.keyBytes.length - shared);
     keys.raw(row.keyBytes.subarray(shared));
@@ -107,7 +107,7 @@ export function encodeRowsPayload(
     .varint(parsed.length)
     .varint(parsed.length === 0 ? 0 : base);
   for (const column of [flags, prefix, suffix, keys, main, sub, create, version, lease, lengths]) {
-    index.sized(column.finish());
+    index.lengthPrefixed(column.finish());
   }
   return { index: index.finish(), values };
 }
@@ -123,8 +123,8 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
     const end = at + lengths[i]!;
     if (!isRevisionKey(bytes, at, valueStart)) throw new RangeError('a row has no revision key');
     const row: ParsedRow = {
-      main: readMain(bytes, at),
-      sub: readSub(bytes, at),
+      main: readMainRevision(bytes, at),
+      sub: readSubRevision(bytes, at),
       flags: tombstones[i] ? ROW_TOMBSTONE : 0,
       key: '',
       keyBytes: bytes.subarray(0, 0),
@@ -134,7 +134,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       valueStart,
       valueEnd: end,
     };
-    if (parseCanonical(bytes, valueStart, end, fields) && fitsColumns(row, fields)) {
+    if (parseCanonicalKeyValue(bytes, valueStart, end, fields) && fitsColumns(row, fields)) {
       row.key = buffer.toString('latin1', fields.keyStart, fields.keyEnd);
       row.keyBytes = bytes.subarray(fields.keyStart, fields.keyEnd);
       row.sinceCreate = row.main - fields.createRevision;
@@ -173,7 +173,7 @@ function fitsColumns(row: ParsedRow, fields: ReturnType<typeof emptyFields>): bo
  * Returns the length of the common prefix, up to `most`.
  * @param from the number of leading bytes that are already known to be equal
  */
-export function sharedPrefix(
+export function sharedPrefixLength(
   a: Uint8Array,
   b: Uint8Array,
   most = Math.min(a.length, b.length),

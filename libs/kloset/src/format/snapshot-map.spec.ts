@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
 import { ByteWriter } from './bytes.ts';
-import { decodeMap, encodeMap, type NeededObject, type RowChunk, type SnapshotMap } from './snapshot-map.ts';
+import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type RowChunk, type SnapshotMap } from './snapshot-map.ts';
 
 const object = (kind: NeededObject['kind'], i: number): NeededObject => ({
   kind,
@@ -80,21 +80,21 @@ describe('the map of a snapshot', () => {
   it('round-trips, taking object sizes from the list of needed objects', () => {
     fc.assert(
       fc.property(map, (each) =>
-        expect(plain(decodeMap(encodeMap(each, needs), needs))).toEqual(plain(each)),
+        expect(plain(decodeSnapshotMap(encodeSnapshotMap(each, needs), needs))).toEqual(plain(each)),
       ),
     );
   });
 
   it('cannot be encoded if it refers to an object that the record does not list', () => {
-    expect(() => encodeMap(one(undefined), needs.slice(1, 2))).toThrow(RangeError);
-    expect(() => encodeMap({ ...one(undefined), tables: [tables[1]!] }, needs)).toThrow(RangeError);
+    expect(() => encodeSnapshotMap(one(undefined), needs.slice(1, 2))).toThrow(RangeError);
+    expect(() => encodeSnapshotMap({ ...one(undefined), tables: [tables[1]!] }, needs)).toThrow(RangeError);
   });
 
   it('either fails as malformed or stays consistent when it is corrupt', () => {
     let refused = 0;
     fc.assert(
       fc.property(map, damages, (each, damaged) => {
-        const result = readOrRefuse(() => decodeMap(damaged(encodeMap(each, needs)), needs));
+        const result = readOrRefuse(() => decodeSnapshotMap(damaged(encodeSnapshotMap(each, needs)), needs));
         if (!(result instanceof KlosetStoreError)) {
           const { tables: t, rowChunks, bucketChunks } = result.value;
           for (const { digest } of t) expect(tables.some((table) => table.digest === digest)).toBe(true);
@@ -112,37 +112,37 @@ describe('the map of a snapshot', () => {
   });
 
   it('is rejected for a newer version and for an invalid one', async () => {
-    const bytes = Buffer.from(encodeMap(one(undefined), needs));
+    const bytes = Buffer.from(encodeSnapshotMap(one(undefined), needs));
     bytes[0] = 2;
-    expect(await codeOf(() => decodeMap(bytes, needs))).toBe('store.newer-format');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('store.newer-format');
     bytes[0] = 0;
-    expect(await codeOf(() => decodeMap(bytes, needs))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
   });
 
   it('is rejected if it refers to an unlisted object or to the wrong kind of object', async () => {
-    const bytes = encodeMap(one(undefined), needs);
-    expect(await codeOf(() => decodeMap(bytes, needs.slice(0, 2)))).toBe('object.malformed');
-    expect(await codeOf(() => decodeMap(bytes, []))).toBe('object.malformed');
+    const bytes = encodeSnapshotMap(one(undefined), needs);
+    expect(await codeOf(() => decodeSnapshotMap(bytes, needs.slice(0, 2)))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, []))).toBe('object.malformed');
     const swapped = needs.map(({ kind, ...rest }): NeededObject => ({
       kind: kind === 'chunk' ? 'table' : 'chunk',
       ...rest,
     }));
-    expect(await codeOf(() => decodeMap(bytes, swapped))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, swapped))).toBe('object.malformed');
     const fewerTables = Buffer.from(bytes);
     // The map has only one table, so table index 1 is out of range.
     fewerTables[5] = 1;
-    expect(await codeOf(() => decodeMap(fewerTables, needs))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(fewerTables, needs))).toBe('object.malformed');
   });
 
   it('is rejected if a live map has too many rows or an unknown type', async () => {
-    const bytes = Buffer.from(encodeMap(one(Uint8Array.of(0xff, 0x03)), needs));
-    expect(decodeMap(bytes, needs).rowChunks[0]!.live).toEqual(Uint8Array.of(0xff, 0x03));
+    const bytes = Buffer.from(encodeSnapshotMap(one(Uint8Array.of(0xff, 0x03)), needs));
+    expect(decodeSnapshotMap(bytes, needs).rowChunks[0]!.live).toEqual(Uint8Array.of(0xff, 0x03));
     const bits = bytes.indexOf(Buffer.of(1, 0xff, 0x03));
     bytes[bits + 2] = 0x07;
-    expect(await codeOf(() => decodeMap(bytes, needs))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
     bytes[bits + 2] = 0x03;
     bytes[bits] = 2;
-    expect(await codeOf(() => decodeMap(bytes, needs))).toBe('object.malformed');
+    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
   });
 
   it('cannot make the reader allocate much more memory than its own size', async () => {
@@ -166,7 +166,7 @@ describe('the map of a snapshot', () => {
         .varint(0),
     ];
     for (const claim of claims) {
-      expect(await codeOf(() => decodeMap(claim.finish(), needs))).toBe('object.malformed');
+      expect(await codeOf(() => decodeSnapshotMap(claim.finish(), needs))).toBe('object.malformed');
     }
   });
 });

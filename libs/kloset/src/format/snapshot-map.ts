@@ -60,7 +60,7 @@ const VERSION = 1;
  */
 const MAX_CHUNK_ROWS = 1 << 20;
 
-export function encodeMap(map: SnapshotMap, needs: readonly NeededObject[]): Uint8Array {
+export function encodeSnapshotMap(map: SnapshotMap, needs: readonly NeededObject[]): Uint8Array {
   const need = new Map(needs.map((object, i) => [object.digest, i]));
   const table = new Map(map.tables.map((each, i) => [each.digest, i]));
   const indexOf = (digest: string, among = need): number => {
@@ -89,35 +89,35 @@ export function encodeMap(map: SnapshotMap, needs: readonly NeededObject[]): Uin
 }
 
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
-export function decodeMap(plain: Uint8Array, needs: readonly NeededObject[]): SnapshotMap {
+export function decodeSnapshotMap(plain: Uint8Array, needs: readonly NeededObject[]): SnapshotMap {
   const reader = new ByteReader(plain, 'a snapshot record');
   const version = reader.u8();
-  if (version < VERSION) throw reader.malformed('its format version is invalid');
+  if (version < VERSION) throw reader.malformedError('its format version is invalid');
   if (version > VERSION) {
     throw new KlosetStoreError('store.newer-format', 'a snapshot record was written in a newer format', {
       advice: 'Use a newer etcd-kloset for this store.',
     });
   }
-  const need = (kind: NeededObject['kind']): NeededObject => {
+  const readNeededObject = (kind: NeededObject['kind']): NeededObject => {
     const object = needs[reader.varint()];
-    if (object?.kind !== kind) throw reader.malformed(`it points to a ${kind} that it does not list`);
+    if (object?.kind !== kind) throw reader.malformedError(`it points to a ${kind} that it does not list`);
     return object;
   };
   /** Each object is listed only once, so a higher count is an attempt to exhaust memory. */
-  const countNeeded = (unit: number): number => {
-    const count = reader.count(unit);
+  const readObjectCount = (unit: number): number => {
+    const count = reader.itemCount(unit);
     if (count > needs.length)
-      throw reader.malformed('its map has more entries than its list of needed objects');
+      throw reader.malformedError('its map has more entries than its list of needed objects');
     return count;
   };
-  const tables = Array.from({ length: countNeeded(1) }, () => need('table'));
-  const rowChunks = Array.from({ length: countNeeded(8) }, (): RowChunk => {
-    const object = need('chunk');
+  const tables = Array.from({ length: readObjectCount(1) }, () => readNeededObject('table'));
+  const rowChunks = Array.from({ length: readObjectCount(8) }, (): RowChunk => {
+    const object = readNeededObject('chunk');
     const table = tables[reader.varint()];
-    if (table === undefined) throw reader.malformed('it points to a table that it does not list');
+    if (table === undefined) throw reader.malformedError('it points to a table that it does not list');
     const section = reader.varint();
     const rows = reader.varint();
-    if (rows > MAX_CHUNK_ROWS) throw reader.malformed(`a chunk claims ${rows} rows`);
+    if (rows > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rows} rows`);
     const plainBytes = reader.varint();
     const firstMain = reader.varint();
     const firstSub = reader.varint();
@@ -134,18 +134,18 @@ export function decodeMap(plain: Uint8Array, needs: readonly NeededObject[]): Sn
       live,
     };
   });
-  const bucketChunks = Array.from({ length: countNeeded(1) }, () => need('chunk'));
-  reader.end();
+  const bucketChunks = Array.from({ length: readObjectCount(1) }, () => readNeededObject('chunk'));
+  reader.requireEnd();
   return { tables, rowChunks, bucketChunks };
 }
 
 function readLiveMap(reader: ByteReader, rows: number): Uint8Array | undefined {
   const some = reader.u8();
   if (some === 0) return undefined;
-  if (some !== 1) throw reader.malformed('a live map is of an unknown kind');
+  if (some !== 1) throw reader.malformedError('a live map is of an unknown kind');
   const bits = reader.raw(Math.ceil(rows / 8));
   if (rows % 8 !== 0 && bits.at(-1)! >>> (rows % 8) !== 0) {
-    throw reader.malformed('a live map has more rows than its chunk');
+    throw reader.malformedError('a live map has more rows than its chunk');
   }
   return bits;
 }

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
-import { columnsOf, type PlainRow, plainRows } from '../spec-support/plain-rows.ts';
+import { buildRowColumns, type PlainRow, plainRows } from '../spec-support/plain-rows.ts';
 import { ByteWriter } from './bytes.ts';
 import {
   decodeColumns,
@@ -52,7 +52,7 @@ function columnsAt(places: readonly (readonly [main: number, sub: number])[]): R
 const cuts = fc.array(fc.nat({ max: 14 }), { maxLength: 3 });
 /** Builds a table for the rows, split into sections at the given row indexes. */
 function buildTable(rows: readonly PlainRow[], at: readonly number[]) {
-  const columns = columnsOf(rows);
+  const columns = buildRowColumns(rows);
   const bounds = [0, ...at.filter((cut) => cut <= rows.length).sort((a, b) => a - b), rows.length];
   const sections = bounds.slice(1).map((to, i) => buildSection(columns, bounds[i], to));
   return { columns, bounds, sections, bytes: Buffer.concat(encodeTable(sections)) };

@@ -75,9 +75,9 @@ export function decodeTable(plain: Uint8Array): TableSection[] {
   const reader = new ByteReader(plain, 'a table');
   const version = reader.u8();
   if (version > VERSION) throw newerFormatError();
-  if (version < VERSION) throw reader.malformed('its format version is invalid');
-  const count = reader.count(38);
-  if (count > MAX_SECTIONS) throw reader.malformed(`it has ${count} sections`);
+  if (version < VERSION) throw reader.malformedError('its format version is invalid');
+  const count = reader.itemCount(38);
+  if (count > MAX_SECTIONS) throw reader.malformedError(`it has ${count} sections`);
   const heads = Array.from({ length: count }, () => ({
     digest: Buffer.from(reader.raw(32)).toString('hex'),
     objectSize: reader.varint(),
@@ -88,10 +88,10 @@ export function decodeTable(plain: Uint8Array): TableSection[] {
     columnBytes: reader.varint(),
   }));
   const sections = heads.map(({ columnBytes, ...head }) => {
-    if (head.rows * 23 > columnBytes) throw reader.malformed('a section is too small for its rows');
+    if (head.rows * 23 > columnBytes) throw reader.malformedError('a section is too small for its rows');
     return { ...head, columns: reader.raw(columnBytes) };
   });
-  reader.end();
+  reader.requireEnd();
   return sections;
 }
 
@@ -116,7 +116,7 @@ export function decodeColumns(section: TableSection): RowColumns {
   rows.count = section.rows;
   let main = 0;
   for (let i = 0; i < section.rows; i++) rows.main[i] = main += reader.varint();
-  if (main > Number.MAX_SAFE_INTEGER) throw reader.malformed('a row has a revision above 2^53');
+  if (main > Number.MAX_SAFE_INTEGER) throw reader.malformedError('a row has a revision above 2^53');
   for (let i = 0; i < section.rows; i++) rows.sub[i] = reader.u32Varint();
   for (let i = 0; i < section.rows; i++) {
     const packed = reader.u32Varint();
@@ -125,14 +125,14 @@ export function decodeColumns(section: TableSection): RowColumns {
   }
   for (let i = 0; i < section.rows; i++) rows.crc[i] = reader.u32();
   rows.hash.set(reader.raw(section.rows * 16));
-  reader.end();
+  reader.requireEnd();
   for (let i = 1; i < section.rows; i++) {
     if (rows.main[i] === rows.main[i - 1] && rows.sub[i]! <= rows.sub[i - 1]!) {
-      throw reader.malformed('its rows are not in revision order');
+      throw reader.malformedError('its rows are not in revision order');
     }
   }
   if (section.rows > 0 && (rows.main[0] !== section.firstMain || rows.sub[0] !== section.firstSub)) {
-    throw reader.malformed('a section does not begin at its declared revision');
+    throw reader.malformedError('a section does not begin at its declared revision');
   }
   return rows;
 }

@@ -59,7 +59,7 @@ const signedBytes = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Arra
   Buffer.from(`${begins} ${keeperPublicKey}`);
 
 /** @param before the keys of the previous epoch */
-export function isByOwner(before: KeyRing, epoch: number, fields: AnnouncementFields): boolean {
+export function isSignedByOwner(before: KeyRing, epoch: number, fields: AnnouncementFields): boolean {
   const key = before.announcingPublicKey();
   if (key === undefined || fields.ownerSignature === undefined) return false;
   try {
@@ -96,7 +96,7 @@ export async function readAnnouncement(
     return await readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) => {
       const { epoch: by, body } = verifySignedObject(before, undefined, announcementKind(epoch), bytes, name);
       const fields = by === before.epoch ? parseAnnouncement(body) : undefined;
-      return fields === undefined ? 'another' : { ...fields, isByOwner: isByOwner(before, epoch, fields) };
+      return fields === undefined ? 'another' : { ...fields, isByOwner: isSignedByOwner(before, epoch, fields) };
     });
   } catch (error) {
     if (isStorageError(error)) {
@@ -147,7 +147,7 @@ function parseAnnouncement(body: Uint8Array): AnnouncementFields | undefined {
 }
 
 export async function isAnnounced(store: Store, bundle: MasterBundle, epoch: number): Promise<boolean> {
-  return (await findContradiction(store, bundle, epoch)) === undefined;
+  return (await findAnnouncementMismatch(store, bundle, epoch)) === undefined;
 }
 
 /**
@@ -156,7 +156,7 @@ export async function isAnnounced(store: Store, bundle: MasterBundle, epoch: num
  * @returns `owner` if it does and an owner signed it, `unverified` if it does and may be forged, and otherwise
  * undefined
  */
-async function findContradiction(
+async function findAnnouncementMismatch(
   store: Store,
   bundle: MasterBundle,
   epoch: number,
@@ -184,7 +184,7 @@ export async function requireAnnounced(
   trustedSigner: 'any' | 'owner' = 'any',
 ): Promise<void> {
   for (const { epoch } of bundle.epochs.slice(1)) {
-    const by = await findContradiction(store, bundle, epoch);
+    const by = await findAnnouncementMismatch(store, bundle, epoch);
     if (by === undefined || (by === 'unverified' && trustedSigner === 'owner')) continue;
     throw new KlosetStoreError(
       'key.not-announced',

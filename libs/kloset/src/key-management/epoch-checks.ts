@@ -1,5 +1,5 @@
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, epochId, epochName, EPOCHS_PREFIX, markerName, parseName } from '../format/names.ts';
+import { clusterPrefix, epochId, epochName, EPOCHS_PREFIX, markerName, parseObjectName } from '../format/names.ts';
 import type { MasterBundle } from '../keys/master-bundle.ts';
 import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -10,7 +10,7 @@ import {
   type Announcement,
   announcementSchema,
   findNextEpochAnnouncer,
-  isByOwner,
+  isSignedByOwner,
   readAnnouncement,
 } from './epoch-announcements.ts';
 
@@ -49,7 +49,7 @@ export async function requireCurrentMaintenanceKey(
   const next = ring.epoch + 1;
   const found = await readAnnouncement(store, ring, next);
   if (found === undefined || typeof found === 'string') return;
-  if (!isTrusted(ring, found)) {
+  if (!isAnnouncementTrusted(ring, found)) {
     warn(unsignedAnnouncementWarning(epochName(next)));
     return;
   }
@@ -60,7 +60,7 @@ export async function requireCurrentMaintenanceKey(
 /**
  * A credential from an earlier release cannot verify the owner's signature, so it accepts any announcement.
  */
-function isTrusted(ring: KeyRing, { isByOwner }: Pick<Announcement, 'isByOwner'>): boolean {
+function isAnnouncementTrusted(ring: KeyRing, { isByOwner }: Pick<Announcement, 'isByOwner'>): boolean {
   return isByOwner || ring.announcingPublicKey() === undefined;
 }
 
@@ -92,7 +92,7 @@ export async function recheckEpochBeforeCommit(
   if (check.now.getTime() - check.begun.getTime() < COMMIT_GRACE_MS) return;
   const epochs: string[] = [];
   for await (const { name } of cluster.store.storage.list(`${clusterPrefix(cluster.id)}${EPOCHS_PREFIX}`)) {
-    const { kind, id } = parseName(name);
+    const { kind, id } = parseObjectName(name);
     if (kind === 'epoch') epochs.push(id);
   }
   await requireCurrentEpoch(cluster, { ...check, epochs });
@@ -110,15 +110,15 @@ export async function requireCurrentEpoch(
   const { ring, id } = cluster;
   const next = ring.epoch + 1;
   if (!epochs.includes(epochId(next))) return;
-  const refuse = (name: string, { message }: Error): void => {
+  const warnIgnored = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
-  const marker = (await readMarkers(cluster, 'epoch', [epochId(next)], refuse)).get(epochId(next));
+  const marker = (await readMarkers(cluster, 'epoch', [epochId(next)], warnIgnored)).get(epochId(next));
   if (marker === undefined) return;
   // Accept only an announcement signed in our own epoch, because older keys may be stolen.
   const fields =
     marker.epoch === ring.epoch ? announcementSchema.safeParse({ ...marker, format: 1 }).data : undefined;
-  if (fields === undefined || !isTrusted(ring, { isByOwner: isByOwner(ring, next, fields) })) {
+  if (fields === undefined || !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, next, fields) })) {
     warn(unsignedAnnouncementWarning(markerName(id, 'epoch', epochId(next))));
     return;
   }

@@ -1,11 +1,11 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { damage, flipBit } from '../check/testing/damage.ts';
-import { epochId, epochName, KEYS_PREFIX, markerName, parseName } from '../format/names.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
+import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/names.ts';
 import { addEpoch, type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
 import {
   type Credential,
-  credentialRing,
+  createCredentialRing,
   issueMaintenanceCredential,
   issueWriterCredential,
 } from '../keys/credential.ts';
@@ -15,7 +15,7 @@ import {
   keyFileName,
   type OwnerSecrets,
   wrapBundle,
-  wrapEpoch,
+  createEpochKeyFile,
 } from '../keys/key-file.ts';
 import { generateIdentity } from '../keys/secret-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
@@ -80,7 +80,7 @@ async function lose(person: string, { copies }: { readonly copies: boolean }): P
   for (const name of await listKeyFiles(person)) await test.storage.delete(name);
   if (!copies) return;
   for await (const { name } of test.storage.list('clusters/')) {
-    if (parseName(name).kind === 'roots') await test.storage.delete(name);
+    if (parseObjectName(name).kind === 'roots') await test.storage.delete(name);
   }
 }
 const keyFilesFor =
@@ -146,7 +146,7 @@ describe('a series of key changes', () => {
     const ofCredential = async (epoch: number): Promise<string> => {
       const credential = issued.get(epoch);
       if (credential === undefined) return '-';
-      const ring = credentialRing(credential);
+      const ring = createCredentialRing(credential);
       return epochsOf(ring.epochs) + ((await canWrite(ring)) ? 'w' : '');
     };
     const [head, ...lines] = HISTORY.trim().split('\n');
@@ -194,7 +194,7 @@ describe('concurrent key rotations', () => {
     await add('alice', test.bundle);
     // The interrupted rotation wrote the key file but no announcement.
     const lost = addEpoch(test.bundle);
-    const bytes = await wrapEpoch(lost, test.bundle);
+    const bytes = await createEpochKeyFile(lost, test.bundle);
     await test.storage.put(KEYS_PREFIX + keyFileName('epoch-2', bytes), bytes);
     const begun = await open('alice');
     expect(begun.current).toBe(2);
@@ -262,7 +262,7 @@ describe('a revoked owner', () => {
     const forged = addEpoch(addEpoch(test.bundle));
     await add('alice', forged);
     for (const each of [forged, addEpoch(test.bundle)]) {
-      const bytes = await wrapEpoch(each, test.bundle);
+      const bytes = await createEpochKeyFile(each, test.bundle);
       await test.storage.put(KEYS_PREFIX + keyFileName(`epoch-${each.current}`, bytes), bytes);
     }
     expect(await open('alice')).toEqual(rotated);
@@ -277,7 +277,7 @@ describe('an epoch announcement', () => {
   it('does not lock owners out when it is damaged or lost', async () => {
     await add('alice', test.bundle);
     const rotated = await rotateKeys(test.store, test.bundle);
-    await damage(test.folder, epochName(2), (bytes) => flipBit(bytes, 40));
+    await damageObject(test.folder, epochName(2), (bytes) => flipBit(bytes, 40));
     expect(await open('alice')).toEqual(rotated);
     await test.storage.delete(epochName(2));
     expect(await open('alice')).toEqual(rotated);
@@ -286,17 +286,17 @@ describe('an epoch announcement', () => {
   it('does not stop backups if it has an outdated signature or none', async () => {
     const rotated = await rotateKeys(test.store, test.bundle);
     const { id } = clusterByName(test.store, test.ring, 'prod');
-    const thief = credentialRing(issueMaintenanceCredential(test.bundle));
+    const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
     const begins = new Date(0).toISOString();
     await putMarker(clusterById(test.store, thief, id), 'epoch', epochId(3), { begins }, new Date());
     await test.storage.put(markerName(id, 'epoch', epochId(4)), Buffer.from('junk'));
-    expect(await canWrite(credentialRing(issueWriterCredential(rotated)))).toBe(true);
+    expect(await canWrite(createCredentialRing(issueWriterCredential(rotated)))).toBe(true);
   });
 
   it('keeps old keys valid during the overlap and lets a running backup finish', async () => {
     const rotated = await rotateKeys(test.store, test.bundle, { overlapMs: 60 * MINUTE });
     const end = Date.parse(rotated.epochs[1]!.created);
-    const old = credentialRing(issueWriterCredential(test.bundle, 'prod'));
+    const old = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     const sentences: string[] = [];
     const at = (now: number, begun = now): Promise<boolean> =>
       canWrite(old, new Date(end + now * MINUTE), new Date(end + begun * MINUTE), (each) => {
@@ -314,7 +314,7 @@ describe('an epoch announcement', () => {
   });
 
   it('without an overlap immediately ends the overlap of an earlier rotation', async () => {
-    const old = credentialRing(issueWriterCredential(test.bundle, 'prod'));
+    const old = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     const begun = await rotateKeys(test.store, test.bundle, { overlapMs: 600 * MINUTE });
     expect(await canWrite(old)).toBe(true);
     const now = new Date();
@@ -328,7 +328,7 @@ describe('an epoch announcement', () => {
 
 /** A credential from an earlier release. It lacks the public key that verifies the owner's signature. */
 const legacyRing = (credential: Credential): KeyRing =>
-  credentialRing({ ...credential, announcingPublicKey: undefined });
+  createCredentialRing({ ...credential, announcingPublicKey: undefined });
 
 /**
  * Announces the next epoch as earlier releases did, signed only with the maintenance key, which may be
@@ -337,7 +337,7 @@ const legacyRing = (credential: Credential): KeyRing =>
  * @param next the owner's new keys. If omitted, the announcement is a forgery
  */
 async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<void> {
-  const keeper = credentialRing(issueMaintenanceCredential(by));
+  const keeper = createCredentialRing(issueMaintenanceCredential(by));
   const id = epochId(by.current + 1);
   const { created = new Date(0).toISOString() } = next?.epochs.at(-1) ?? {};
   const keeperPublicKey = next === undefined ? 'any' : ownerRing(next).keeperPublicKey(next.current);
@@ -354,7 +354,7 @@ async function announceLegacy(by: MasterBundle, next?: MasterBundle): Promise<vo
 /** Rotates the keys as `keys rotate` did in earlier releases. */
 async function rotateLegacy(by: MasterBundle, ...people: readonly Person[]): Promise<MasterBundle> {
   const next = addEpoch(by);
-  const bytes = await wrapEpoch(next, people.length === 0 ? by : next);
+  const bytes = await createEpochKeyFile(next, people.length === 0 ? by : next);
   await test.storage.put(KEYS_PREFIX + keyFileName(`epoch-${next.current}`, bytes), bytes);
   for (const person of people) await add(person, next);
   await announceLegacy(by, next);
@@ -373,13 +373,13 @@ describe('an announcement forged with a stolen maintenance key', () => {
 
   it('only causes a warning in backups and maintenance jobs', async () => {
     await announceLegacy(test.bundle);
-    for (const ring of [test.ring, credentialRing(issueWriterCredential(test.bundle, 'prod'))]) {
+    for (const ring of [test.ring, createCredentialRing(issueWriterCredential(test.bundle, 'prod'))]) {
       expect(await canWrite(ring, undefined, undefined, warn)).toBe(true);
       expect(warned.splice(0)).toEqual([expect.stringMatching(`^${inFolder(2)} .* no owner signed it`)]);
     }
     await requireCurrentMaintenanceKey(
       test.store,
-      credentialRing(issueMaintenanceCredential(test.bundle)),
+      createCredentialRing(issueMaintenanceCredential(test.bundle)),
       warn,
     );
     expect(warned).toEqual([expect.stringMatching(`^${epochName(2)} .* no owner signed it`)]);
@@ -395,11 +395,11 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const owner = await openOwnerKeys(store, secretsOf('alice'));
     await expect(requireNewestEpoch(test.store, owner)).resolves.toBeUndefined();
     expect(warned).toEqual([expect.stringContaining(epochName(2))]);
-    expect(await canWrite(credentialRing(issueWriterCredential(owner, 'prod')))).toBe(true);
+    expect(await canWrite(createCredentialRing(issueWriterCredential(owner, 'prod')))).toBe(true);
   });
 
   it('blocks nothing if its start time is invalid', async () => {
-    const thief = credentialRing(issueMaintenanceCredential(test.bundle));
+    const thief = createCredentialRing(issueMaintenanceCredential(test.bundle));
     const folder = clusterById(test.store, thief, test.ring.clusterIdOf('prod'));
     await putMarker(folder, 'epoch', epochId(2), { begins: 'soon', keeperPublicKey: '' }, new Date());
     expect(await canWrite(legacyRing(issueWriterCredential(test.bundle, 'prod')))).toBe(true);
@@ -412,10 +412,10 @@ describe('an announcement forged with a stolen maintenance key', () => {
     expect(rotated.current).toBe(2);
     expect(await open('alice')).toEqual(rotated);
     const old = issueWriterCredential(test.bundle, 'prod');
-    for (const ring of [credentialRing(old), legacyRing(old)]) expect(await canWrite(ring)).toBe(false);
-    for (const ring of [credentialRing(stolen), legacyRing(stolen)])
+    for (const ring of [createCredentialRing(old), legacyRing(old)]) expect(await canWrite(ring)).toBe(false);
+    for (const ring of [createCredentialRing(stolen), legacyRing(stolen)])
       expect(await codeOf(() => requireCurrentMaintenanceKey(test.store, ring, warn))).toBe('key.ended');
-    expect(await canWrite(credentialRing(issueWriterCredential(rotated, 'prod')))).toBe(true);
+    expect(await canWrite(createCredentialRing(issueWriterCredential(rotated, 'prod')))).toBe(true);
   });
 
   it('does not lock owners out of a later epoch or prevent another rotation', async () => {
@@ -453,7 +453,7 @@ describe('an epoch that an owner began with an earlier release', () => {
     expect(await canWrite(legacyRing(issueWriterCredential(test.bundle, 'prod')))).toBe(false);
     expect(await canWrite(legacyRing(issueWriterCredential(rotated, 'prod')))).toBe(true);
     // Credentials from this release accept the announcement only after the next rotation signs it.
-    const newer = credentialRing(issueWriterCredential(test.bundle, 'prod'));
+    const newer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     expect(await canWrite(newer)).toBe(true);
     await rotateKeys(test.store, rotated);
     expect(await canWrite(newer)).toBe(false);
@@ -473,7 +473,7 @@ describe('an epoch that an owner began with an earlier release', () => {
     const forged = addEpoch(addEpoch(test.bundle));
     await add('alice', forged);
     for (const each of [forged, addEpoch(test.bundle)]) {
-      const bytes = await wrapEpoch(each, test.bundle);
+      const bytes = await createEpochKeyFile(each, test.bundle);
       await test.storage.put(KEYS_PREFIX + keyFileName(`epoch-${each.current}`, bytes), bytes);
     }
     expect(await open('alice')).toEqual(rotated);

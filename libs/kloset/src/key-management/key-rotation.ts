@@ -3,7 +3,7 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { epochId, epochName, markerName } from '../format/names.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
-import { KEY_FOLDER, keyFileName, labelOfEpoch, wrapEpoch } from '../keys/key-file.ts';
+import { KEY_FOLDER, keyFileName, labelOfEpoch, createEpochKeyFile } from '../keys/key-file.ts';
 import { clusterById } from '../cluster/cluster.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
@@ -69,11 +69,11 @@ export async function rotateKeys(
   const { storage } = store;
   const now = await storage.now();
   const next = addEpoch(bundle, new Date(now.getTime() + overlapMs));
-  const bytes = await wrapEpoch(next, createRemainingKeyFiles === undefined ? bundle : next);
+  const bytes = await createEpochKeyFile(next, createRemainingKeyFiles === undefined ? bundle : next);
   const epochFile = { name: KEY_FOLDER + keyFileName(labelOfEpoch(next.current), bytes), bytes };
   const keyFiles = [...((await createRemainingKeyFiles?.(next)) ?? []), epochFile];
   for (const each of keyFiles) await storage.put(each.name, each.bytes, { signal });
-  const isOurs = await announce(store, next);
+  const isOurs = await writeMissingAnnouncements(store, next);
   if (isOurs) await announceToClusters(store, next, now, signal);
   // If two owners both replaced a forged announcement, only reading it back shows which of them won.
   if (!isOurs || !(await isAnnounced(store, next, next.current))) {
@@ -97,7 +97,7 @@ export async function rotateKeys(
  *
  * @returns whether the announced newest epoch is the one in `bundle`
  */
-async function announce(store: Store, bundle: MasterBundle): Promise<boolean> {
+async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Promise<boolean> {
   for (const { epoch } of bundle.epochs.slice(1)) {
     const before = ringAtEpoch(bundle, epoch - 1);
     const fields = buildAnnouncement(bundle, epoch);

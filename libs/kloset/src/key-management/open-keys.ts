@@ -10,7 +10,7 @@ import {
   openKeyFiles,
   type OwnerSecrets,
 } from '../keys/key-file.ts';
-import { credentialRing } from '../keys/credential.ts';
+import { createCredentialRing } from '../keys/credential.ts';
 import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { readCredentialFile } from '../keys/credential-file.ts';
@@ -19,7 +19,7 @@ import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/removed-key
 import { unsignedAnnouncementWarning } from './epoch-checks.ts';
 import { findNextEpochAnnouncer, requireAnnounced } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';
-import { listBounded, readObject } from '../store/read-object.ts';
+import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
 import { findRootCopies, isIntactRootFile, findLostRootFiles } from '../open/root-files.ts';
 import { type Store } from '../store/store.ts';
 
@@ -53,7 +53,7 @@ export async function readKeyFiles(
 ): Promise<StoredKeyFile[]> {
   const listed: ObjectInfo[] = [];
   const marks = new Map<string, string>();
-  for await (const each of listBounded(storage, KEYS_PREFIX, { signal })) {
+  for await (const each of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
     const removed = parseRemovalMarkerName(each.name.slice(KEYS_PREFIX.length));
     if (removed === undefined) listed.push(each);
     else marks.set(removed, each.name);
@@ -69,7 +69,7 @@ export async function readKeyFiles(
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
       unreadable.push(error);
-      return withoutBytes(name);
+      return emptyKeyFile(name);
     }
   };
   const held = new Map<string, StoredKeyFile>();
@@ -81,7 +81,7 @@ export async function readKeyFiles(
     if (bytes > MAX_KEY_FILES_BYTES) break;
     held.set(item.name, result);
   }
-  const files = listed.map(({ name }) => held.get(name) ?? withoutBytes(name));
+  const files = listed.map(({ name }) => held.get(name) ?? emptyKeyFile(name));
   if (unreadable.length > 0 && unreadable.length === files.length) throw unreadable[0]!;
   if (files.length > 0 || onRecovered === undefined) return files;
   // Owners cannot remove the last key file, so something else deleted them all. Try their older versions.
@@ -97,7 +97,7 @@ export async function readKeyFiles(
   return files;
 }
 
-function withoutBytes(name: string): NamedKeyFile {
+function emptyKeyFile(name: string): NamedKeyFile {
   return { name: name.slice(KEYS_PREFIX.length), bytes: Buffer.alloc(0) };
 }
 
@@ -361,7 +361,7 @@ export async function readCredentialRing(
       { advice: `An owner can create one with \`etcd-kloset keys ${role}\`.` },
     );
   }
-  return credentialRing(credential);
+  return createCredentialRing(credential);
 }
 
 /**

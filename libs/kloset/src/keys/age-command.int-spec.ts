@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireAge } from '@etcd-kloset/testing';
 import { generateIdentity, readIdentityFile, writeIdentityFile } from './secret-file.ts';
-import { type KeyFileFor, keyFileName, openBundle, wrapBundle } from './key-file.ts';
+import { type KeyFileFor, keyFileName, decryptMasterKeys, wrapBundle } from './key-file.ts';
 import { createMasterBundle, encodeMasterBundle } from './master-bundle.ts';
 
 /** Finds a program on PATH. */
@@ -86,7 +86,7 @@ await describeWith(requireAge(), 'the age command', ({ age, keygen }) => {
     const bytes = execFileSync(age, ['-r', generated.recipient], { input: plain });
     const { identities } = await readIdentityFile(at('identity.txt'));
     const file = { name: keyFileName('theirs', bytes), bytes };
-    expect(await openBundle(file, { identities, passphrases: [] })).toEqual(bundle);
+    expect(await decryptMasterKeys(file, { identities, passphrases: [] })).toEqual(bundle);
   });
 
   it('accepts our hybrid identity file and encrypts a key file that we can decrypt', async () => {
@@ -97,7 +97,7 @@ await describeWith(requireAge(), 'the age command', ({ age, keygen }) => {
     );
     const bytes = execFileSync(age, ['-r', generated.recipient], { input: plain });
     const file = { name: keyFileName('theirs', bytes), bytes };
-    const opened = await openBundle(file, { identities: [generated.identity], passphrases: [] });
+    const opened = await decryptMasterKeys(file, { identities: [generated.identity], passphrases: [] });
     expect(opened).toEqual(bundle);
   });
 
@@ -120,6 +120,6 @@ await describeWith(requireAge(), 'the age command', ({ age, keygen }) => {
     await onTerminal(`${age} -p -o ${at('theirs.age')} ${at('plain.json')}`, [words, words]);
     const bytes = await readFile(at('theirs.age'));
     const file = { name: keyFileName('theirs', bytes), bytes };
-    expect(await openBundle(file, { identities: [], passphrases: [words] })).toEqual(bundle);
+    expect(await decryptMasterKeys(file, { identities: [], passphrases: [words] })).toEqual(bundle);
   });
 });

@@ -64,7 +64,7 @@ export function parseCredential(text: string, name: string): Credential {
   const [, kind, format, payload] = match;
   requireFormat(Number(format), `The key file ${name}`);
   const what = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
-  const fields = parseFields(unpack(Buffer.from(payload!, 'base64url'), what), what);
+  const fields = parseFields(verifyAndExtractJson(Buffer.from(payload!, 'base64url'), what), what);
   const credential = kind === 'WRITER' ? parseWriterCredential(fields) : parseMaintenanceCredential(fields);
   requireEpochs(credential, what);
   return credential;
@@ -93,7 +93,7 @@ export async function readCredentialFile(
   return { credential: parseCredential(text, file), warnings };
 }
 
-function unpack(payload: Buffer, what: string): Uint8Array {
+function verifyAndExtractJson(payload: Buffer, what: string): Uint8Array {
   const length = payload.length < LENGTH_BYTES ? Infinity : payload.readUInt32BE(0);
   const end = LENGTH_BYTES + length;
   if (payload.length < end + CHECKSUM_BYTES) throw unreadableKeyError(what, 'it is truncated');

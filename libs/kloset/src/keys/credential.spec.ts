@@ -2,16 +2,16 @@ import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { createSectionDecrypter, encryptSections } from '../objects/chunk-object.ts';
 import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from './credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from './credential.ts';
 import { type KeyRing } from './key-ring.ts';
 import { addEpoch, createMasterBundle, ownerRing } from './master-bundle.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 
 const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
-const writer = credentialRing(issueWriterCredential(bundle));
-const prodWriter = credentialRing(issueWriterCredential(bundle, 'prod'));
-const keeper = credentialRing(issueMaintenanceCredential(bundle));
+const writer = createCredentialRing(issueWriterCredential(bundle));
+const prodWriter = createCredentialRing(issueWriterCredential(bundle, 'prod'));
+const keeper = createCredentialRing(issueMaintenanceCredential(bundle));
 const prod = owner.clusterIdOf('prod');
 const test = owner.clusterIdOf('test');
 
@@ -43,7 +43,7 @@ describe('the key roles', () => {
         const plain = decryptMetadata({ key: to.metadataKey(prod, 1), context }, sealed);
         expect(Buffer.from(plain).toString()).toBe('record');
       }
-      const testWriter = credentialRing(issueWriterCredential(bundle, 'test'));
+      const testWriter = createCredentialRing(issueWriterCredential(bundle, 'test'));
       expect(await codeOf(() => testWriter.metadataKey(prod, 1))).toBe('key.wrong-cluster');
       const wrongKey = testWriter.metadataKey(test, 1);
       expect(await codeOf(() => decryptMetadata({ key: wrongKey, context }, sealed))).toBe(
@@ -143,9 +143,9 @@ describe('a rotation', () => {
     const opener = createSectionDecrypter(after.dataPrivateKey(1), chunk.enc, context, 1);
     expect(Buffer.from(opener.open(0, chunk.sealed[0]!)).toString()).toBe('rows');
     for (const ring of [
-      credentialRing(issueWriterCredential(rotated)),
-      credentialRing(issueWriterCredential(rotated, 'prod')),
-      credentialRing(issueMaintenanceCredential(rotated)),
+      createCredentialRing(issueWriterCredential(rotated)),
+      createCredentialRing(issueWriterCredential(rotated, 'prod')),
+      createCredentialRing(issueMaintenanceCredential(rotated)),
     ]) {
       expect(ring.epochs.map(({ epoch }) => epoch)).toEqual([1, 2]);
       const plain = decryptMetadata({ key: ring.metadataKey(prod, 1), context }, sealed);

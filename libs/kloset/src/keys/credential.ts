@@ -110,7 +110,7 @@ export function issueMaintenanceCredential(
   };
 }
 
-export function credentialRing(credential: Credential): KeyRing {
+export function createCredentialRing(credential: Credential): KeyRing {
   return credential.role === 'writer' ? writerRing(credential) : maintenanceRing(credential);
 }
 

@@ -1,7 +1,7 @@
 import { utimes } from 'node:fs/promises';
 import path from 'node:path';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newId } from '../format/names.ts';
+import { newTimestampedId } from '../format/names.ts';
 import { addEpoch, ownerRing } from './master-bundle.ts';
 import { type KeyRing } from './key-ring.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
@@ -27,7 +27,7 @@ async function put(
   revision = 100 + claims,
 ): Promise<string> {
   const cluster = clusterByName(test.store, ring, 'prod');
-  const id = newId(at(claims));
+  const id = newTimestampedId(at(claims));
   const etcd = { clusterId: '1', members: [], alarms: [] };
   const name = await putRecord(cluster, { id, cluster: 'prod', revision, etcd, parent: 'x' });
   await utimes(path.join(test.folder, name), at(arrived), at(arrived));

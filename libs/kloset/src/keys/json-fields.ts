@@ -23,26 +23,26 @@ export function parseFields(json: Uint8Array, what: string): Fields {
     // Omit the cause, because it would quote the secret text.
     throw unreadableKeyError(what, 'it is not JSON');
   }
-  return wrapFields(value, what);
+  return createFieldReader(value, what);
 }
 
-function wrapFields(value: unknown, what: string): Fields {
+function createFieldReader(value: unknown, what: string): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw unreadableKeyError(what, 'a JSON object is missing');
   }
   const object = value as Readonly<Record<string, unknown>>;
   const has = (name: string): boolean => Object.hasOwn(object, name);
   const get = (name: string): unknown => (has(name) ? object[name] : undefined);
-  const text = (name: string): string => {
+  const readString = (name: string): string => {
     const found = get(name);
     if (typeof found !== 'string') throw unreadableKeyError(what, `"${name}" is not a string`);
     return found;
   };
   return {
     has,
-    text,
+    text: readString,
     id(name) {
-      const found = text(name);
+      const found = readString(name);
       if (!/^[0-9a-f]{32}$/.test(found))
         throw unreadableKeyError(what, `"${name}" is not an id of 32 hex digits`);
       return found;
@@ -55,18 +55,18 @@ function wrapFields(value: unknown, what: string): Fields {
       return found;
     },
     bytes(name, length) {
-      const found = text(name);
+      const found = readString(name);
       const bytes = Buffer.from(found, 'base64url');
       if (bytes.length !== length || bytes.toString('base64url') !== found) {
         throw unreadableKeyError(what, `"${name}" is not ${length} bytes in base64url`);
       }
       return new Uint8Array(bytes);
     },
-    fields: (name) => wrapFields(get(name), what),
+    fields: (name) => createFieldReader(get(name), what),
     list(name) {
       const found = get(name);
       if (!Array.isArray(found)) throw unreadableKeyError(what, `"${name}" is not a list`);
-      return found.map((element) => wrapFields(element, what));
+      return found.map((element) => createFieldReader(element, what));
     },
   };
 }

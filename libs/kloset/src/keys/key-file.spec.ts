@@ -8,7 +8,7 @@ import {
   keyFileName,
   labelOfKeyFile,
   type NamedKeyFile,
-  openBundle,
+  decryptMasterKeys,
   openKeyFiles,
   type OwnerSecrets,
   wrapBundle,
@@ -58,7 +58,7 @@ describe('a key file', () => {
     ['an X25519 identity', byClassic, secrets({ identities: [classic.identity] }), ['x25519']],
     ['a passphrase', byPassphrase, secrets({ passphrases: ['correct horse'] }), ['passphrase']],
   ])('opens with %s, and its kind is readable without a key', async (_with, file, given, kinds) => {
-    expect(await openBundle(file, given)).toEqual(bundle);
+    expect(await decryptMasterKeys(file, given)).toEqual(bundle);
     expect(keyFileKinds(file)).toEqual(kinds);
   });
 
@@ -69,7 +69,7 @@ describe('a key file', () => {
       passphrases: ['wrong', 'correct horse'],
     });
     for (const file of [byHybrid, byClassic, byPassphrase]) {
-      expect(await openBundle(file, many)).toEqual(bundle);
+      expect(await decryptMasterKeys(file, many)).toEqual(bundle);
     }
   });
 
@@ -80,21 +80,21 @@ describe('a key file', () => {
       [apart, composed],
     ] as const) {
       const file = await fileFor('words', { passphrase: set, workFactor });
-      expect(await openBundle(file, secrets({ passphrases: [typed] }))).toEqual(bundle);
+      expect(await decryptMasterKeys(file, secrets({ passphrases: [typed] }))).toEqual(bundle);
     }
   });
 
   it('does not open with a wrong identity or passphrase, or with the wrong kind of secret', async () => {
     const other = secrets({ identities: [(await generateIdentity()).identity] });
-    expect((await refusal(openBundle(byHybrid, other))).code).toBe('key.wrong-identity');
-    expect((await refusal(openBundle(byClassic, other))).code).toBe('key.wrong-identity');
+    expect((await refusal(decryptMasterKeys(byHybrid, other))).code).toBe('key.wrong-identity');
+    expect((await refusal(decryptMasterKeys(byClassic, other))).code).toBe('key.wrong-identity');
     const wrong = secrets({ passphrases: ['correct horse '] });
-    expect(await refusal(openBundle(byPassphrase, wrong))).toMatchObject({
+    expect(await refusal(decryptMasterKeys(byPassphrase, wrong))).toMatchObject({
       code: 'key.wrong-passphrase',
       advice: expect.stringMatching(/exactly as it is in its file; it ends with a space\.$/) as string,
     });
-    expect((await refusal(openBundle(byPassphrase, other))).advice).toMatch(/--passphrase-file/);
-    expect((await refusal(openBundle(byHybrid, wrong))).advice).toMatch(/--key-file/);
+    expect((await refusal(decryptMasterKeys(byPassphrase, other))).advice).toMatch(/--passphrase-file/);
+    expect((await refusal(decryptMasterKeys(byHybrid, wrong))).advice).toMatch(/--key-file/);
   });
 
   it('is verified against the digest in its name, without a key', () => {
@@ -118,11 +118,11 @@ describe('a key file', () => {
       for (let at = 0; at < file.bytes.length; at += 29) {
         const bytes = Uint8Array.from(file.bytes);
         bytes[at]! ^= 4;
-        const { code } = await refusal(openBundle(named('altered', bytes), all));
+        const { code } = await refusal(decryptMasterKeys(named('altered', bytes), all));
         expect(['key.unreadable', 'key.wrong-identity', 'key.wrong-passphrase']).toContain(code);
       }
       const cut = file.bytes.subarray(0, file.bytes.length - 20);
-      expect((await refusal(openBundle(named('cut', cut), all))).code).toBe('key.unreadable');
+      expect((await refusal(decryptMasterKeys(named('cut', cut), all))).code).toBe('key.unreadable');
     }
   });
 
@@ -130,19 +130,19 @@ describe('a key file', () => {
     const encrypter = new Encrypter();
     encrypter.addRecipient(hybrid.recipient);
     const file = named('notes', await encrypter.encrypt('{"shopping":"milk"}'));
-    const opening = openBundle(file, secrets({ identities: [hybrid.identity] }));
+    const opening = decryptMasterKeys(file, secrets({ identities: [hybrid.identity] }));
     expect((await refusal(opening)).code).toBe('key.wrong-kind');
   });
 
   it('is rejected if it is not an age file', async () => {
-    const opening = openBundle(named('text', Buffer.from('hello')), secrets({ passphrases: ['x'] }));
+    const opening = decryptMasterKeys(named('text', Buffer.from('hello')), secrets({ passphrases: ['x'] }));
     expect((await refusal(opening)).message).toMatch(/not an age file/);
   });
 
   it('is rejected before any memory is allocated if its scrypt cost is too high', async () => {
     const text = Buffer.from(byPassphrase.bytes).toString('latin1');
     const greedy = Buffer.from(text.replace(/^(-> scrypt \S+) 5$/m, '$1 30'), 'latin1');
-    const opening = openBundle(named('greedy', greedy), secrets({ passphrases: ['correct horse'] }));
+    const opening = decryptMasterKeys(named('greedy', greedy), secrets({ passphrases: ['correct horse'] }));
     const error = await refusal(opening);
     expect(error.code).toBe('key.unreadable');
     expect(error.message).toMatch(/work factor of 30/);
@@ -166,7 +166,7 @@ describe('our scrypt implementation', () => {
     encrypter.setPassphrase('Pferd für 馬');
     encrypter.setScryptWorkFactor(workFactor);
     const file = named('theirs', await encrypter.encrypt(encodeMasterBundle(bundle)));
-    expect(await openBundle(file, secrets({ passphrases: ['Pferd für 馬'] }))).toEqual(bundle);
+    expect(await decryptMasterKeys(file, secrets({ passphrases: ['Pferd für 馬'] }))).toEqual(bundle);
   });
 });
 

@@ -85,7 +85,7 @@ const KIND_OF_STANZA: ReadonlyMap<string, KeyFileKind> = new Map([
  * @throws `object.rotten`, `key.unreadable`, `key.wrong-passphrase`, `key.wrong-identity`, and the errors of
  * {@link parseMasterBundle}
  */
-export async function openBundle(file: NamedKeyFile, secrets: OwnerSecrets): Promise<MasterBundle> {
+export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecrets): Promise<MasterBundle> {
   checkKeyFile(file.name, file.bytes);
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
@@ -144,7 +144,7 @@ const EPOCH_WORK_FACTOR = 4;
  * @param to the owners of this bundle's current epoch can open the file. To revoke owners, pass `bundle`
  * itself: the file then only shows by its name that the epoch exists
  */
-export function wrapEpoch(bundle: MasterBundle, to: MasterBundle): Promise<Uint8Array> {
+export function createEpochKeyFile(bundle: MasterBundle, to: MasterBundle): Promise<Uint8Array> {
   return wrapBundle(bundle, { passphrase: passphraseForNextEpoch(to), workFactor: EPOCH_WORK_FACTOR });
 }
 
@@ -173,7 +173,7 @@ export async function openKeyFiles(
   const refused = new Map<NamedKeyFile, KlosetStoreError>();
   const open = async (file: NamedKeyFile, by: OwnerSecrets): Promise<MasterBundle | undefined> => {
     try {
-      const bundle = await openBundle(file, by);
+      const bundle = await decryptMasterKeys(file, by);
       if (bundle.store !== store) throw wrongStoreError(file, bundle.store, store);
       await verify(bundle, file.name);
       return bundle;

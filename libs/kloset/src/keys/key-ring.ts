@@ -80,7 +80,7 @@ export function createKeyRing(held: HeldKeys): KeyRing {
   const epochs = new Map(held.epochs.map((epoch) => [epoch.epoch, epoch]));
   const made = new Map<string, Uint8Array>();
 
-  const inEpoch = (epoch: number): HeldEpoch =>
+  const requireEpochKeys = (epoch: number): HeldEpoch =>
     epochs.get(epoch) ?? throwError(unknownEpochError(held, epoch));
   const memoize = (name: string, make: () => Uint8Array): Uint8Array => {
     let key = made.get(name);
@@ -101,21 +101,21 @@ export function createKeyRing(held: HeldKeys): KeyRing {
     clusterIdOf: held.clusterIdOf,
     metadataKey(cluster, epoch) {
       requireCluster(cluster);
-      const { metadataKey } = inEpoch(epoch);
+      const { metadataKey } = requireEpochKeys(epoch);
       return memoize(`metadata ${epoch} ${cluster ?? ''}`, () => metadataKey(cluster));
     },
     idKey(cluster, epoch) {
       requireCluster(cluster);
-      const idKey = inEpoch(epoch).idKey ?? throwError(needsWriterError(held));
+      const idKey = requireEpochKeys(epoch).idKey ?? throwError(needsWriterError(held));
       return memoize(`id ${epoch} ${cluster ?? ''}`, () => idKey(cluster));
     },
     dataPublicKey: (epoch) =>
-      memoize(`public ${epoch}`, inEpoch(epoch).dataPublicKey ?? throwError(needsWriterError(held))),
+      memoize(`public ${epoch}`, requireEpochKeys(epoch).dataPublicKey ?? throwError(needsWriterError(held))),
     dataPrivateKey: (epoch) =>
-      memoize(`private ${epoch}`, inEpoch(epoch).dataPrivateKey ?? throwError(needsOwnerError(held.role))),
+      memoize(`private ${epoch}`, requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(held.role))),
     keeperKey: (epoch) =>
-      memoize(`maintenance ${epoch}`, inEpoch(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(held))),
-    keeperPublicKey: (epoch) => memoize(`maintenance public ${epoch}`, inEpoch(epoch).keeperPublicKey),
+      memoize(`maintenance ${epoch}`, requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(held))),
+    keeperPublicKey: (epoch) => memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).keeperPublicKey),
     announcingPublicKey: held.announcingPublicKey,
   };
 }

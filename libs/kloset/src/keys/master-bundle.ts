@@ -52,13 +52,13 @@ export function createMasterBundle(now: Date = new Date()): MasterBundle {
     storeSecret,
     nameKey: randomKey(),
     current: 1,
-    epochs: [freshEpoch(1, now)],
+    epochs: [generateEpochKeys(1, now)],
   };
 }
 
 /** Returns a bundle with one more epoch, which becomes the current one. */
 export function addEpoch(bundle: MasterBundle, now: Date = new Date()): MasterBundle {
-  const next = freshEpoch(bundle.current + 1, now);
+  const next = generateEpochKeys(bundle.current + 1, now);
   // End the overlap of an earlier rotation, so that no epoch begins after its successor.
   const before = bundle.epochs.map((each) =>
     Date.parse(each.created) > +now ? { ...each, created: next.created } : each,
@@ -186,7 +186,7 @@ export function base64url(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64url');
 }
 
-function freshEpoch(epoch: number, now: Date): MasterEpoch {
+function generateEpochKeys(epoch: number, now: Date): MasterEpoch {
   return {
     epoch,
     created: now.toISOString(),

@@ -46,7 +46,7 @@ export async function createRemovalMarker(
   const { Encrypter, Stanza } = await import('age-encryption');
   const digits = digestInKeyFileName(name)!;
   const time = now.toISOString();
-  const signature = signInContext(ownerKey(bundle), removalContext(bundle, digits), Buffer.from(time));
+  const signature = signInContext(deriveRemovalKey(bundle), removalContext(bundle, digits), Buffer.from(time));
   const encrypter = new Encrypter();
   encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, digits, time], signature)] });
   const bytes = await encrypter.encrypt('');
@@ -67,7 +67,7 @@ export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: Named
     return undefined;
   }
   try {
-    const key = deriveSigningPublicKey(ownerKey(bundle));
+    const key = deriveSigningPublicKey(deriveRemovalKey(bundle));
     verifySignature(key, removalContext(bundle, digits!), Buffer.from(time), signature);
     return time;
   } catch (error) {
@@ -79,7 +79,7 @@ export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: Named
 /**
  * Derived from the store secret, which no credential contains. Only owners can therefore remove key files.
  */
-function ownerKey({ storeSecret }: MasterBundle): Uint8Array {
+function deriveRemovalKey({ storeSecret }: MasterBundle): Uint8Array {
   return deriveKey(storeSecret, 'owner-signature');
 }
 

@@ -1,12 +1,12 @@
 import { type LockState, type ObjectLock, type Storage, StorageError } from '@etcd-kloset/storage';
-import { someRows } from '../check/testing/plain-rows.ts';
+import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, snapshotName } from '../format/names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { versionedStorage, type VersionedStorage } from '../spec-support/versioned-storage.ts';
-import { type ExtendedLocks, extendLocks, requireWantedLock, surveyLocks } from './locks.ts';
+import { type ExtendedLocks, extendLocks, requireRequestedLocksEnforced, surveyLocks } from './locks.ts';
 
 const DAY = 86_400_000;
 /** The test's clock starts after the modification times of all objects. */
@@ -22,7 +22,7 @@ beforeEach(async () => {
   test = await makeTestStore(versionedStorage);
   parts = await putSnapshot(test, {
     cluster: 'prod',
-    chunks: [someRows(2, 20)],
+    chunks: [sampleRows(2, 20)],
     time: new Date('2026-01-01T00:00:00Z'),
   });
   locks = new Map();
@@ -185,13 +185,13 @@ describe('the location of a new store', () => {
   it('is rejected only if its URL requests locks that are not enforced', async () => {
     const ask = (wanted: ObjectLock['wanted'], enforced: boolean | undefined): Promise<string | undefined> =>
       codeOf(() => {
-        requireWantedLock(place(wanted), { ...report, enforced });
+        requireRequestedLocksEnforced(place(wanted), { ...report, enforced });
       });
     expect(await ask(lock.wanted, false)).toBe('store.not-locked');
     expect(() => {
-      requireWantedLock(place(lock.wanted), { ...report, enforced: true });
-      requireWantedLock(place(lock.wanted), { ...report, enforced: undefined });
-      requireWantedLock(place(undefined), { ...report, enforced: false });
+      requireRequestedLocksEnforced(place(lock.wanted), { ...report, enforced: true });
+      requireRequestedLocksEnforced(place(lock.wanted), { ...report, enforced: undefined });
+      requireRequestedLocksEnforced(place(undefined), { ...report, enforced: false });
     }).not.toThrow();
   });
 });

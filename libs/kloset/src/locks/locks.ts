@@ -81,18 +81,18 @@ async function visitLocks(
   survey: LockSurvey,
   then: (seen: LockedObject) => Promise<void>,
 ): Promise<void> {
-  const lock = requireLocks(storage);
-  const unreadable = (record: string): void => {
-    addName(survey.unreadable, record);
+  const lock = requireLockSupport(storage);
+  const recordUnreadable = (record: string): void => {
+    countAndListName(survey.unreadable, record);
   };
   const forgotten = ring && forgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
   await forEachConcurrently(
-    listNeededObjects({ storage }, cluster, unreadable, forgotten, signal),
+    listNeededObjects({ storage }, cluster, recordUnreadable, forgotten, signal),
     { atOnce: REQUEST_CONCURRENCY },
     async (needed) => {
       const { name, info } = needed;
       if (info === undefined) {
-        addName(survey.missing, name);
+        countAndListName(survey.missing, name);
         return;
       }
       const state = await lock.getLock(name, { signal });
@@ -119,10 +119,10 @@ function addToSurvey(
 ): void {
   survey.objects++;
   survey.bytes += bytes;
-  if (isDoubtful === true) addName(survey.doubtful, name);
-  if (state?.mode === 'unknown') addName(survey.unknown, name);
+  if (isDoubtful === true) countAndListName(survey.doubtful, name);
+  if (state?.mode === 'unknown') countAndListName(survey.unknown, name);
   if (isLocked(state, now)) survey.locked++;
-  else addName(survey.unlocked, name);
+  else countAndListName(survey.unlocked, name);
   const until = state?.until;
   if (until === undefined) return;
   if (survey.soonest === undefined || until < survey.soonest) survey.soonest = until;
@@ -130,27 +130,27 @@ function addToSurvey(
 }
 
 function newSurvey(): LockSurvey {
-  const named = (): CountedNames => ({ count: 0, names: [] });
+  const emptyNameList = (): CountedNames => ({ count: 0, names: [] });
   return {
     objects: 0,
     bytes: 0,
     locked: 0,
-    unlocked: named(),
-    unknown: named(),
-    missing: named(),
-    doubtful: named(),
-    unreadable: named(),
+    unlocked: emptyNameList(),
+    unknown: emptyNameList(),
+    missing: emptyNameList(),
+    doubtful: emptyNameList(),
+    unreadable: emptyNameList(),
     soonest: undefined,
     latest: undefined,
   };
 }
 
-function addName(named: CountedNames, name: string): void {
+function countAndListName(named: CountedNames, name: string): void {
   named.count++;
   if (named.names.length < MAX_NAMED) named.names.push(name);
 }
 
-export function requireLocks({ lock, url }: Store['storage']): ObjectLock {
+export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock {
   if (lock !== undefined) return lock;
   throw new KlosetStoreError('store.no-locks', `objects cannot be locked in the store ${url}`, {
     advice:
@@ -204,7 +204,7 @@ export async function extendLocks(
   options: ExtendOptions,
 ): Promise<ExtendedLocks> {
   const { days, signal, now = () => new Date() } = options;
-  const lock = requireLocks(storage);
+  const lock = requireLockSupport(storage);
   const before = newSurvey();
   const failed: CountedNames = { count: 0, names: [] };
   let reason: string | undefined;
@@ -226,7 +226,7 @@ export async function extendLocks(
     } catch (error) {
       const failure = describeObjectError(error);
       reason ??= failure;
-      addName(failed, seen.needed.name);
+      countAndListName(failed, seen.needed.name);
     }
   });
   return { before, until, extended, enough, failed, reason };
@@ -262,7 +262,7 @@ async function hasOlderVersion(
  * Tests whether the storage enforces object locks. Returns undefined for a storage that has none.
  * @throws StorageError
  */
-export async function verifyLock(
+export async function testLockEnforcement(
   { lock }: Pick<Storage, 'lock'>,
   signal?: AbortSignal,
 ): Promise<LockReport | undefined> {
@@ -274,7 +274,7 @@ export async function verifyLock(
  * on them.
  * @throws KlosetStoreError `store.not-locked`
  */
-export function requireWantedLock({ lock, url }: Storage, report: LockReport | undefined): void {
+export function requireRequestedLocksEnforced({ lock, url }: Storage, report: LockReport | undefined): void {
   if (lock?.wanted === undefined || report?.enforced !== false) return;
   throw new KlosetStoreError(
     'store.not-locked',

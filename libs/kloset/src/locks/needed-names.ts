@@ -4,16 +4,16 @@ import {
   clusterPrefix,
   EPOCHS_PREFIX,
   KEYS_PREFIX,
-  parseName,
+  parseObjectName,
   STORE_FILE,
   tableName,
 } from '../format/names.ts';
 import { epochOfKeyFile } from '../keys/key-file.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { getObject, listBounded } from '../store/read-object.ts';
+import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replacements.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { readRecord } from '../objects/snapshot-record.ts';
+import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { MAX_RECORD_BYTES } from '../cluster/cluster.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type Store } from '../store/store.ts';
@@ -58,12 +58,12 @@ export async function* listNeededObjects(
   yield { name: STORE_FILE, info: storeFile, isDoubtful: undefined };
   let hasEpochs = false;
   for await (const info of storage.list(KEYS_PREFIX, { signal })) {
-    if (parseName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
+    if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
     hasEpochs ||= epochOfKeyFile(info.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
   // Without the announcements, a revoked owner could pass forged keys to the other owners.
   for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
-    if (parseName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
+    if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
   }
   for (const id of cluster === undefined ? await listClusterIds(store) : [cluster]) {
     yield* listNeededInCluster(storage, id, onUnreadable, await forgottenIn(id), signal);
@@ -79,7 +79,7 @@ async function* listNeededInCluster(
 ): AsyncGenerator<NeededName> {
   const prefix = clusterPrefix(id);
   const byName = new Map<string, NeededName>();
-  for await (const info of listBounded(storage, prefix, { signal })) {
+  for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
     byName.set(info.name, { name: info.name, info, isDoubtful: undefined });
   }
   for (const info of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
@@ -88,7 +88,7 @@ async function* listNeededInCluster(
   const records: NeededName[] = [];
   let copy: NeededName | undefined;
   for (const each of byName.values()) {
-    const { kind, id: snapshot } = parseName(each.name);
+    const { kind, id: snapshot } = parseObjectName(each.name);
     if (kind === 'config' || kind === 'replaced') yield each;
     else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(each);
     // Only the newest copy of the root files needs a lock.
@@ -147,7 +147,7 @@ export async function readNeedsOfAllVersions(
   ];
   let needs: NeededObject[] | undefined;
   for (const read of readings) {
-    const found = await ignoreObjectError(read().then((bytes) => readRecord(bytes, record).needs));
+    const found = await ignoreObjectError(read().then((bytes) => parseSnapshotRecord(bytes, record).needs));
     if (found !== undefined) needs = [...(needs ?? []), ...found];
   }
   return needs;

@@ -1,7 +1,7 @@
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { markerName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster.ts';
 import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
@@ -19,9 +19,9 @@ const [id, other] = ['20261124t193145123z-9f86d081', '20261124t193145123z-9f86d0
 
 describe('a marker', () => {
   it('is written with the maintenance key and can be read with any key of the cluster', async () => {
-    const keeper = { ...cluster, ring: credentialRing(issueMaintenanceCredential(test.bundle)) };
+    const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
     expect(await putMarker(keeper, 'forgotten', id, { why: 'beyond 7 days' }, now)).toBe('created');
-    const writer = { ...cluster, ring: credentialRing(issueWriterCredential(test.bundle, 'prod')) };
+    const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle, 'prod')) };
     for (const reader of [cluster, keeper, writer]) {
       expect(await readMarker(reader, 'forgotten', id)).toEqual({
         epoch: 1,
@@ -34,7 +34,7 @@ describe('a marker', () => {
   });
 
   it('cannot be written with a writer key', async () => {
-    const writer = { ...cluster, ring: credentialRing(issueWriterCredential(test.bundle)) };
+    const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
     expect(await codeOf(() => putMarker(writer, 'forgotten', id, {}, now))).toBe('key.needs-keeper');
   });
 
@@ -56,7 +56,7 @@ describe('a marker', () => {
 
   it('is skipped and reported if it is damaged', async () => {
     for (const each of [id, other]) await putMarker(cluster, 'forgotten', each, {}, now);
-    await damage(test.folder, markerName(cluster.id, 'forgotten', id), (bytes) => flipBit(bytes, 30));
+    await damageObject(test.folder, markerName(cluster.id, 'forgotten', id), (bytes) => flipBit(bytes, 30));
     const refused: unknown[] = [];
     const marks = await readMarkers(cluster, 'forgotten', [id, other], (name, error) => {
       refused.push([name, (error as { code?: string }).code]);

@@ -1,10 +1,10 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { type MarkerKind, markerName, newId } from '../format/names.ts';
-import { parseAs } from '../format/parse-json.ts';
+import { type MarkerKind, markerName, newTimestampedId } from '../format/names.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { pack, unpack } from '../objects/metadata-object.ts';
+import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { verifySignedObject, parseSignedObject, signObject } from '../objects/signed-object.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
@@ -58,7 +58,7 @@ export async function putMarker(
   const { ring, store } = cluster;
   const plain = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
   const context = markerContext(cluster, kind, id, ring.epoch);
-  const packed = pack([plain]);
+  const packed = compressWithSize([plain]);
   const body = UNENCRYPTED_KINDS.has(kind)
     ? packed
     : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, packed);
@@ -111,7 +111,7 @@ export async function putReport(
   fields: Readonly<Record<string, unknown>>,
   now: Date,
 ): Promise<string> {
-  const id = newId(now);
+  const id = newTimestampedId(now);
   await putMarker(cluster, 'report', id, fields, now);
   return id;
 }
@@ -159,15 +159,15 @@ export function parseUnverifiedMarker(bytes: Uint8Array, name: string): Marker {
 }
 
 function parseMarkerFields(packed: Uint8Array, name: string): MarkerFields {
-  const plain = unpack(packed, name);
-  const { format } = parseAs(z.object({ format: z.number() }), plain, name);
+  const plain = decompressWithSize(packed, name);
+  const { format } = parseJsonWithSchema(z.object({ format: z.number() }), plain, name);
   if (format > 1) {
     throw new KlosetStoreError('store.newer-format', `${name} was written in a newer format`, {
       advice: 'Use a newer etcd-kloset for this store.',
       context: { object: name },
     });
   }
-  const { format: _, ...fields } = parseAs(schema, plain, name);
+  const { format: _, ...fields } = parseJsonWithSchema(schema, plain, name);
   return fields;
 }
 

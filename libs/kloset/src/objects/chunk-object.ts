@@ -11,7 +11,7 @@ import {
   encodeContext,
   lengthPrefixed,
   type ObjectContext,
-  u32,
+  encodeU32,
 } from '../crypto/object-context.ts';
 import {
   expandXWingSeed,
@@ -141,22 +141,22 @@ export function openChunk(
 ): OpenChunk {
   const { kind, sizes, reader, opener, head } = parseChunkPrefix(bytes, privateKeyOf, key, name);
   const sealed = sizes.map((size) => reader.raw(size.sealed));
-  reader.end();
-  const packed = (i: number): readonly [bytes: Uint8Array, size: number] => {
+  reader.requireEnd();
+  const decryptSection = (i: number): readonly [bytes: Uint8Array, size: number] => {
     const size = sizes[i]!.plain;
     if (size > MAX_PLAIN) throw decompressionError(name, new RangeError(`a section claims ${size} bytes`));
     return [opener.open(i, sealed[i]!, head), size];
   };
-  const section = (i: number): Uint8Array => {
-    const given = packed(i);
+  const readSection = (i: number): Uint8Array => {
+    const given = decryptSection(i);
     try {
       return decompress(...given);
     } catch (cause) {
       throw decompressionError(name, cause);
     }
   };
-  const sections = async (): Promise<PayloadSections> => {
-    const given = [packed(0), packed(1)];
+  const readBothSections = async (): Promise<PayloadSections> => {
+    const given = [decryptSection(0), decryptSection(1)];
     try {
       const [index, values] = await Promise.all(given.map((each) => decompressAsync(...each)));
       return { index: index!, values: values! };
@@ -164,7 +164,7 @@ export function openChunk(
       throw decompressionError(name, cause);
     }
   };
-  return { kind, index: () => section(0), values: () => section(1), sections };
+  return { kind, index: () => readSection(0), values: () => readSection(1), sections: readBothSections };
 }
 
 /** Parses the bytes before the sections and prepares their decryption. */
@@ -177,7 +177,7 @@ function parseChunkPrefix(
   const epoch = decodeHeader('KLC', bytes, name);
   const reader = new ByteReader(bytes.subarray(HEADER_BYTES), name);
   const kind = CHUNK_KINDS[reader.u8() - 1];
-  if (kind === undefined) throw reader.malformed('its kind is unknown');
+  if (kind === undefined) throw reader.malformedError('its kind is unknown');
   const sizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
   const enc = reader.raw(ENC_BYTES);
   const opener = createSectionDecrypter(
@@ -311,7 +311,7 @@ export function createSectionDecrypter(
 }
 
 function sectionKey(exporter: HpkeExporter, index: number, count: number): Uint8Array {
-  return exporter(lengthPrefixed('etcd-kloset/v1/chunk-section', u32(index), u32(count)));
+  return exporter(lengthPrefixed('etcd-kloset/v1/chunk-section', encodeU32(index), encodeU32(count)));
 }
 
 function decapsulateFor(privateKey: Uint8Array, enc: Uint8Array, context: ObjectContext): Uint8Array {

@@ -1,32 +1,32 @@
 import fc from 'fast-check';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { type MetadataKind, decryptObject, pack, encryptObject, unpack } from './metadata-object.ts';
+import { type MetadataKind, decryptObject, compressWithSize, encryptObject, decompressWithSize } from './metadata-object.ts';
 import { compress } from '../format/compress.ts';
 
 describe('packed bytes', () => {
   it('round-trip from one part or several', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 4 }), (parts) => {
-        expect(Buffer.concat([unpack(pack(parts), 'it')])).toEqual(Buffer.concat(parts));
+        expect(Buffer.concat([decompressWithSize(compressWithSize(parts), 'it')])).toEqual(Buffer.concat(parts));
       }),
       { numRuns: 12 },
     );
   });
 
   it('are malformed if they are truncated or declare the wrong size', async () => {
-    const packed = Buffer.from(pack([Buffer.from('some plain text')]));
+    const packed = Buffer.from(compressWithSize([Buffer.from('some plain text')]));
     for (let length = 0; length < packed.length; length++)
-      expect(await codeOf(() => unpack(packed.subarray(0, length), 'it'))).toBe('object.malformed');
+      expect(await codeOf(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe('object.malformed');
     for (const size of [0, 14, 16, 2 ** 32 - 1]) {
       packed.writeUInt32LE(size);
-      expect(await codeOf(() => unpack(packed, 'it'))).toBe('object.malformed');
+      expect(await codeOf(() => decompressWithSize(packed, 'it'))).toBe('object.malformed');
     }
   });
 
   it('cannot be written above the size that readers accept', async () => {
-    expect(await codeOf(() => pack([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)]))).toBe(
+    expect(await codeOf(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)]))).toBe(
       'object.malformed',
     );
   });
@@ -36,9 +36,9 @@ describe('packed bytes', () => {
     const claim = Buffer.alloc(4);
     claim.writeUInt32LE(size);
     const frame = Buffer.concat([claim, compress(Buffer.alloc(1000))]);
-    expect(await codeOf(() => unpack(frame, 'it'))).toBe('object.malformed');
+    expect(await codeOf(() => decompressWithSize(frame, 'it'))).toBe('object.malformed');
     const cause = { message: expect.stringContaining(`claims ${size}`) as string };
-    expect(() => unpack(frame, 'it')).toThrow(
+    expect(() => decompressWithSize(frame, 'it')).toThrow(
       expect.objectContaining({ cause: expect.objectContaining(cause) as Error }) as Error,
     );
   });
@@ -65,7 +65,7 @@ describe.each([
     const object = encrypt(what);
     expect(opened(object, what)).toEqual(plain);
     expect(opened(object, what, ownerRing(addEpoch(bundle)))).toEqual(plain);
-    expect(opened(object, what, credentialRing(issueWriterCredential(bundle, 'prod')))).toEqual(plain);
+    expect(opened(object, what, createCredentialRing(issueWriterCredential(bundle, 'prod')))).toEqual(plain);
     const stranger = ownerRing(createMasterBundle());
     expect(await codeOf(() => opened(object, what, stranger))).toBe('seal.does-not-open');
     const older = ownerRing(bundle);

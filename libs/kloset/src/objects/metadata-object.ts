@@ -1,5 +1,5 @@
 import { type KeyRing } from '../keys/key-ring.ts';
-import { checkTrailer, withTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES, type Magic } from './header.ts';
@@ -29,10 +29,10 @@ export function encryptObject(
       key: ring.metadataKey(cluster, ring.epoch),
       context: objectContext(ring.store, cluster, what, ring.epoch),
     },
-    pack(plain),
+    compressWithSize(plain),
   );
   const parts = [encodeHeader(what.magic, ring.epoch), encrypted];
-  return what.id === '' ? parts : withTrailer(parts);
+  return what.id === '' ? parts : appendChecksumTrailer(parts);
 }
 
 /**
@@ -46,13 +46,13 @@ export function decryptObject(
   bytes: Uint8Array,
   name: string,
 ): Uint8Array {
-  const body = what.id === '' ? bytes : checkTrailer(bytes, name);
+  const body = what.id === '' ? bytes : verifyChecksumTrailer(bytes, name);
   const epoch = decodeHeader(what.magic, body, name);
   const plain = decryptMetadata(
     { key: ring.metadataKey(cluster, epoch), context: objectContext(ring.store, cluster, what, epoch) },
     body.subarray(HEADER_BYTES),
   );
-  return unpack(plain, name);
+  return decompressWithSize(plain, name);
 }
 
 function objectContext(
@@ -75,7 +75,7 @@ const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
  *
  * @throws `object.malformed` if the input is too large for `unpack`
  */
-export function pack(parts: readonly Uint8Array[]): Uint8Array {
+export function compressWithSize(parts: readonly Uint8Array[]): Uint8Array {
   const plain = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   if (plain.length > MAX_UNPACKED_BYTES) {
     throw new KlosetStoreError(
@@ -90,7 +90,7 @@ export function pack(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /** @param what describes the input in error messages. */
-export function unpack(packed: Uint8Array, what: string): Uint8Array {
+export function decompressWithSize(packed: Uint8Array, what: string): Uint8Array {
   const buffer = Buffer.from(packed.buffer, packed.byteOffset, packed.byteLength);
   try {
     const size = buffer.readUInt32LE(0);

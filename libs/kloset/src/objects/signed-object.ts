@@ -1,6 +1,6 @@
 import { KlosetStoreError } from '../errors.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
-import { checkTrailer, withTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES, type Magic } from './header.ts';
@@ -31,12 +31,12 @@ export function signObject(
     signedContext(ring, cluster, what, ring.epoch),
     signed,
   );
-  return withTrailer([signed, signature]);
+  return appendChecksumTrailer([signed, signature]);
 }
 
 /** Builds an object with the same layout, but with a zero signature and epoch 1. This needs no key. */
 export function unsignedObject(magic: SignedKind['magic'], body: Uint8Array): Uint8Array[] {
-  return withTrailer([encodeHeader(magic, 1), body, new Uint8Array(SIGNATURE_BYTES)]);
+  return appendChecksumTrailer([encodeHeader(magic, 1), body, new Uint8Array(SIGNATURE_BYTES)]);
 }
 
 /**
@@ -72,7 +72,7 @@ export function parseSignedObject(
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const epoch = decodeHeader(magic, bytes, name);
-  const whole = checkTrailer(bytes, name);
+  const whole = verifyChecksumTrailer(bytes, name);
   const end = whole.length - SIGNATURE_BYTES;
   if (end < HEADER_BYTES) {
     throw new KlosetStoreError('object.malformed', `${name} is too short to contain a signature`, {

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
-import { decryptMap, decryptSummary, readRecord, encryptRecord } from './snapshot-record.ts';
+import { decryptMap, decryptSummary, parseSnapshotRecord, encryptRecord } from './snapshot-record.ts';
 
 const bundle = createMasterBundle();
 const ring = ownerRing(bundle);
@@ -38,7 +38,7 @@ const encrypt = (by = ring): Buffer => Buffer.concat(encryptRecord(by, cluster, 
 const object = encrypt();
 
 function opened(bytes: Uint8Array, id = summary.id, by = ring, where = cluster) {
-  const record = readRecord(bytes, 'x');
+  const record = parseSnapshotRecord(bytes, 'x');
   return {
     record,
     summary: decryptSummary(by, where, id, record, 'x'),
@@ -75,14 +75,14 @@ describe('a snapshot record', () => {
   });
 
   it('can be decrypted with a maintenance key, and by the owner after a rotation', () => {
-    for (const by of [credentialRing(issueMaintenanceCredential(bundle)), ownerRing(addEpoch(bundle))])
+    for (const by of [createCredentialRing(issueMaintenanceCredential(bundle)), ownerRing(addEpoch(bundle))])
       expect(opened(object, summary.id, by).summary).toEqual(summary);
   });
 
   it('cannot be decrypted under another id, in another cluster, or with another store’s key', async () => {
     const renamed = summary.id.replace(/.$/, '0');
     expect(await codeOf(() => opened(object, renamed))).toBe('seal.does-not-open');
-    const record = readRecord(object, 'x');
+    const record = parseSnapshotRecord(object, 'x');
     expect(await codeOf(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe('seal.does-not-open');
     const elsewhere = ring.clusterIdOf('test');
     expect(await codeOf(() => opened(object, summary.id, ring, elsewhere))).toBe('seal.does-not-open');
@@ -107,7 +107,7 @@ describe('a snapshot record', () => {
   it('is rejected if it is truncated anywhere', async () => {
     for (let length = 0; length < object.length; length++)
       expect(['object.malformed', 'object.rotten']).toContain(
-        await codeOf(() => readRecord(object.subarray(0, length), 'x')),
+        await codeOf(() => parseSnapshotRecord(object.subarray(0, length), 'x')),
       );
   });
 
@@ -116,8 +116,8 @@ describe('a snapshot record', () => {
     const shorter = Buffer.from(list);
     // The size of the last object.
     shorter[shorter.length - 1] = 8;
-    const forged = Buffer.concat(withTrailer([head, encryptedSummary, encryptedMap, shorter]));
-    const record = readRecord(forged, 'x');
+    const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, shorter]));
+    const record = parseSnapshotRecord(forged, 'x');
     expect(record.needs.at(-1)).toMatchObject({ size: 8 });
     expect(await codeOf(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe('seal.does-not-open');
   });
@@ -127,7 +127,7 @@ describe('a snapshot record', () => {
     const swapped = Buffer.from(head);
     swapped.writeUInt32LE(encryptedMap.length, 9);
     swapped.writeUInt32LE(encryptedSummary.length, 13);
-    const forged = Buffer.concat(withTrailer([swapped, encryptedMap, encryptedSummary, list]));
+    const forged = Buffer.concat(appendChecksumTrailer([swapped, encryptedMap, encryptedSummary, list]));
     expect(await codeOf(() => opened(forged))).toBe('seal.does-not-open');
   });
 
@@ -139,8 +139,8 @@ describe('a snapshot record', () => {
     const { head, summary: encryptedSummary, map: encryptedMap, list } = splitRecord(object);
     const changed = Buffer.from(list);
     change(changed);
-    const forged = Buffer.concat(withTrailer([head, encryptedSummary, encryptedMap, changed]));
-    expect(await codeOf(() => readRecord(forged, 'x'))).toBe('object.malformed');
+    const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, changed]));
+    expect(await codeOf(() => parseSnapshotRecord(forged, 'x'))).toBe('object.malformed');
   });
 
   it.each([9, 13, 17])('is rejected if the size at byte %d is wrong', async (at) => {
@@ -148,7 +148,7 @@ describe('a snapshot record', () => {
       const body = Buffer.from(object.subarray(0, -32));
       body.writeUInt32LE(size, at);
       expect(['object.malformed', 'seal.does-not-open']).toContain(
-        await codeOf(() => opened(Buffer.concat(withTrailer([body])))),
+        await codeOf(() => opened(Buffer.concat(appendChecksumTrailer([body])))),
       );
     }
   });
@@ -156,6 +156,6 @@ describe('a snapshot record', () => {
   it('reports a newer format before it checks the trailer', async () => {
     const newer = Buffer.from(object);
     newer[3] = 2;
-    expect(await codeOf(() => readRecord(newer, 'x'))).toBe('store.newer-format');
+    expect(await codeOf(() => parseSnapshotRecord(newer, 'x'))).toBe('store.newer-format');
   });
 });

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader, ByteWriter } from '../format/bytes.ts';
-import { decodeMap, encodeMap, type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
+import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
 import { decodeSummary, encodeSummary, type SnapshotSummary } from '../format/summary.ts';
 import { snapshotName } from '../format/names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { checkTrailer, withTrailer } from '../crypto/digests.ts';
+import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import {
@@ -15,7 +15,7 @@ import {
   HEADER_BYTES,
   requireNameMatchesFolder,
 } from './header.ts';
-import { pack, unpack } from './metadata-object.ts';
+import { compressWithSize, decompressWithSize } from './metadata-object.ts';
 
 const KIND_CHUNK = 1;
 const KIND_TABLE = 2;
@@ -51,23 +51,23 @@ export function encryptRecord(
   needs: readonly NeededObject[],
 ): Uint8Array[] {
   requireNameMatchesFolder(ring, cluster, summary.cluster, snapshotName(cluster, summary.id));
-  const list = encodeNeeds(needs);
+  const list = encodeNeededObjects(needs);
   const encrypt = (kind: string, id: string, plain: Uint8Array) =>
     encryptMetadata(
       {
         key: ring.metadataKey(cluster, ring.epoch),
         context: recordContext(ring, cluster, kind, id, ring.epoch),
       },
-      pack([plain]),
+      compressWithSize([plain]),
     );
   const encryptedSummary = encrypt('snapshot-summary', summary.id, encodeSummary(summary));
-  const encryptedMap = encrypt('snapshot-map', mapId(summary.id, list), encodeMap(map, needs));
+  const encryptedMap = encrypt('snapshot-map', mapId(summary.id, list), encodeSnapshotMap(map, needs));
   const head = Buffer.alloc(HEAD_BYTES);
   head.set(encodeHeader('KLS', ring.epoch));
   [encryptedSummary, encryptedMap, list].forEach((part, i) =>
     head.writeUInt32LE(part.length, HEADER_BYTES + i * 4),
   );
-  return withTrailer([head, encryptedSummary, encryptedMap, list]);
+  return appendChecksumTrailer([head, encryptedSummary, encryptedMap, list]);
 }
 
 /** The parts of a record that can be parsed without a key. */
@@ -80,10 +80,10 @@ export interface PlainRecord {
 }
 
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format` */
-export function readRecord(bytes: Uint8Array, name: string): PlainRecord {
+export function parseSnapshotRecord(bytes: Uint8Array, name: string): PlainRecord {
   // Check the header first, because a newer format may have a different trailer.
   const epoch = decodeHeader('KLS', bytes, name);
-  const body = checkTrailer(bytes, name);
+  const body = verifyChecksumTrailer(bytes, name);
   const reader = new ByteReader(body.subarray(HEADER_BYTES), name);
   const sizes = [reader.u32(), reader.u32(), reader.u32()];
   const [encryptedSummary, encryptedMap, list] = sizes.map((size) => reader.raw(size)) as [
@@ -91,8 +91,8 @@ export function readRecord(bytes: Uint8Array, name: string): PlainRecord {
     Uint8Array,
     Uint8Array,
   ];
-  reader.end();
-  return { epoch, encryptedSummary, encryptedMap, list, needs: decodeNeeds(list, name) };
+  reader.requireEnd();
+  return { epoch, encryptedSummary, encryptedMap, list, needs: decodeNeededObjects(list, name) };
 }
 
 /** @throws `seal.does-not-open`, `object.malformed`, `object.other-cluster`, `store.newer-format`, `key.epoch` */
@@ -108,7 +108,7 @@ export function decryptSummary(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedSummary,
   );
-  const summary = decodeSummary(unpack(plain, name));
+  const summary = decodeSummary(decompressWithSize(plain, name));
   requireNameMatchesFolder(ring, cluster, summary.cluster, name);
   return summary;
 }
@@ -126,7 +126,7 @@ export function decryptMap(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedMap,
   );
-  return decodeMap(unpack(plain, name), record.needs);
+  return decodeSnapshotMap(decompressWithSize(plain, name), record.needs);
 }
 
 function mapId(id: string, list: Uint8Array): string {
@@ -143,7 +143,7 @@ function recordContext(
   return { format: FORMAT_VERSION, store: ring.store, cluster, kind, id, epoch };
 }
 
-export function encodeNeeds(needs: readonly NeededObject[]): Uint8Array {
+export function encodeNeededObjects(needs: readonly NeededObject[]): Uint8Array {
   if (needs.length > MAX_NEEDED) {
     throw new KlosetStoreError(
       'object.malformed',
@@ -160,20 +160,20 @@ export function encodeNeeds(needs: readonly NeededObject[]): Uint8Array {
   return out.finish();
 }
 
-export function decodeNeeds(list: Uint8Array, name: string): NeededObject[] {
+export function decodeNeededObjects(list: Uint8Array, name: string): NeededObject[] {
   const reader = new ByteReader(list, name);
-  const count = reader.count(34);
-  if (count > MAX_NEEDED) throw reader.malformed(`it needs ${count} objects`);
+  const count = reader.itemCount(34);
+  if (count > MAX_NEEDED) throw reader.malformedError(`it needs ${count} objects`);
   const needs = Array.from({ length: count }, (): NeededObject => {
     const kind = reader.u8();
     if (kind !== KIND_CHUNK && kind !== KIND_TABLE)
-      throw reader.malformed('it needs an object of an unknown kind');
+      throw reader.malformedError('it needs an object of an unknown kind');
     return {
       kind: kind === KIND_CHUNK ? 'chunk' : 'table',
       digest: Buffer.from(reader.raw(32)).toString('hex'),
       size: reader.varint(),
     };
   });
-  reader.end();
+  reader.requireEnd();
   return needs;
 }

@@ -2,7 +2,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { CLUSTERS_PREFIX, KEYS_PREFIX, STORE_FILE } from '../format/names.ts';
-import { diskCache, type DiskCacheOptions } from '../cache/disk-cache.ts';
+import { createDiskCache, type DiskCacheOptions } from '../cache/disk-cache.ts';
 import { getObject, readObject } from '../store/read-object.ts';
 import { restoreLostRootFiles, buildStoreFile } from './root-file-copies.ts';
 import { type RecoveredObject, type Store } from '../store/store.ts';
@@ -56,7 +56,7 @@ export async function createStore(
   await requireNoStore(storage);
   const store = { storage, id, created: now.toISOString() };
   try {
-    await putStore(store, keyFiles);
+    await writeStoreFiles(store, keyFiles);
   } catch (error) {
     await removeKeyFilesOfFailedInit(storage, keyFiles, encodeStoreFile(buildStoreFile(store)), onLeft);
     throw error;
@@ -77,7 +77,7 @@ export async function createStoreWithSameKeys(
 ): Promise<Store> {
   await requireNoStore(storage);
   const store = { storage, id, created };
-  await putStore(store, keyFiles);
+  await writeStoreFiles(store, keyFiles);
   return store;
 }
 
@@ -88,18 +88,18 @@ async function requireNoStore(storage: Storage): Promise<void> {
   }
 }
 
-async function putStore(store: Store, keyFiles: readonly KeyFile[]): Promise<void> {
+async function writeStoreFiles(store: Store, keyFiles: readonly KeyFile[]): Promise<void> {
   const { storage } = store;
   const bytes = encodeStoreFile(buildStoreFile(store));
   for (const { name, bytes: sealed } of keyFiles) await storage.put(name, sealed);
   // If a write is retried after a lost response, it finds our own file.
-  if ((await storage.put(STORE_FILE, bytes)) === 'exists' && !(await isStored(storage, bytes))) {
+  if ((await storage.put(STORE_FILE, bytes)) === 'exists' && !(await hasIdenticalStoreFile(storage, bytes))) {
     throw storeExistsError(storage.url);
   }
 }
 
 /** Whether `kloset.json` exists with exactly these bytes. */
-async function isStored(storage: Storage, bytes: Uint8Array): Promise<boolean> {
+async function hasIdenticalStoreFile(storage: Storage, bytes: Uint8Array): Promise<boolean> {
   if ((await storage.stat(STORE_FILE)) === undefined) return false;
   return (await readStoreFile(storage)).equals(bytes);
 }
@@ -115,7 +115,7 @@ async function removeKeyFilesOfFailedInit(
   onLeft: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   try {
-    if (await isStored(storage, bytes)) return;
+    if (await hasIdenticalStoreFile(storage, bytes)) return;
   } catch {
     // The store may have been created.
     return;
@@ -165,7 +165,7 @@ export async function openStore(
     storage,
     id: file.store,
     created: file.created,
-    cache: cache && diskCache(file.store, cache),
+    cache: cache && createDiskCache(file.store, cache),
     onRecovered,
     warn,
   };

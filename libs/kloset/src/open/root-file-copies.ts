@@ -4,8 +4,8 @@ import { isStorageError, type ObjectInfo, type Storage } from '@etcd-kloset/stor
 import {
   clusterPrefix,
   KEYS_PREFIX,
-  newId,
-  parseName,
+  newTimestampedId,
+  parseObjectName,
   ROOT_PREFIXES,
   rootCopyName,
   STORE_FILE,
@@ -17,7 +17,7 @@ import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { getObject, listBounded } from '../store/read-object.ts';
+import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import {
   encodeRootCopy,
   encodeStoreFile,
@@ -72,7 +72,7 @@ export async function renewRootCopyIfDue(
       const before = newest && (await readRootCopy(storage, rootCopyName(id, newest[0]), signal));
       const copies = before?.storeFile.store === store.id ? [before] : [];
       const files = await restoreAndReadRootFiles(store, copies, signal);
-      await storage.put(rootCopyName(id, newId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
+      await storage.put(rootCopyName(id, newTimestampedId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
         signal,
       });
     },
@@ -94,7 +94,7 @@ export async function writeRootCopies(store: Store, now: Date): Promise<void> {
         now,
       );
       await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
-        store.storage.put(rootCopyName(cluster, newId(now)), bytes, { signal }),
+        store.storage.put(rootCopyName(cluster, newTimestampedId(now)), bytes, { signal }),
       );
     },
   );
@@ -118,12 +118,12 @@ async function restoreAndReadRootFiles(
   const lost = findLostRootFiles(copies, collectObjectNames(existing));
   const hasFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
   await writeBackRootFiles(store, hasFile ? lost : withStoreFile(store, lost), signal);
-  const files = new Map([...(await readListed(store.storage, existing, known, signal)), ...lost]);
-  warnOfNoKey(store, [...files.keys()]);
+  const files = new Map([...(await readIntactRootFiles(store.storage, existing, known, signal)), ...lost]);
+  warnIfNoKeyFile(store, [...files.keys()]);
   return files;
 }
 
-function warnOfNoKey({ storage, warn }: Store, names: readonly string[]): void {
+function warnIfNoKeyFile({ storage, warn }: Store, names: readonly string[]): void {
   if (names.some((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined)) return;
   warn?.(
     `The store ${storage.url} has no key file, so no backup can be restored. Restore a key file from a copy of the store.`,
@@ -138,7 +138,7 @@ export async function restoreLostRootFiles(store: Store, copies: readonly RootFi
   await runBestEffort(store, 'The lost root files of the store were not restored', async (signal) => {
     const existing = collectObjectNames(await listRootFiles(store.storage, signal));
     const lost = findLostRootFiles(copies, existing);
-    warnOfNoKey(store, [...existing, ...lost.keys()]);
+    warnIfNoKeyFile(store, [...existing, ...lost.keys()]);
     await writeBackRootFiles(store, withStoreFile(store, lost), signal);
   });
 }
@@ -178,7 +178,7 @@ export async function writeBackRootFiles(
   }
   const named = restored.filter((name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined);
   if (named.length === 0) return;
-  const removalHint = named.some((name) => parseName(name).kind === 'key')
+  const removalHint = named.some((name) => parseObjectName(name).kind === 'key')
     ? ' To remove an owner on purpose, use `etcd-kloset keys remove`.'
     : '';
   warn?.(
@@ -238,7 +238,7 @@ export async function removeKeyFiles(
   const remaining = (await listRootFiles(storage, signal)).filter(
     ({ name }) => !names.includes(stripKeysPrefix(name)),
   );
-  const files = await readListed(storage, remaining, new Map(), signal);
+  const files = await readIntactRootFiles(storage, remaining, new Map(), signal);
   const failures = await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
     replaceCopies(store, cluster, files, now, signal),
   );
@@ -265,10 +265,10 @@ async function replaceCopies(
 ): Promise<string[]> {
   const { storage } = store;
   const older: string[] = [];
-  for await (const { name } of listBounded(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
+  for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
     older.push(name);
   if (older.length === 0) return [];
-  await storage.put(rootCopyName(cluster, newId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
+  await storage.put(rootCopyName(cluster, newTimestampedId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
     signal,
   });
   const failures: string[] = [];
@@ -293,15 +293,15 @@ export async function listRootFiles(
 ): Promise<ObjectInfo[]> {
   const found: ObjectInfo[] = [];
   for (const prefix of ROOT_PREFIXES) {
-    for await (const info of listBounded(storage, prefix, { signal })) {
-      if (parseName(info.name).kind !== 'unknown') found.push(info);
+    for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
+      if (parseObjectName(info.name).kind !== 'unknown') found.push(info);
     }
   }
   return found.sort((a, b) => +a.modified - +b.modified);
 }
 
 /** Reads the intact files, up to the size limit of one copy. */
-async function readListed(
+async function readIntactRootFiles(
   storage: Storage,
   listed: readonly ObjectInfo[],
   known: ReadonlyMap<string, Buffer>,

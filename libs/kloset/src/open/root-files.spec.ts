@@ -1,6 +1,6 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
-import { clusterPrefix, configName, KEYS_PREFIX, newId, rootCopyName, STORE_FILE } from '../format/names.ts';
+import { clusterPrefix, configName, KEYS_PREFIX, newTimestampedId, rootCopyName, STORE_FILE } from '../format/names.ts';
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
 import { keyFileName, type OwnerSecrets, wrapBundle } from '../keys/key-file.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
@@ -149,7 +149,7 @@ describe('kloset.json and the key files', () => {
     const forged = buildStoreFile(test.store);
     for (let i = 0; i < 3; i++)
       await test.storage.put(
-        rootCopyName(place.id, newId(new Date())),
+        rootCopyName(place.id, newTimestampedId(new Date())),
         encodeRootCopy(forged, new Map(), new Date()),
       );
     expect((await needless()).every((name) => all.includes(name))).toBe(true);
@@ -192,7 +192,7 @@ describe('kloset.json and the key files', () => {
     const other = createMasterBundle();
     const forgedFile = { format: 1, suite: 1, store: other.store, created: new Date().toISOString() };
     await test.storage.put(
-      rootCopyName(idOf('his'), newId(new Date())),
+      rootCopyName(idOf('his'), newTimestampedId(new Date())),
       encodeRootCopy(forgedFile, new Map(), new Date()),
     );
     await expire();

@@ -3,13 +3,13 @@ import { mapInOrder } from '@etcd-kloset/timing';
 import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { clusterPrefix, KEYS_PREFIX, parseName, STORE_FILE } from '../format/names.ts';
-import { parseAs } from '../format/parse-json.ts';
-import { checkTrailer, withTrailer } from '../crypto/digests.ts';
+import { clusterPrefix, KEYS_PREFIX, parseObjectName, STORE_FILE } from '../format/names.ts';
+import { parseJsonWithSchema } from '../format/parse-json.ts';
+import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { checkKeyFile, digestInKeyFileName } from '../keys/key-file.ts';
 import { parseRemovalMarkerName } from '../keys/removed-key.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { getObject, listBounded } from '../store/read-object.ts';
+import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
 
 /** The content of `kloset.json`, the unencrypted file that identifies a store. */
@@ -117,7 +117,7 @@ export function encodeRootCopy(
   const base64 = Object.fromEntries(
     all.map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
   );
-  return withTrailer([
+  return appendChecksumTrailer([
     Buffer.from(`${JSON.stringify({ format: 1, time: now.toISOString(), files: base64 })}\n`),
   ]);
 }
@@ -127,9 +127,9 @@ export function encodeRootCopy(
  * @throws `object.rotten`, `object.malformed`
  */
 export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
-  const parsed = parseAs(
+  const parsed = parseJsonWithSchema(
     schema,
-    checkTrailer(bytes, name),
+    verifyChecksumTrailer(bytes, name),
     name,
     'is not a copy of the root files of a store',
   );
@@ -145,11 +145,11 @@ export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
 
 /** Whether a name is that of a key file or announcement, and the bytes match its digest or trailer. */
 export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
-  const { kind, cluster } = parseName(name);
+  const { kind, cluster } = parseObjectName(name);
   if (kind === 'unknown' || kind === 'store' || cluster !== '') return false;
   try {
     if (kind === 'key') checkKeyFile(name.slice(KEYS_PREFIX.length), bytes);
-    else checkTrailer(bytes, name);
+    else verifyChecksumTrailer(bytes, name);
     return true;
   } catch (error) {
     if (error instanceof KlosetStoreError) return false;
@@ -168,11 +168,11 @@ export function findLostRootFiles(
   there: ReadonlySet<string>,
 ): Map<string, Buffer> {
   const all = new Map(copies.flatMap(({ files }) => [...files]));
-  const inFolder = (name: string): string => name.slice(KEYS_PREFIX.length);
-  const removed = new Set([...there, ...all.keys()].map((name) => parseRemovalMarkerName(inFolder(name))));
+  const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
+  const removed = new Set([...there, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))));
   return new Map(
     [...all].filter(([name]) => {
-      const digits = digestInKeyFileName(inFolder(name));
+      const digits = digestInKeyFileName(stripKeysPrefix(name));
       return !there.has(name) && (digits === undefined || !removed.has(digits));
     }),
   );
@@ -192,9 +192,9 @@ export async function findRootCopies(
   const isExpected = ({ storeFile }: RootFilesCopy): boolean =>
     expectedIds.length === 0 || expectedIds.includes(storeFile.store);
   const found: RootFilesCopy[] = [];
-  const look = (cluster: string): Promise<RootFilesCopy | undefined> =>
+  const searchCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
     findCopyInCluster(storage, cluster, isExpected, signal);
-  for await (const { result } of mapInOrder(await listClusterIds({ storage }), CLUSTER_CONCURRENCY, look)) {
+  for await (const { result } of mapInOrder(await listClusterIds({ storage }), CLUSTER_CONCURRENCY, searchCluster)) {
     if (result !== undefined) found.push(result);
     if (found.length >= ENOUGH_CLUSTERS && found.some(isExpected)) break;
   }
@@ -212,8 +212,8 @@ async function findCopyInCluster(
   signal: AbortSignal | undefined,
 ): Promise<RootFilesCopy | undefined> {
   const listed: ObjectInfo[] = [];
-  for await (const each of listBounded(storage, `${clusterPrefix(cluster)}roots/`, { signal })) {
-    if (parseName(each.name).kind === 'roots') listed.push(each);
+  for await (const each of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal })) {
+    if (parseObjectName(each.name).kind === 'roots') listed.push(each);
   }
   const newestFirst = listed.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
   const older = newestFirst.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);

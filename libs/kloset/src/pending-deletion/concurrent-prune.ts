@@ -5,7 +5,7 @@ import { type Cluster, type ClusterListing, listCluster } from '../cluster/clust
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
 import {
-  recordDeletionEntry,
+  deletionEntryForRecord,
   listDeletionLists,
   restartGracePeriod,
   readUnverifiedDeletionList,
@@ -45,7 +45,7 @@ export async function confirmSnapshotKept(
   if (await exists()) {
     const lists = await listDeletionLists(folder, options.signal);
     const now = await readStoreClock(folder.store);
-    const { digest } = recordDeletionEntry(snapshot);
+    const { digest } = deletionEntryForRecord(snapshot);
     const listTimes: Date[] = [];
     for (const [id, written] of lists) {
       if (+now - +written >= deletionTimings(folder.store).settledMs) continue;

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
-import { clusterPrefix, deletionListName, newId, parseName } from '../format/names.ts';
+import { clusterPrefix, deletionListName, newTimestampedId, parseObjectName } from '../format/names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { decodeNeeds, encodeNeeds } from '../objects/snapshot-record.ts';
+import { decodeNeededObjects, encodeNeededObjects } from '../objects/snapshot-record.ts';
 import {
   verifySignedObject,
   parseSignedObject,
@@ -21,7 +21,7 @@ const MAX_LIST_ENTRIES = 100_000;
  * Returns the list entry for a snapshot record that is about to be deleted. It looks like an empty table, so
  * that older versions ignore it.
  */
-export function recordDeletionEntry(snapshot: string): NeededObject {
+export function deletionEntryForRecord(snapshot: string): NeededObject {
   return { kind: 'table', digest: hash('sha256', snapshot, 'hex'), size: 0 };
 }
 
@@ -63,11 +63,11 @@ async function putLists(
   sign: (id: string, body: Uint8Array) => Uint8Array[],
 ): Promise<void> {
   for (let start = 0; start === 0 || start < objects.length; start += MAX_LIST_ENTRIES) {
-    const id = newId(now);
+    const id = newTimestampedId(now);
     await putObject(
       store,
       deletionListName(folder, id),
-      sign(id, encodeNeeds(objects.slice(start, start + MAX_LIST_ENTRIES))),
+      sign(id, encodeNeededObjects(objects.slice(start, start + MAX_LIST_ENTRIES))),
     );
   }
 }
@@ -79,7 +79,7 @@ export async function listDeletionLists(
 ): Promise<ReadonlyMap<string, Date>> {
   const lists = new Map<string, Date>();
   for await (const { name, modified } of store.storage.list(`${clusterPrefix(folder)}doomed/`, { signal })) {
-    const { kind, id } = parseName(name);
+    const { kind, id } = parseObjectName(name);
     if (kind === 'doomed') lists.set(id, modified);
   }
   return lists;
@@ -105,7 +105,7 @@ export class DeletionLists {
   }
 
   /** @param there the lists that exist now. New ones are read, and deleted ones are dropped */
-  async read(there: ReadonlyMap<string, Date>): Promise<void> {
+  async refresh(there: ReadonlyMap<string, Date>): Promise<void> {
     for (const id of this.#lists.keys()) if (!there.has(id)) this.#lists.delete(id);
     for (const [id, written] of there) {
       if (!this.#lists.has(id)) this.#lists.set(id, await this.#readList(id, written));
@@ -154,7 +154,7 @@ export class DeletionLists {
     const what = { magic: 'KLD', kind: 'doomed', id } as const;
     try {
       return await readObject(store, name, MAX_DELETION_LIST_BYTES, (bytes) => {
-        const objects = decodeNeeds(parseSignedObject('KLD', bytes, name).body, name);
+        const objects = decodeNeededObjects(parseSignedObject('KLD', bytes, name).body, name);
         try {
           verifySignedObject(ring, folder, what, bytes, name);
           return { written, objects, isSigned: true };
@@ -179,6 +179,6 @@ export async function readUnverifiedDeletionList(
 ): Promise<NeededObject[]> {
   const name = deletionListName(folder, id);
   return readObject(store, name, MAX_DELETION_LIST_BYTES, (bytes) =>
-    decodeNeeds(parseSignedObject('KLD', bytes, name).body, name),
+    decodeNeededObjects(parseSignedObject('KLD', bytes, name).body, name),
   );
 }

@@ -4,13 +4,13 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { encodeBlocksPayload } from '../format/bucket-and-block-payloads.ts';
 import { chunkName, clusterPrefix, snapshotName } from '../format/names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { credentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, clusterByName, listCluster } from '../cluster/cluster.ts';
 import { putMarker } from '../markers/markers.ts';
 import { type DeletionTimings } from '../store/store.ts';
 import { pinSnapshot, unforget } from '../retention/forget.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { listReusableObjects, protectFromPrune } from '../pending-deletion/concurrent-prune.ts';
 import { prune } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
@@ -32,7 +32,7 @@ beforeEach(async () => {
   clock = { now: new Date('2026-06-01T00:00:00Z') };
   meanwhile = undefined;
   test = await makeTestStore((storage) => {
-    const clocked = clockedStorage(storage, clock);
+    const clocked = withTestClock(storage, clock);
     return {
       ...clocked,
       async delete(name, options) {
@@ -63,7 +63,7 @@ async function backUp(kept?: SnapshotParts): Promise<SnapshotParts> {
 const forget = ({ summary }: SnapshotParts): Promise<unknown> =>
   putMarker(cluster, 'forgotten', summary.id, {}, clock.now);
 async function run(): Promise<PrunedCluster> {
-  const keeper = credentialRing(issueMaintenanceCredential(test.bundle));
+  const keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   return (await prune(cluster.store, keeper, { now: () => clock.now })).clusters[0]!;
 }
 const isRecord = (request: string): boolean =>

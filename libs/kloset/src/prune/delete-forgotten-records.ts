@@ -3,7 +3,7 @@ import { markerName, snapshotName } from '../format/names.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/forget.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
-import { recordDeletionEntry } from '../pending-deletion/deletion-lists.ts';
+import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { type Folder } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
@@ -35,7 +35,7 @@ export async function deleteForgottenRecords(run: PruneRun, folder: Folder, hist
     const isNeeded = run.needs.usedBy([...run.records].filter((id) => !rest.has(id)));
     const isNeededByDeleted = run.needs.usedBy(left);
     await run.announceDeletions([
-      ...left.map(recordDeletionEntry),
+      ...left.map(deletionEntryForRecord),
       ...run.needs.all.filter(
         ({ kind, digest }) =>
           folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
@@ -57,7 +57,7 @@ export async function deleteForgottenRecords(run: PruneRun, folder: Folder, hist
 async function deleteRecord(run: PruneRun, id: string, folder: Folder): Promise<void> {
   const info = folder.record.get(id)!;
   if (!(await run.removals.delete(snapshotName(run.cluster.id, id), info))) return;
-  run.removals.free(info.size);
+  run.removals.countFreed(info.size);
   run.removed.push(id);
   run.records.delete(id);
   // Delete the marker right away. If the snapshot is copied back later, it must not still be forgotten.
@@ -70,14 +70,14 @@ async function deleteRecord(run: PruneRun, id: string, folder: Folder): Promise<
 async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Promise<string[]> {
   if (run.options.dryRun) return [...ids];
   const { signal } = run.options;
-  const names = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
+  const listMarkerIds = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
     const existing = new Set<string>();
     const prefix = markerName(run.cluster.id, kind, '');
     for await (const { name } of run.cluster.store.storage.list(prefix, { signal })) existing.add(name);
     return new Set(ids.filter((id) => existing.has(markerName(run.cluster.id, kind, id))));
   };
-  const forgotten = await names('forgotten');
-  const pins = await readMarkers(run.cluster, 'pinned', [...(await names('pinned'))]);
+  const forgotten = await listMarkerIds('forgotten');
+  const pins = await readMarkers(run.cluster, 'pinned', [...(await listMarkerIds('pinned'))]);
   return ids.filter((id) => {
     const pin = pins.get(id);
     const isKept = pin !== undefined && isPinned(pin);

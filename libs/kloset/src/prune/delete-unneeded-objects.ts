@@ -14,7 +14,7 @@ const DAY_MS = 86_400_000;
 /** Deletes the objects whose grace period has ended and that no record needs. */
 export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date): Promise<void> {
   const { graceMs, freshMs } = deletionTimings(run.cluster.store);
-  const isDue = ({ kind, digest }: NeededObject): boolean => {
+  const isGracePeriodOver = ({ kind, digest }: NeededObject): boolean => {
     const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
     return since !== undefined && +now - +since >= graceMs && !run.isNeeded(kind, digest);
   };
@@ -25,14 +25,14 @@ export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date)
     if (since === undefined || run.announcedDigests.has(object.digest)) continue;
     const from = new Date(+since + graceMs);
     const paidUntil = new Date(+modified + minimumStorageDays(storageClass) * DAY_MS);
-    if (now < from) run.removals.wait('grace', [object], from);
-    else if (paidUntil > now) run.removals.wait('minimum-storage', [object], paidUntil);
+    if (now < from) run.removals.recordPostponed('grace', [object], from);
+    else if (paidUntil > now) run.removals.recordPostponed('minimum-storage', [object], paidUntil);
     else left.push(object);
   }
   while (left.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await refreshRecordsAndLists(run);
-    left = left.filter(isDue);
+    left = left.filter(isGracePeriodOver);
     const before = left.length;
     while (left.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
       await forEachConcurrently(
@@ -40,7 +40,7 @@ export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date)
         { atOnce: DELETE_CONCURRENCY },
         async ({ kind, digest, size }) => {
           const name = (kind === 'chunk' ? chunkName : tableName)(run.cluster.id, digest);
-          if (await run.removals.delete(name, folder[kind].get(digest))) run.removals.free(size);
+          if (await run.removals.delete(name, folder[kind].get(digest))) run.removals.countFreed(size);
         },
       );
       left = left.slice(DELETE_CONCURRENCY);
@@ -65,7 +65,7 @@ export async function scheduleDeletions(run: PruneRun, folder: Folder): Promise<
   const unwritten = scheduled.filter(({ digest }) => !run.announcedDigests.has(digest));
   if (!run.options.dryRun && unwritten.length > 0)
     await putDeletionList(run.cluster, unwritten, run.options.now());
-  run.removals.wait('grace', scheduled, new Date(+now + graceMs));
+  run.removals.recordPostponed('grace', scheduled, new Date(+now + graceMs));
 }
 
 function listUnneededObjects(run: PruneRun, folder: Folder): NeededObject[] {

@@ -1,20 +1,20 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
-import { damage, flipBit } from '../check/testing/damage.ts';
-import { rawRows, someRows } from '../check/testing/plain-rows.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
+import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { changeLogObjectName, isJoinedId } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster.ts';
-import { splitSegment, putSegment } from '../change-log/segment.ts';
+import { splitSegmentObject, putSegment } from '../change-log/segment.ts';
 import { joinSegments } from '../change-log/joined-segments.ts';
 import { readSegmentHeaders } from '../change-log/segment-headers.ts';
 import { listSegments, listSegmentObjects } from '../change-log/segment-objects.ts';
 import { readSegment, readSegmentRows } from '../change-log/segment-rows.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
 
@@ -27,7 +27,7 @@ let main: number;
 beforeEach(async () => {
   clock = { now: BEGIN };
   main = 1;
-  test = await makeTestStore((storage) => clockedStorage(storage, clock));
+  test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
   await test.storage.put(`clusters/${cluster.id}/chunks/${'a'.repeat(64)}`, Buffer.from('under way'));
 });
@@ -40,7 +40,7 @@ const follow = (by = cluster): Promise<string> =>
   putSegment(
     by,
     { etcdCluster: 'cdf818194e3a8c32', after: main, to: main + 1, times: [[main + 1, +clock.now / 1000]] },
-    rawRows(someRows(++main, 1)),
+    encodeRawRows(sampleRows(++main, 1)),
     clock.now,
   );
 async function followTimes(count: number, everyMinutes = 1): Promise<string[]> {
@@ -56,12 +56,12 @@ const readForJoining = (ids: readonly string[], by = cluster) =>
   Promise.all(
     ids.map(async (id) => {
       const name = changeLogObjectName(by.id, id);
-      const { head } = splitSegment(await test.storage.get(name), name);
+      const { head } = splitSegmentObject(await test.storage.get(name), name);
       return { ...(await readSegment(by, id)), arrived: BEGIN, head };
     }),
   );
 async function run(): Promise<PrunedCluster> {
-  const keeper = credentialRing(issueMaintenanceCredential(test.bundle));
+  const keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   return (await prune(test.store, keeper, { now: () => clock.now })).clusters[0]!;
 }
 const objects = async (): Promise<{ single: string[]; joined: string[] }> => {
@@ -111,13 +111,13 @@ describe('joining change-log segments', () => {
 
   it('leaves a late or damaged segment as a single object', async () => {
     const [bad, ...ids] = await followTimes(10);
-    await damage(test.folder, changeLogObjectName(cluster.id, bad!), (bytes) => flipBit(bytes, 100));
+    await damageObject(test.folder, changeLogObjectName(cluster.id, bad!), (bytes) => flipBit(bytes, 100));
     advanceMinutes(120);
     await run();
     const late = await putSegment(
       cluster,
       { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 2, times: [] },
-      rawRows(someRows(2, 1)),
+      encodeRawRows(sampleRows(2, 1)),
       new Date(+BEGIN + 5 * MINUTE + 1),
     );
     advanceMinutes(60);
@@ -128,7 +128,7 @@ describe('joining change-log segments', () => {
 
   it('leaves a retraction as a single object', async () => {
     await followTimes(3);
-    const none = rawRows([]);
+    const none = encodeRawRows([]);
     const wrong = await putSegment(
       cluster,
       { etcdCluster: 'c1', after: 2, to: 2, times: [], missed: [2, 4] },
@@ -147,7 +147,7 @@ describe('joining change-log segments', () => {
     advanceMinutes(60);
     await run();
     const { joined } = await objects();
-    await damage(test.folder, changeLogObjectName(cluster.id, joined[0]!), (bytes) =>
+    await damageObject(test.folder, changeLogObjectName(cluster.id, joined[0]!), (bytes) =>
       flipBit(bytes, bytes.length - 50),
     );
     advanceMinutes(60);
@@ -202,7 +202,7 @@ describe('joining change-log segments', () => {
     const late = [await follow(thief), await follow(thief)].sort();
     expect(await validSegmentIds()).toEqual(good);
     const keep = async (): Promise<unknown> =>
-      prune(test.store, credentialRing(issueMaintenanceCredential(ended)), { now: () => clock.now });
+      prune(test.store, createCredentialRing(issueMaintenanceCredential(ended)), { now: () => clock.now });
     for (let hour = 0; hour < 2; hour++) {
       advanceMinutes(60);
       await keep();
@@ -215,7 +215,7 @@ describe('joining change-log segments', () => {
     await test.storage.put(object, parts);
     expect(await validSegmentIds()).toEqual(good);
     // Nor does a repair re-sign the intact segments of that object.
-    await damage(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
     const { steps } = await planRepair(test.store, cluster.ring);
     const own = steps.filter((step) => step.object === object);
     expect(own).toMatchObject([{ do: 'remove' }]);
@@ -232,7 +232,7 @@ describe('joining change-log segments', () => {
     await test.storage.put(changeLogObjectName(cluster.id, id), parts);
     for (let hour = 0; hour < 2; hour++) {
       advanceMinutes(60);
-      const keeper = credentialRing(issueMaintenanceCredential(ended));
+      const keeper = createCredentialRing(issueMaintenanceCredential(ended));
       await prune(test.store, keeper, { now: () => clock.now });
     }
     expect((await objects()).single).toEqual([]);
@@ -243,7 +243,7 @@ describe('joining change-log segments', () => {
     const ids = await followTimes(3);
     const keep = async (bundle = test.bundle): Promise<void> => {
       advanceMinutes(60);
-      await prune(test.store, credentialRing(issueMaintenanceCredential(bundle)), { now: () => clock.now });
+      await prune(test.store, createCredentialRing(issueMaintenanceCredential(bundle)), { now: () => clock.now });
     };
     await keep();
     await keep();
@@ -272,7 +272,7 @@ describe('joining change-log segments', () => {
       return made.map(({ id }) => id);
     };
     const [, damaged] = await put(cluster, all.slice(0, 2), all.slice(2));
-    await damage(test.folder, changeLogObjectName(cluster.id, damaged!), (bytes) => flipBit(bytes, 0));
+    await damageObject(test.folder, changeLogObjectName(cluster.id, damaged!), (bytes) => flipBit(bytes, 0));
     for (const id of ids.slice(0, 2)) await test.storage.delete(changeLogObjectName(cluster.id, id));
     advanceMinutes(1);
     const rotated = addEpoch(test.bundle, clock.now);
@@ -282,7 +282,7 @@ describe('joining change-log segments', () => {
     await put(thief, all.slice(0, 2));
     for (let hour = 0; hour < 3; hour++) {
       advanceMinutes(60);
-      await prune(test.store, credentialRing(issueMaintenanceCredential(rotated)), { now: () => clock.now });
+      await prune(test.store, createCredentialRing(issueMaintenanceCredential(rotated)), { now: () => clock.now });
     }
     expect(await validSegmentIds()).toEqual(ids);
     expect((await objects()).joined).toContain(damaged);

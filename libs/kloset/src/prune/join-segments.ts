@@ -3,7 +3,7 @@ import { ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, hourOfId, isJoinedId } from '../format/names.ts';
 import { type Cluster, withoutFallbacks } from '../cluster/cluster.ts';
 import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
-import { SEGMENT_BYTES, openSegment, splitSegment } from '../change-log/segment.ts';
+import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/segment-headers.ts';
 import { type ListedSegment } from '../change-log/segment-objects.ts';
@@ -45,9 +45,9 @@ export async function joinOldSegments(
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<readonly Covered[]> {
-  const isSettled = ({ modified }: ListedSegment): boolean => +now - +modified >= SETTLED_MS;
-  const signed = await resignAfterRotation(cluster, listed, now, signal);
-  const covered = signed.filter(({ by }) => isSettled(by));
+  const isOldEnoughToJoin = ({ modified }: ListedSegment): boolean => +now - +modified >= SETTLED_MS;
+  const signed = await renewSignaturesAfterRotation(cluster, listed, now, signal);
+  const covered = signed.filter(({ by }) => isOldEnoughToJoin(by));
   for (const hour of Map.groupBy(listed, ({ id }) => hourOfId(id)).values()) {
     signal?.throwIfAborted();
     const joined = hour.filter(({ id }) => isJoinedId(id));
@@ -55,10 +55,10 @@ export async function joinOldSegments(
     for (const by of single.length === 0 ? [] : joined) {
       const known = await readSegmentIds(cluster, by, signal);
       const segments = single.filter(({ id }) => known.has(id));
-      if (segments.length > 0 && isSettled(by)) covered.push({ by, segments });
+      if (segments.length > 0 && isOldEnoughToJoin(by)) covered.push({ by, segments });
       single = single.filter(({ id }) => !known.has(id));
     }
-    if (!single.every(isSettled)) continue;
+    if (!single.every(isOldEnoughToJoin)) continue;
     for (const part of groupBySize(single)) await writeJoinedObject(cluster, part, signal);
   }
   return covered;
@@ -70,7 +70,7 @@ export async function joinOldSegments(
  *
  * @returns the old objects that an earlier prune has already re-signed
  */
-async function resignAfterRotation(
+async function renewSignaturesAfterRotation(
   cluster: Cluster,
   listed: readonly ListedSegment[],
   now: Date,
@@ -78,10 +78,10 @@ async function resignAfterRotation(
 ): Promise<readonly Covered[]> {
   const begun = cluster.ring.epochs.slice(1).map(({ created }) => Date.parse(created));
   const rotated = begun.findLast((each) => each <= now.getTime()) ?? -Infinity;
-  const isOld = ({ modified }: ListedSegment): boolean => modified.getTime() < rotated;
+  const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotated;
   const joined = listed.filter(({ id }) => isJoinedId(id));
   const signed = Map.groupBy(
-    joined.filter((each) => !isOld(each)),
+    joined.filter((each) => !predatesRotation(each)),
     ({ id }) => hourOfId(id),
   );
   const covered: Covered[] = [];
@@ -90,7 +90,7 @@ async function resignAfterRotation(
     bytes: 2 * MAX_BYTES,
     sizeOf: ({ size }: ListedSegment) => size,
   };
-  await forEachConcurrently(joined.filter(isOld), limits, async (each) => {
+  await forEachConcurrently(joined.filter(predatesRotation), limits, async (each) => {
     const by = await findContainingObject(cluster, each, signed.get(hourOfId(each.id)) ?? [], signal);
     if (by === undefined) await rejoinIntactSegments(cluster, each.id, signal);
     else covered.push({ by, segments: [each] });
@@ -179,7 +179,7 @@ function readForJoining(
   const open = (bytes: Buffer) => {
     const { chunk, epoch, missed } = openSegment(cluster, id, bytes);
     if (missed !== undefined) return undefined;
-    return { id, arrived, epoch, head: splitSegment(bytes, name).head, chunk };
+    return { id, arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
   };
   return readObject(withoutFallbacks(cluster).store, name, SEGMENT_BYTES, open, signal);
 }

@@ -1,7 +1,7 @@
 import { type ObjectInfo } from '@etcd-kloset/storage';
-import { clusterPrefix, type MarkerKind, parseName } from '../format/names.ts';
+import { clusterPrefix, type MarkerKind, parseObjectName } from '../format/names.ts';
 import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cluster.ts';
-import { listBounded } from '../store/read-object.ts';
+import { listWithinMemoryLimit } from '../store/read-object.ts';
 
 /** A cluster's listing with the size, time and storage class of each object, as prune needs it. */
 export interface Folder extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks' | 'roots'> {
@@ -26,8 +26,8 @@ export async function listForPrune(
   const marks = emptyMarkerIds();
   const notes: string[] = [];
   const unknown: string[] = [];
-  for await (const info of listBounded(store.storage, clusterPrefix(id), { signal })) {
-    const name = parseName(info.name);
+  for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
+    const name = parseObjectName(info.name);
     if (name.kind === 'chunk') chunk.set(name.id, info);
     else if (name.kind === 'table') table.set(name.id, info);
     else if (name.kind === 'snapshot') record.set(name.id, info);

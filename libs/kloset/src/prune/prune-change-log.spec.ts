@@ -1,19 +1,19 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
-import { newId } from '../format/names.ts';
+import { newTimestampedId } from '../format/names.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readSegmentsAfter } from '../change-log/timelines.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
-import { rawRows, someRows } from '../check/testing/plain-rows.ts';
+import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster.ts';
 import { putSegment, putRetraction } from '../change-log/segment.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
 import { putMarker } from '../markers/markers.ts';
-import { forget, planForget } from '../retention/forget.ts';
+import { applyForgetPlan, planForget } from '../retention/forget.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
 
@@ -25,7 +25,7 @@ let cluster: Cluster;
 let clock: TestClock;
 beforeEach(async () => {
   clock = { now: new Date('2026-06-01T00:00:00Z') };
-  test = await makeTestStore((storage) => clockedStorage(storage, clock));
+  test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
 });
 afterEach(() => test.remove());
@@ -35,17 +35,17 @@ const pass = (hours: number): void => {
 };
 let main = 1;
 const backUp = (): Promise<SnapshotParts> =>
-  putSnapshot(test, { cluster: 'prod', chunks: [someRows(++main, 1)], time: clock.now });
+  putSnapshot(test, { cluster: 'prod', chunks: [sampleRows(++main, 1)], time: clock.now });
 const follow = (): Promise<string> =>
   putSegment(
     cluster,
     { etcdCluster: ETCD, after: main, to: main + 1, times: [] },
-    rawRows(someRows(++main, 1)),
+    encodeRawRows(sampleRows(++main, 1)),
     clock.now,
   );
 /** Stores only the record of a snapshot, and returns its id. */
 async function record(): Promise<string> {
-  const [id, time] = [newId(clock.now), clock.now.toISOString()];
+  const [id, time] = [newTimestampedId(clock.now), clock.now.toISOString()];
   const etcd = { clusterId: ETCD, members: [], alarms: [] };
   await putRecord(cluster, { id, time, cluster: 'prod', revision: main, proof: 'proven', etcd });
   return id;
@@ -88,13 +88,13 @@ describe('pruning the change log', () => {
     const minute = +clock.now / 60_000;
     const activity = [{ minute, kind: 'secrets', written: 0, deleted: 50, firstDeletion: main + 1 }];
     const description = { etcdCluster: ETCD, after: main, to: main + 1, times: [], activity };
-    await putSegment(cluster, description, rawRows(someRows(++main, 1)), clock.now);
+    await putSegment(cluster, description, encodeRawRows(sampleRows(++main, 1)), clock.now);
     const passDays = async (days: number): Promise<void> => {
       for (let day = 0; day < days; day++) {
         pass(24);
         await record();
         await follow();
-        await forget(await planForget(cluster, { rules: { last: 1 } }), clock.now);
+        await applyForgetPlan(await planForget(cluster, { rules: { last: 1 } }), clock.now);
         await run({ massDeletion });
       }
     };
@@ -133,7 +133,7 @@ describe('pruning the change log', () => {
       written.push({ revision: main, at: +clock.now });
       pass(3);
       if (step % 4 !== 3) continue;
-      await forget(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+      await applyForgetPlan(await planForget(cluster, { rules: { last: 2 } }), clock.now);
       await run();
       const kept = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
       for (const { revision, at } of written.filter((each) => +clock.now - each.at < WEEK)) {
@@ -146,7 +146,7 @@ describe('pruning the change log', () => {
     }
     pass(2 * 168);
     await run();
-    await forget(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+    await applyForgetPlan(await planForget(cluster, { rules: { last: 2 } }), clock.now);
     await run();
     expect((await listSnapshots([cluster])).snapshots).toHaveLength(2);
   });

@@ -48,10 +48,10 @@ function expiryPredicate(
   { now, keepMs, oldest, taken }: RecoveryWindow,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
-  const isOld = ({ modified }: ListedSegment): boolean => keepMs === 0 || +now - +modified >= keepMs;
-  const neededFrom = listed.every(isOld) ? Infinity : changeLogNeededSince(taken, +now - keepMs);
+  const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean => keepMs === 0 || +now - +modified >= keepMs;
+  const neededFrom = listed.every(isOutsideRecoveryWindow) ? Infinity : changeLogNeededSince(taken, +now - keepMs);
   return (object) =>
-    (isOld(object) && +object.modified <= neededFrom) ||
+    (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
 }
 
@@ -72,7 +72,7 @@ export async function pruneChangeLog(
   const isExpired = expiryPredicate(window, listed);
   let removed = 0;
   await removeAll(cluster, listed.filter(isExpired), removals, ({ size }) => {
-    removals.free(size);
+    removals.countFreed(size);
     removed++;
   });
   if (dryRun) return removed;
@@ -113,7 +113,7 @@ async function removeAll(
     );
     if (gone > 0) continue;
     if (removals.waiting.some(({ why }) => why === 'locked'))
-      removals.wait('locked', objects.slice(at + DELETE_CONCURRENCY), undefined);
+      removals.recordPostponed('locked', objects.slice(at + DELETE_CONCURRENCY), undefined);
     return false;
   }
   return true;

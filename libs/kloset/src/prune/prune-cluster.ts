@@ -52,7 +52,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   const folder = await listForPrune(run.cluster, signal);
   if (folder.unknown.length > 0) throw unknownNamesError(folder.unknown);
   const history = await readRecords(run, folder);
-  await run.lists.read(modificationTimes(folder.doomed));
+  await run.lists.refresh(modificationTimes(folder.doomed));
   await deleteForgottenRecords(run, folder, history);
   if (run.options.isFollowed) await deleteExpiredSegments(run, folder, history, began);
   await requireNothingMissing(run, folder, history);

@@ -1,10 +1,10 @@
 import { jest } from '@jest/globals';
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
 import { chunkName, markerName, snapshotName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster.ts';
@@ -13,7 +13,7 @@ import { putMarker } from '../markers/markers.ts';
 import { readDamagedDigests, putDamageNote } from '../damage/damage-notes.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { unforget } from '../retention/forget.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
 
@@ -23,7 +23,7 @@ let cluster: Cluster;
 let clock: TestClock;
 beforeEach(async () => {
   clock = { now: new Date('2026-06-01T00:00:00Z') };
-  test = await makeTestStore((storage) => clockedStorage(storage, clock));
+  test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
 });
 afterEach(() => test.remove());
@@ -42,7 +42,7 @@ const advanceHours = (hours: number): void => {
   clock.now = new Date(clock.now.getTime() + hours * HOUR);
 };
 async function run(options: PruneOptions = {}): Promise<PrunedCluster> {
-  const keeper = credentialRing(issueMaintenanceCredential(test.bundle));
+  const keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   const { clusters } = await prune(test.store, keeper, { now: () => clock.now, ...options });
   return clusters[0]!;
 }
@@ -135,10 +135,10 @@ describe('prune', () => {
     const [old] = [await backUp(), await backUp()];
     await forget(old);
     const name = snapshotName(cluster.id, old.summary.id).replace('snapshots', 'forgotten');
-    await damage(test.folder, name, (bytes) => flipBit(bytes, 40));
+    await damageObject(test.folder, name, (bytes) => flipBit(bytes, 40));
     const { removed, warnings } = await run();
     expect([removed, warnings.length]).toEqual([[], 1]);
-    const writer = credentialRing(issueWriterCredential(test.bundle));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle));
     expect(await codeOf(() => prune(test.store, writer))).toBe('key.needs-keeper');
   });
 
@@ -148,7 +148,7 @@ describe('prune', () => {
     const rotated = await rotateKeys(test.store, test.bundle);
     advanceHours(0.1);
     await forget(first);
-    const keeper = credentialRing(issueMaintenanceCredential(rotated));
+    const keeper = createCredentialRing(issueMaintenanceCredential(rotated));
     const prunedWith = async (ring: KeyRing): Promise<PrunedCluster> =>
       (await prune(test.store, ring, { now: () => clock.now })).clusters[0]!;
     expect(await prunedWith(keeper)).toMatchObject({
@@ -203,7 +203,7 @@ describe('prune', () => {
       'a record that cannot be read',
       'prune.unreadable',
       async (_: SnapshotParts, newest: SnapshotParts) =>
-        damage(test.folder, snapshotName(cluster.id, newest.summary.id), (bytes) => flipBit(bytes, 70)),
+        damageObject(test.folder, snapshotName(cluster.id, newest.summary.id), (bytes) => flipBit(bytes, 70)),
     ],
     [
       'a missing object',

@@ -1,13 +1,13 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, parseName, snapshotName } from '../format/names.ts';
-import { readRecord } from '../objects/snapshot-record.ts';
+import { clusterPrefix, parseObjectName, snapshotName } from '../format/names.ts';
+import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster.ts';
 import { readStoreClock } from '../store/store.ts';
 import { readObject } from '../store/read-object.ts';
 import { readReplacements } from '../damage/replacements.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readNeedsOfAllVersions } from '../locks/needed-names.ts';
-import { type History, readHistory } from '../retention/forget.ts';
+import { type History, readSnapshotHistory } from '../retention/forget.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { type Folder, listForPrune } from './list-for-prune.ts';
 import { unreadableRecordError } from './prune-errors.ts';
@@ -18,9 +18,9 @@ export async function readRecords(run: PruneRun, folder: Folder): Promise<Histor
   const { signal } = run.options;
   const { store, id: cluster } = run.cluster;
   run.replacements = await readReplacements(run.cluster, folder.marks.replaced, { orFrozen: true });
-  const refused = (name: string, error: Error): void => {
+  const recordUnreadable = (name: string, error: Error): void => {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') {
-      const { id } = parseName(name);
+      const { id } = parseObjectName(name);
       if (folder.record.has(id)) run.forgottenWithRetiredKey.add(id);
       return;
     }
@@ -30,17 +30,17 @@ export async function readRecords(run: PruneRun, folder: Folder): Promise<Histor
     signal?.throwIfAborted();
     const name = snapshotName(cluster, id);
     return readObject(store, name, RECORD_BYTES, (bytes) => {
-      const record = readRecord(bytes, name);
+      const record = parseSnapshotRecord(bytes, name);
       run.addRecordNeeds(id, record.needs);
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
-  const history = await readHistory(run.cluster, folder, read, refused);
+  const history = await readSnapshotHistory(run.cluster, folder, read, recordUnreadable);
   // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
   // kept.
   const removed = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
   for (const { name } of removed) {
-    const { kind, id } = parseName(name);
+    const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot') continue;
     const needs = await readNeedsOfAllVersions(store.storage, name, signal);
     if (needs === undefined) throw unreadableRecordError([id]);
@@ -106,10 +106,10 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
   if (dryRun) return new Date();
   const began = await readStoreClock(store);
   for await (const { name } of store.storage.list(`${clusterPrefix(cluster)}snapshots/`, { signal })) {
-    const { kind, id } = parseName(name);
+    const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
     try {
-      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) => readRecord(bytes, name));
+      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name));
       run.addRecordNeeds(id, needs);
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -117,6 +117,6 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
     }
   }
   run.isNeeded = run.needs.usedBy(run.records);
-  await run.lists.read(await listDeletionLists(run.cluster, signal));
+  await run.lists.refresh(await listDeletionLists(run.cluster, signal));
   return began;
 }

@@ -47,7 +47,7 @@ export class Removals {
   }
 
   /** Adds a deleted object to the total of freed space. */
-  free(size: number): void {
+  countFreed(size: number): void {
     this.#freed = { objects: this.#freed.objects + 1, bytes: this.#freed.bytes + size };
   }
 
@@ -75,7 +75,7 @@ export class Removals {
         return false;
       }
       const { until } = error.context;
-      this.wait(
+      this.recordPostponed(
         'locked',
         [{ size: info?.size ?? 0 }],
         typeof until === 'string' ? new Date(until) : undefined,
@@ -84,7 +84,7 @@ export class Removals {
     }
   }
 
-  wait(
+  recordPostponed(
     why: DeferredDeletions['why'],
     objects: readonly { readonly size: number }[],
     from: Date | undefined,

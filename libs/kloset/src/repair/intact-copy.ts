@@ -1,7 +1,7 @@
 import { isStorageError } from '@etcd-kloset/storage';
-import { parseName } from '../format/names.ts';
-import { checkTrailer } from '../crypto/digests.ts';
-import { readRecord } from '../objects/snapshot-record.ts';
+import { parseObjectName } from '../format/names.ts';
+import { verifyChecksumTrailer } from '../crypto/digests.ts';
+import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import {
   type Cluster,
   decryptRecordMap,
@@ -30,22 +30,22 @@ interface IntactCopy {
 
 /** @throws KlosetStoreError if the bytes are not a valid object of this name */
 function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
-  const { kind, id } = parseName(name);
+  const { kind, id } = parseObjectName(name);
   if (kind === 'snapshot') {
-    const record = readRecord(bytes, name);
+    const record = parseSnapshotRecord(bytes, name);
     decryptRecordSummary(cluster, id, record);
     decryptRecordMap(cluster, id, record);
   } else if (kind === 'config') decryptConfigName(cluster, id, bytes);
   else if (kind === 'note') decryptNote(cluster, id, bytes);
   else if (kind === 'report') decryptMarker(cluster, kind, id, bytes);
-  else if (kind === 'doomed') checkTrailer(bytes, name);
+  else if (kind === 'doomed') verifyChecksumTrailer(bytes, name);
   else if (kind === 'followed') openSegments(cluster, id, bytes);
   else requireDigest(bytes, id, name);
 }
 
 /** Returns the size limit for an object whose size no record states. */
 export function maxObjectBytes(name: string): number {
-  const { kind } = parseName(name);
+  const { kind } = parseObjectName(name);
   if (kind === 'followed') return SEGMENT_BYTES.most;
   return kind === 'snapshot' ? MAX_RECORD_BYTES : MAX_SMALL_BYTES;
 }

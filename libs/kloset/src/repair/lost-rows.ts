@@ -109,8 +109,8 @@ export function lostKeyReader(
       read.set(digest, reading);
       const held = rebuilds.get(digest)?.held;
       for (const [row, key] of (await reading).entries()) {
-        const isIn = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
-        if (key === undefined || (live !== undefined && !isIn(live)) || (held !== undefined && isIn(held)))
+        const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
+        if (key === undefined || (live !== undefined && !isBitSet(live)) || (held !== undefined && isBitSet(held)))
           continue;
         names.set(Buffer.from(key).toString('latin1'), key);
       }

@@ -21,7 +21,7 @@ export interface Uses {
 
 export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
 
-export async function collectUses(
+export async function collectObjectUses(
   read: ReadContent,
   snapshots: readonly string[],
   objects: readonly string[],

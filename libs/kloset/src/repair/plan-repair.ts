@@ -2,7 +2,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { checkStore, resolveClusterFolder } from '../check/check-store.ts';
 import { type CheckProblem } from '../check/check-types.ts';
 import { type Claim } from '../check/check-claims.ts';
-import { chunkName, parseName, snapshotName, tableName } from '../format/names.ts';
+import { chunkName, parseObjectName, snapshotName, tableName } from '../format/names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/table.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
@@ -24,7 +24,7 @@ import {
   type Replacements,
 } from '../damage/replacements.ts';
 import { lossAfterRepair, type LostChunks, lostKeyReader, createRowFinder } from './lost-rows.ts';
-import { collectUses, type ReadContent, readWithReplacements, type Uses } from './object-uses.ts';
+import { collectObjectUses, type ReadContent, readWithReplacements, type Uses } from './object-uses.ts';
 import {
   type UnrepairedDamage,
   type ChunkRebuild,
@@ -79,7 +79,7 @@ export async function planRepair(
     ? await listClusterIds(store)
     : [await resolveClusterFolder(store.storage, only, ring)]) {
     const cluster = clusterById({ ...store, onRecovered: store.onRecovered ?? ignoreRecovery }, ring, id);
-    const planned = await planCluster(
+    const planned = await planClusterRepair(
       cluster,
       all.filter((problem) => problem.cluster === id),
       options,
@@ -115,7 +115,7 @@ interface Planning {
   readonly undecided: Set<string>;
 }
 
-async function planCluster(
+async function planClusterRepair(
   cluster: Cluster,
   problems: readonly CheckProblem[],
   options: RepairOptions,
@@ -149,8 +149,8 @@ async function planCluster(
   const full = new Map([...replacements].filter(([digest]) => !partial.has(digest)));
   const read = (snapshot: string): Promise<SnapshotContent | undefined> =>
     readWithReplacements(cluster, snapshot, full);
-  const users = await collectUses(read, affected, [
-    ...needed.map(({ object }) => parseName(object).id),
+  const users = await collectObjectUses(read, affected, [
+    ...needed.map(({ object }) => parseObjectName(object).id),
     ...[...rebuiltTables.values()].map(({ table }) => table),
   ]);
 
@@ -160,9 +160,9 @@ async function planCluster(
     [...partial.values()].flatMap(replacementObjects).map(({ digest }) => digest),
   );
   for (const problem of needed) {
-    const { id: digest } = parseName(problem.object);
+    const { id: digest } = parseObjectName(problem.object);
     const size = users.sizes.get(digest);
-    if (size !== undefined && (await planCopy(planning, problem, size))) continue;
+    if (size !== undefined && (await planRestoreFromCopy(planning, problem, size))) continue;
     planning.damaged.add(digest);
     // Skip it if it has a complete replacement, or is an unneeded part of a partial one.
     if (
@@ -177,10 +177,10 @@ async function planCluster(
     } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
   }
   const rebuilds = rowsAlreadyRecovered(planning, partial, lostChunks);
-  for (const [digest, rebuild] of await findRows(planning, lostChunks, lostTables, users)) {
+  for (const [digest, rebuild] of await searchForLostRows(planning, lostChunks, lostTables, users)) {
     if (rebuild.found <= (rebuilds.get(digest)?.found ?? 0)) continue;
     rebuilds.set(digest, rebuild);
-    const object = needed.find((problem) => parseName(problem.object).id === digest)!.object;
+    const object = needed.find((problem) => parseObjectName(problem.object).id === digest)!.object;
     planning.steps.push({ cluster, object, do: 'make chunk', rebuild });
   }
   await planIncompleteMarkers(planning, read, affected, { lostChunks, rebuilds }, marked);
@@ -195,7 +195,7 @@ async function planCluster(
   }
   for (const digest of lostTables) {
     const sections = sectionsFor(digest);
-    const object = needed.find((problem) => parseName(problem.object).id === digest)!.object;
+    const object = needed.find((problem) => parseObjectName(problem.object).id === digest)!.object;
     planning.steps.push({ cluster, object, do: 'make table', sections, isOpaque: users.opaque.has(digest) });
   }
   return planning;
@@ -264,8 +264,8 @@ async function planStandaloneObject(planning: Planning, problem: CheckProblem): 
   const { cluster, steps, left, listing } = planning;
   const { object, kind, message } = problem;
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (isReplaceable && (await planCopy(planning, problem, maxObjectBytes(object)))) return;
-  const isOld = kind === 'config' && parseName(object).id !== listing.configs.at(-1);
+  if (isReplaceable && (await planRestoreFromCopy(planning, problem, maxObjectBytes(object)))) return;
+  const isOld = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // These can be deleted, because no snapshot needs them or a newer object supersedes them.
   const isDeletable = isOld || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
   if (isDeletable && (problem.problem === 'rotten' || problem.problem === 'malformed')) {
@@ -288,7 +288,7 @@ function explainUnrepaired({ kind, problem }: CheckProblem, message: string): st
 /**
  * @returns true if an intact copy was found, or if a frozen copy must be thawed before anything is decided
  */
-async function planCopy(
+async function planRestoreFromCopy(
   planning: Planning,
   { object, problem }: CheckProblem,
   size: number,
@@ -309,8 +309,8 @@ async function planCopy(
   if (copy === undefined) return false;
   if (copy === 'frozen') {
     left.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
-    planning.damaged.add(parseName(object).id);
-    planning.undecided.add(parseName(object).id);
+    planning.damaged.add(parseObjectName(object).id);
+    planning.undecided.add(parseObjectName(object).id);
   } else steps.push({ cluster, object, do: 'put back', from: copy.place, size });
   return true;
 }
@@ -324,7 +324,7 @@ function isPermanentlyLost({ problem }: CheckProblem): boolean {
 }
 
 /** Searches all intact chunks for the rows of the lost chunks. */
-async function findRows(
+async function searchForLostRows(
   { cluster, listing, damaged, options }: Planning,
   lostChunks: ReadonlySet<string>,
   lostTables: ReadonlySet<string>,

@@ -8,7 +8,7 @@ import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk, type OpenChunk, encryptChunk } from '../objects/chunk-object.ts';
 import { decodeHeader } from '../objects/header.ts';
-import { type HashRowInto, rowHasher } from '../crypto/digests.ts';
+import { type HashRowInto, createRowHasher } from '../crypto/digests.ts';
 import { type Cluster, readChunk, withDigest, encryptTable } from '../cluster/cluster.ts';
 import { putObject } from '../store/read-object.ts';
 import { putReplacement } from '../damage/replacements.ts';
@@ -66,7 +66,7 @@ export async function rebuildChunk(
 
   const columns = computeRowColumns(
     decodeRowsPayload(payload.index, payload.values),
-    rowHasher(ring.idKey(id, ring.epoch)),
+    createRowHasher(ring.idKey(id, ring.epoch)),
   );
   const section = buildTableSection(encrypted, columns);
   const table = await putTable(cluster, [section]);
@@ -130,5 +130,5 @@ async function readAndOpenChunk(
     { store: ring.store, cluster: id },
     name,
   );
-  return { chunk, hashRow: rowHasher(ring.idKey(id, decodeHeader('KLC', bytes, name))) };
+  return { chunk, hashRow: createRowHasher(ring.idKey(id, decodeHeader('KLC', bytes, name))) };
 }

@@ -1,8 +1,8 @@
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName } from '../format/names.ts';
 import { type Cluster } from '../cluster/cluster.ts';
-import { SEGMENT_BYTES, openSegmentHeader, requireRows } from '../change-log/segment.ts';
-import { joinSegments, openJoinedUnlessRevoked } from '../change-log/joined-segments.ts';
+import { SEGMENT_BYTES, openSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
+import { joinSegments, verifyAndListUnlessRevoked } from '../change-log/joined-segments.ts';
 import { getObject } from '../store/read-object.ts';
 
 /**
@@ -15,16 +15,16 @@ export async function rejoinIntactSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, id);
-  const find = async () => {
+  const readIntactSegments = async () => {
     const bytes = await getObject(cluster.store, name, SEGMENT_BYTES.most, signal);
     const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-    return openJoinedUnlessRevoked(cluster, { id, modified }, bytes).map(({ offset, size, ...segment }) => {
+    return verifyAndListUnlessRevoked(cluster, { id, modified }, bytes).map(({ offset, size, ...segment }) => {
       return { ...segment, chunk: bytes.subarray(offset, offset + size) };
     });
   };
-  const intact = ((await ignoreObjectError(find(), signal)) ?? []).filter(({ chunk, ...segment }) => {
+  const intact = ((await ignoreObjectError(readIntactSegments(), signal)) ?? []).filter(({ chunk, ...segment }) => {
     try {
-      requireRows(openSegmentHeader(cluster, segment), chunk, name);
+      requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
       return true;
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
-import { damage, flipBit } from '../check/testing/damage.ts';
-import { type PlainRow, someRows } from '../check/testing/plain-rows.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
+import { type PlainRow, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, configName, snapshotName, tableName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { listCluster } from '../cluster/cluster.ts';
 import { decryptLostKeys, readLoss } from '../damage/losses.ts';
 import { readMarker } from '../markers/markers.ts';
@@ -30,14 +30,14 @@ let copies: { readonly store: Store; readonly remove: () => Promise<void> } | un
 
 const hour = (number: number): Date => new Date(Date.UTC(2026, 0, 1, number));
 
-const base = someRows(2, 20);
+const base = sampleRows(2, 20);
 
 beforeEach(async () => {
   test = await makeTestStore();
-  first = await putSnapshot(test, { cluster: 'prod', chunks: [base, someRows(22, 20)], time: hour(0) });
+  first = await putSnapshot(test, { cluster: 'prod', chunks: [base, sampleRows(22, 20)], time: hour(0) });
   second = await putSnapshot(test, {
     cluster: 'prod',
-    chunks: [someRows(42, 9)],
+    chunks: [sampleRows(42, 9)],
     kept: first,
     time: hour(1),
   });
@@ -94,11 +94,11 @@ describe('a repair from another store', () => {
   it('restores damaged and missing objects, and removes their damage notes', async () => {
     const from = await copyOfStore();
     const config = configName(first.cluster.id, 1);
-    await damage(test.folder, chunk(first), flipped);
-    await damage(test.folder, chunk(second, 2), gone);
-    await damage(test.folder, table(first), (bytes) => bytes.subarray(9));
-    await damage(test.folder, record(second), flipped);
-    await damage(test.folder, config, flipped);
+    await damageObject(test.folder, chunk(first), flipped);
+    await damageObject(test.folder, chunk(second, 2), gone);
+    await damageObject(test.folder, table(first), (bytes) => bytes.subarray(9));
+    await damageObject(test.folder, record(second), flipped);
+    await damageObject(test.folder, config, flipped);
     await checkStore(test, { ring: test.ring });
     const putBack = (...names: string[]): string[] => names.map((name) => `put back ${name}`).sort();
     expect(steps(await runRepair({ from })).sort()).toEqual(
@@ -115,7 +115,7 @@ describe('a repair from another store', () => {
     await test.remove();
     const versioned = await makeTestStore(versionedStorage);
     test = versioned;
-    first = await putSnapshot(test, { cluster: 'prod', chunks: [base, someRows(22, 20)], time: hour(0) });
+    first = await putSnapshot(test, { cluster: 'prod', chunks: [base, sampleRows(22, 20)], time: hour(0) });
     for (const name of [chunk(first), table(first), record(first)]) await versioned.storage.hide(name);
     await versioned.storage.overwrite(chunk(first, 1), Buffer.from('junk'));
     const { done, left } = await runRepair();
@@ -130,7 +130,7 @@ describe('a repair from another store', () => {
   it('deletes nothing without an intact copy, and rejects a store with other keys', async () => {
     const from = await copyOfStore();
     for (const folder of [test.folder, from.storage.url.slice('file://'.length)]) {
-      await damage(folder, record(first), flipped);
+      await damageObject(folder, record(first), flipped);
     }
     const { done, left } = await runRepair({ from });
     expect([done, left]).toEqual([[], [record(first)]]);
@@ -144,7 +144,7 @@ describe('a repair from another store', () => {
 
 describe('a lost table', () => {
   it('is rebuilt from its chunks, and readers use the replacement', async () => {
-    await damage(test.folder, table(first), gone);
+    await damageObject(test.folder, table(first), gone);
     expect((await checkStore(test)).sound).toBe(false);
     expect(steps(await runRepair())).toEqual([`make table ${table(first)}`]);
     expect(await isIntact()).toBe(true);
@@ -155,10 +155,10 @@ describe('a lost table', () => {
   });
 
   it('is rebuilt again if its replacement is lost too', async () => {
-    await damage(test.folder, table(first), gone);
+    await damageObject(test.folder, table(first), gone);
     await runRepair();
     const { map } = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id));
-    await damage(test.folder, tableName(first.cluster.id, map.tables[0]!.digest), flipped);
+    await damageObject(test.folder, tableName(first.cluster.id, map.tables[0]!.digest), flipped);
     await checkStore(test, { ring: test.ring });
     await runRepair();
     expect(await isIntact()).toBe(true);
@@ -167,7 +167,7 @@ describe('a lost table', () => {
 
 describe('a lost chunk without a copy', () => {
   const lose = async (how: (bytes: Buffer) => Buffer | undefined, at = 0): Promise<void> => {
-    await damage(test.folder, chunk(first, at), how);
+    await damageObject(test.folder, chunk(first, at), how);
     await checkStore(test, { ring: test.ring });
   };
 
@@ -186,7 +186,7 @@ describe('a lost chunk without a copy', () => {
       Buffer.from(key).toString(),
     );
     expect(names.sort()).toEqual([0, 1, 2, 3, 4].map((pod) => `/registry/pods/${pod}`));
-    const keeper = { ...first.cluster, ring: credentialRing(issueMaintenanceCredential(test.bundle)) };
+    const keeper = { ...first.cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
     expect(JSON.stringify(await readMarker(keeper, 'incomplete', first.summary.id))).not.toContain(
       'registry',
     );
@@ -198,7 +198,7 @@ describe('a lost chunk without a copy', () => {
     await lose(gone, 0);
     await runRepair();
     expect(await codeOf(() => findSnapshot(test.store, test.ring, 'latest'))).toBe('snapshot.none');
-    const whole = await putSnapshot(test, { cluster: 'prod', chunks: [someRows(2, 3)], time: hour(0.5) });
+    const whole = await putSnapshot(test, { cluster: 'prod', chunks: [sampleRows(2, 3)], time: hour(0.5) });
     const latest = await findSnapshot(test.store, test.ring, 'latest');
     expect(latest).toMatchObject({
       id: whole.summary.id,
@@ -240,8 +240,8 @@ describe('a lost chunk without a copy', () => {
   });
 
   it('does not affect the other chunks of its table if that table is lost too', async () => {
-    await damage(test.folder, table(first), gone);
-    await damage(test.folder, chunk(first), gone);
+    await damageObject(test.folder, table(first), gone);
+    await damageObject(test.folder, chunk(first), gone);
     await runRepair();
     expect(await isIntact()).toBe(true);
     expect(await readLoss(first.cluster, first.summary.id)).toMatchObject({ rows: 20, ofRows: 40 });
@@ -261,7 +261,7 @@ describe('data that was recorded as lost', () => {
     ['some rows', () => Buffer.alloc(0), kept],
   ])('is restored from another store that has it, after %s were lost', async (_, how, storedAgain) => {
     const from = await copyOfStore();
-    await damage(test.folder, chunk(first), how);
+    await damageObject(test.folder, chunk(first), how);
     await checkStore(test, { ring: test.ring });
     if (storedAgain.length > 0)
       await putSnapshot(test, { cluster: 'prod', chunks: [storedAgain], time: hour(2) });
@@ -280,7 +280,7 @@ describe('data that was recorded as lost', () => {
   });
 
   it('is recovered row by row as backups store the rows again', async () => {
-    await damage(test.folder, chunk(first), gone);
+    await damageObject(test.folder, chunk(first), gone);
     await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
     await runRepair();
     await putSnapshot(test, { cluster: 'prod', chunks: [[base[3]!]], time: hour(3) });
@@ -295,10 +295,10 @@ describe('data that was recorded as lost', () => {
   it.each([0, 1])(
     'is added to a table that was rebuilt without it, once it is back: section %i',
     async (at) => {
-      const undoDamage = await damage(test.folder, chunk(first, at), gone);
+      const undoDamage = await damageObject(test.folder, chunk(first, at), gone);
       await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
       await runRepair();
-      await damage(test.folder, table(first), gone);
+      await damageObject(test.folder, table(first), gone);
       await runRepair();
       expect(await isIntact()).toBe(true);
       await undoDamage();
@@ -310,12 +310,12 @@ describe('data that was recorded as lost', () => {
   );
 
   it('is recomputed if the partial replacement is lost too', async () => {
-    await damage(test.folder, chunk(first), gone);
+    await damageObject(test.folder, chunk(first), gone);
     const again = await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
     await runRepair();
     const { map } = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id), true);
-    await damage(test.folder, chunkName(first.cluster.id, map.rowChunks[0]!.digest), gone);
-    await damage(test.folder, chunk(again), gone);
+    await damageObject(test.folder, chunkName(first.cluster.id, map.rowChunks[0]!.digest), gone);
+    await damageObject(test.folder, chunk(again), gone);
     await runRepair();
     expect(await lossOfFirst()).toMatchObject({ rows: 20, ofRows: 40 });
     expect(await isIntact()).toBe(true);
@@ -334,14 +334,14 @@ it('a repair that crashed after any of its writes is completed by the next ones'
     first = await putSnapshot(test, { cluster: 'prod', chunks: [base], time: hour(0) });
     second = await putSnapshot(test, {
       cluster: 'prod',
-      chunks: [someRows(22, 20)],
+      chunks: [sampleRows(22, 20)],
       kept: first,
       time: hour(1),
     });
-    await damage(test.folder, table(first), gone);
-    await damage(test.folder, chunk(second, 1), flipped);
+    await damageObject(test.folder, table(first), gone);
+    await damageObject(test.folder, chunk(second, 1), flipped);
     await checkStore(test, { ring: test.ring });
-    await putSnapshot(test, { cluster: 'prod', chunks: [someRows(30, 40)], time: hour(2) });
+    await putSnapshot(test, { cluster: 'prod', chunks: [sampleRows(30, 40)], time: hour(2) });
 
     let left = writes;
     const unlessDead = <Result>(write: () => Promise<Result>): Promise<Result> =>

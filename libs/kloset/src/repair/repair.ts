@@ -1,11 +1,11 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { isJoinedId, parseName } from '../format/names.ts';
+import { isJoinedId, parseObjectName } from '../format/names.ts';
 import { type Cluster, listCluster } from '../cluster/cluster.ts';
-import { putLoss } from '../damage/losses.ts';
+import { putIncompleteMarker } from '../damage/losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';
-import { markUnreplaced } from '../damage/replacements.ts';
+import { recordNoReplacement } from '../damage/replacements.ts';
 import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
@@ -33,14 +33,14 @@ export async function repair(
     options.signal?.throwIfAborted();
     onStep(step);
     try {
-      await doStep(step, options, markedLost);
+      await executeRepairStep(step, options, markedLost);
       done.push(step);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       failed.push({ step, error });
     }
   }
-  const stillDamaged = new Set(failed.map(({ step }) => parseName(step.object).id));
+  const stillDamaged = new Set(failed.map(({ step }) => parseObjectName(step.object).id));
   for (const { cluster, damaged } of notes) {
     const isDamaged = (digest: string): boolean => damaged.has(digest) || stillDamaged.has(digest);
     const { notes: ids } = await listCluster(cluster);
@@ -49,14 +49,14 @@ export async function repair(
   return { done, failed };
 }
 
-async function doStep(
+async function executeRepairStep(
   step: RepairStep,
   options: Pick<RepairOptions, 'from' | 'signal' | 'now'>,
   markedLost: Set<string>,
 ): Promise<void> {
   const { cluster, object } = step;
   const now = options.now?.() ?? new Date();
-  const digest = parseName(object).id;
+  const digest = parseObjectName(object).id;
   switch (step.do) {
     case 'put back':
       return restoreFromCopy(cluster, object, step.size, options);
@@ -66,10 +66,10 @@ async function doStep(
       return rebuildTable(cluster, digest, step, now);
     case 'mark incomplete':
       for (const lost of step.loss.objects) {
-        if (!markedLost.has(lost)) await markUnreplaced(cluster, lost, now);
+        if (!markedLost.has(lost)) await recordNoReplacement(cluster, lost, now);
         markedLost.add(lost);
       }
-      return putLoss(cluster, step.snapshot, step.loss, step.keys, now);
+      return putIncompleteMarker(cluster, step.snapshot, step.loss, step.keys, now);
     case 'mark whole':
       return deleteMarker(cluster, 'incomplete', step.snapshot);
     case 'remove':

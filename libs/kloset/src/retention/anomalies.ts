@@ -31,14 +31,14 @@ export function findAnomaly(
   oldestFirst: readonly SummarizedCandidate[],
   schedule: BackupSchedule,
 ): RetentionAnomaly | undefined {
-  const isNew = ({ arrived }: Candidate): boolean =>
+  const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
-  const ahead = oldestFirst.find((each) => isNew(each) && +each.time - +each.arrived > MAX_SKEW_MS);
+  const ahead = oldestFirst.find((each) => isNotYetAccepted(each) && +each.time - +each.arrived > MAX_SKEW_MS);
   if (ahead !== undefined) {
     const message = `${ahead.id} is dated in the future: it was stored at ${ahead.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: ahead.id };
   }
-  return findKeyCountDrop(oldestFirst, isNew) ?? findExcessSnapshots(oldestFirst, schedule);
+  return findKeyCountDrop(oldestFirst, isNotYetAccepted) ?? findExcessSnapshots(oldestFirst, schedule);
 }
 
 function findKeyCountDrop(

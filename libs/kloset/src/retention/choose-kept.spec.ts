@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { type Candidate, chooseKept } from './choose-kept.ts';
+import { type Candidate, chooseSnapshotsToKeep } from './choose-kept.ts';
 import { type Period, PERIODS, type RetentionRules } from './rules.ts';
 
 const HOUR = 3_600_000;
@@ -87,7 +87,7 @@ describe('the retention rules', () => {
         rules,
         (times, wanted) => {
           const candidates = times.map((each) => at(each));
-          const kept = chooseKept(candidates, wanted);
+          const kept = chooseSnapshotsToKeep(candidates, wanted);
           const found = candidates.filter(({ id }) => kept.has(id)).map((each) => +each.time);
           expect(new Set(found)).toEqual(model(times, wanted));
         },
@@ -98,8 +98,8 @@ describe('the retention rules', () => {
 
   it('measure `within` from the newest snapshot, so that nothing expires if backups stop', () => {
     const times = [0, 10, 20, 29, 30, 31].map((day) => at(new Date(Date.UTC(2020, 0, 1 + day))));
-    expect([...chooseKept(times, { within: '1d12h' }).keys()]).toEqual([times[4]!.id, times[5]!.id]);
-    expect(chooseKept(times, { within: '1m' }).size).toBe(5);
+    expect([...chooseSnapshotsToKeep(times, { within: '1d12h' }).keys()]).toEqual([times[4]!.id, times[5]!.id]);
+    expect(chooseSnapshotsToKeep(times, { within: '1m' }).size).toBe(5);
   });
 
   it('keep the last verified snapshot of a day, or the last one if none is verified', () => {
@@ -108,7 +108,7 @@ describe('the retention rules', () => {
     const [proven, later] = [day(1, 3, 2), day(1, 9, 1)];
     const [early, unproven] = [day(2, 3, 1), day(2, 9, 1)];
     const newest = day(3, 1, 2);
-    const kept = chooseKept([proven, later, early, unproven, newest], { daily: 3 });
+    const kept = chooseSnapshotsToKeep([proven, later, early, unproven, newest], { daily: 3 });
     expect([...kept.keys()].sort()).toEqual([proven.id, unproven.id, newest.id].sort());
   });
 });
@@ -119,7 +119,7 @@ describe('snapshots that were imported or copied long after they were taken', ()
   const live = Array.from({ length: 40 }, (_, ago) => at(new Date(now - ago * DAY)));
   const imported = (time: number, arrived: number): Candidate => at(new Date(time), 2, new Date(arrived));
   const keptIds = (all: readonly Candidate[], ...[rules, choice]: [RetentionRules, { every: number }?]) =>
-    [...chooseKept(all, rules, choice).keys()].sort();
+    [...chooseSnapshotsToKeep(all, rules, choice).keys()].sort();
 
   it('follow the same rules and do not displace regular snapshots', () => {
     const old = Array.from({ length: 40 }, (_, ago) => imported(Date.UTC(2024, 0, 31) - ago * DAY, now));
@@ -156,7 +156,7 @@ describe('an attacker with a writer key', () => {
   const rules = { last: 3, hourly: 24, daily: 14, weekly: 4, monthly: 6 };
   const real = Array.from({ length: 24 * 40 }, (_, hour) => at(new Date(begin + hour * HOUR)));
   const history = { every: HOUR, accepted: new Date(begin + 24 * 33 * HOUR) };
-  const wanted = new Set(chooseKept(real, rules, history).keys());
+  const wanted = new Set(chooseSnapshotsToKeep(real, rules, history).keys());
 
   it.each([
     ['just before midnight', (day: number) => [(day + 1) * 24 * HOUR - 1]],
@@ -169,7 +169,7 @@ describe('an attacker with a writer key', () => {
     const forged = [33, 34, 35, 36, 37, 38, 39]
       .flatMap(timesOf)
       .map((time) => ({ ...at(new Date(begin + time)), id: `false-${time}` }));
-    const kept = chooseKept([...real, ...forged], rules, history);
+    const kept = chooseSnapshotsToKeep([...real, ...forged], rules, history);
     expect([...wanted].filter((id) => !kept.has(id))).toEqual([]);
   });
 
@@ -178,20 +178,20 @@ describe('an attacker with a writer key', () => {
     const past = Array.from({ length: 24 * 39 }, (_, hour) =>
       at(new Date(begin + (hour + 0.9) * HOUR), 2, now),
     );
-    const kept = chooseKept([...real, ...past], rules, history);
+    const kept = chooseSnapshotsToKeep([...real, ...past], rules, history);
     expect([...wanted].filter((id) => !kept.has(id))).toEqual([]);
   });
 
   it('cannot displace copied snapshots with later copies', () => {
     const old = real.map((each) => ({ ...each, arrived: new Date(begin + 24 * 50 * HOUR) }));
-    const kept = new Set(chooseKept(old, rules, history).keys());
+    const kept = new Set(chooseSnapshotsToKeep(old, rules, history).keys());
     const forged = real.map((each, at_) => ({
       id: `false-${at_}`,
       time: new Date(+each.time + HOUR / 2),
       arrived: new Date(begin + 24 * 60 * HOUR),
       worth: 2 as const,
     }));
-    const after = chooseKept([...old, ...forged], rules, history);
+    const after = chooseSnapshotsToKeep([...old, ...forged], rules, history);
     expect([...kept].filter((id) => !after.has(id))).toEqual([]);
   });
 });

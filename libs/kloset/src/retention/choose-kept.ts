@@ -65,14 +65,14 @@ export interface BackupSchedule {
  *   the same or an earlier batch, by one that arrived on time, or by one that was taken after its batch had
  *   arrived.
  */
-export function chooseKept(
+export function chooseSnapshotsToKeep(
   candidates: readonly Candidate[],
   rules: RetentionRules,
   schedule: BackupSchedule = {},
 ): Map<string, KeepReason[]> {
   const kept = new Map<string, KeepReason[]>();
   const oldestFirst = candidates.toSorted((a, b) => +a.time - +b.time || (a.id < b.id ? -1 : 1));
-  const batches = assignBatches(oldestFirst);
+  const batches = assignArrivalBatches(oldestFirst);
   const classify = createPeriodClassifier(rules.timeZone);
   const dated = oldestFirst.map((each): BatchedCandidate => ({
     ...each,
@@ -107,7 +107,7 @@ const ON_TIME_BATCH = 0;
  * Assigns a batch number to each snapshot: 0 if it arrived on time, and otherwise one ascending number per
  * import or copy.
  */
-function assignBatches(candidates: readonly Candidate[]): ReadonlyMap<string, number> {
+function assignArrivalBatches(candidates: readonly Candidate[]): ReadonlyMap<string, number> {
   const batches = new Map<string, number>();
   let batch = ON_TIME_BATCH + 1;
   let before: Date | undefined;
@@ -169,7 +169,7 @@ function applyRules(
     if ((rules[period] ?? 0) === 0) continue;
     const groups = [...Map.groupBy(newestFirst, ({ slots }) => slots[period]).values()];
     keepBestOfGroups(
-      groups.map((group) => group.toSorted(byPrecedence)),
+      groups.map((group) => group.toSorted(compareByPrecedence)),
       rules[period],
       period,
       limits,
@@ -181,7 +181,7 @@ function applyRules(
  * Sorts the preferred snapshot of a period first: complete before incomplete, then the earlier batch, then
  * verified.
  */
-function byPrecedence(a: BatchedCandidate, b: BatchedCandidate): number {
+function compareByPrecedence(a: BatchedCandidate, b: BatchedCandidate): number {
   return Number(a.worth === 0) - Number(b.worth === 0) || a.batch - b.batch || b.worth - a.worth;
 }
 

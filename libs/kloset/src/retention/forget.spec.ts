@@ -1,14 +1,14 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newId } from '../format/names.ts';
+import { newTimestampedId } from '../format/names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
-import { credentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster.ts';
 import { putMarker } from '../markers/markers.ts';
-import { acceptHistory, forget, type ForgetOptions, planForget, unforget } from './forget.ts';
+import { acceptHistory, applyForgetPlan, type ForgetOptions, planForget, unforget } from './forget.ts';
 
 const HOUR = 3_600_000;
 let test: TestStore;
@@ -16,7 +16,7 @@ let cluster: Cluster;
 let clock: TestClock;
 beforeEach(async () => {
   clock = { now: new Date() };
-  test = await makeTestStore((storage) => clockedStorage(storage, clock));
+  test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
 });
 afterEach(() => test.remove());
@@ -32,7 +32,7 @@ async function hourly(
   const ids: string[] = [];
   for (const hour of hours) {
     const time = new Date(begin + hour * HOUR);
-    const id = newId(time);
+    const id = newTimestampedId(time);
     const parent = ids.at(-1);
     clock.now = arrived === undefined ? time : new Date(begin + arrived * HOUR);
     await putRecord(cluster, {
@@ -110,12 +110,12 @@ describe('planForget', () => {
 describe('forgetting', () => {
   it('requires the maintenance key and can be undone', async () => {
     const ids = await hourly([0, 1, 2]);
-    const writer = { ...cluster, ring: credentialRing(issueWriterCredential(test.bundle)) };
-    expect(await codeOf(async () => forget(await planForget(writer, { rules: { last: 1 } })))).toBe(
+    const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
+    expect(await codeOf(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } })))).toBe(
       'key.needs-keeper',
     );
-    const keeper = { ...cluster, ring: credentialRing(issueMaintenanceCredential(test.bundle)) };
-    expect(await forget(await planForget(keeper, { rules: { last: 1 } }))).toEqual([ids[0], ids[1]]);
+    const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
+    expect(await applyForgetPlan(await planForget(keeper, { rules: { last: 1 } }))).toEqual([ids[0], ids[1]]);
     expect((await plan({ last: 9 })).decisions.map(({ snapshot }) => snapshot.id)).toEqual([ids[2]]);
     await unforget(cluster, ids[1]!);
     expect(await keptIds({ last: 9 })).toEqual([ids[1], ids[2]]);
@@ -126,9 +126,9 @@ describe('forgetting', () => {
     const [empty] = await hourly([10], { rows: { total: 3, new: 0 } });
     const found = await plan({ last: 2 });
     expect(found.stopped).toMatchObject({ code: 'retention.collapse', snapshot: empty });
-    expect(await forget(found)).toEqual([]);
+    expect(await applyForgetPlan(found)).toEqual([]);
     await acceptHistory(cluster, found.current!, new Date());
-    expect(await forget(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
+    expect(await applyForgetPlan(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
   });
 
   it('does not let snapshots written with retired keys displace others', async () => {
@@ -155,7 +155,7 @@ describe('forgetting', () => {
 
   it('stops if there are more snapshots than scheduled, or one is dated in the future', async () => {
     await hourly(range(0, 10));
-    await forget(await plan({ hourly: 48 }));
+    await applyForgetPlan(await plan({ hourly: 48 }));
     expect((await plan({ hourly: 48 })).stopped).toBeUndefined();
     await hourly(range(10, 30));
     await hourly([10.5, 20.5]);
@@ -174,6 +174,6 @@ describe('forgetting', () => {
     const live = await hourly([200, 201]);
     const found = await plan({ last: 1 });
     expect(found.stopped).toBeUndefined();
-    expect(await forget(found)).toEqual([...files, live[0]]);
+    expect(await applyForgetPlan(found)).toEqual([...files, live[0]]);
   });
 });

@@ -15,7 +15,7 @@ import {
 } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary, withSummaryCache } from '../snapshots/summary-cache.ts';
-import { type BackupSchedule, chooseKept, type KeepReason } from './choose-kept.ts';
+import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-kept.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 import { validateRetentionRules, type RetentionRules } from './rules.ts';
 import { type PruneWaitOptions, confirmSnapshotKept } from '../pending-deletion/concurrent-prune.ts';
@@ -110,7 +110,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     cluster,
     listing,
     (read) =>
-      readHistory(cluster, listing, (id) => {
+      readSnapshotHistory(cluster, listing, (id) => {
         signal?.throwIfAborted();
         return read(id);
       }),
@@ -119,9 +119,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
 
   const hasLabels = ({ summary }: SummarizedCandidate): boolean =>
     Object.entries(labels).every(([key, value]) => summary.labels[key] === value);
-  const byRules = chooseKept(present.filter(hasLabels), rules, history);
+  const byRules = chooseSnapshotsToKeep(present.filter(hasLabels), rules, history);
   const always = await findAlwaysKept(cluster, present, listing.snapshots);
-  const subject = [...present, ...late].filter(hasLabels).sort(byTime);
+  const subject = [...present, ...late].filter(hasLabels).sort(compareByTime);
   const reasonsById = new Map(
     subject.map(({ id }): [string, KeepReason[]] => [
       id,
@@ -135,17 +135,17 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     ]),
   );
   const whole = present.filter(canBeBaseSnapshot);
-  const stays = (id: string): boolean => reasonsById.get(id)?.length !== 0;
+  const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
   for (const id of await findRequiredBaseSnapshots(
     cluster,
     whole.map(({ summary }) => summary),
-    stays,
+    isKept,
     signal,
   ))
     reasonsById.set(id, ['followed']);
   const decisions = subject.map(({ id, summary }): ForgetDecision => ({
     snapshot: summary,
-    keep: stays(id),
+    keep: isKept(id),
     reasons: reasonsById.get(id)!,
   }));
   const stopped = findAnomaly(present, history);
@@ -169,7 +169,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
  * @returns the ids of the newly forgotten snapshots, or none if the plan was stopped
  * @throws `key.needs-keeper`; StorageError
  */
-export async function forget(plan: ForgetPlan, now = new Date(), signal?: AbortSignal): Promise<string[]> {
+export async function applyForgetPlan(plan: ForgetPlan, now = new Date(), signal?: AbortSignal): Promise<string[]> {
   if (plan.stopped !== undefined) return [];
   const { cluster, current, shouldAcceptCurrent } = plan;
   const expired = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
@@ -187,7 +187,7 @@ export async function forget(plan: ForgetPlan, now = new Date(), signal?: AbortS
  * @throws `snapshot.stays` if it is pinned, the newest or the newest verified one; `key.needs-keeper`;
  * StorageError
  */
-export async function forgetOne(cluster: Cluster, snapshot: string, now = new Date()): Promise<void> {
+export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = new Date()): Promise<void> {
   await requireForgettable(cluster, snapshot);
   await putMarker(cluster, 'forgotten', snapshot, {}, now);
 }
@@ -196,7 +196,7 @@ export async function forgetOne(cluster: Cluster, snapshot: string, now = new Da
 export async function requireForgettable(cluster: Cluster, snapshot: string): Promise<void> {
   const listing = await listCluster(cluster);
   const { present, pinned } = await withSummaryCache(cluster, listing, (read) =>
-    readHistory(cluster, listing, read),
+    readSnapshotHistory(cluster, listing, read),
   );
   const [why] = [
     ...((await findAlwaysKept(cluster, present, listing.snapshots)).get(snapshot) ?? []),
@@ -268,7 +268,7 @@ export interface History {
   readonly usual: number | undefined;
 }
 
-function byTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
+function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
   return +a.time - +b.time || (a.id < b.id ? -1 : 1);
 }
 
@@ -276,7 +276,7 @@ function byTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
  * @param read returns the summary of a snapshot and the key epoch of its record
  * @param onRefused called for each invalid `forgotten` marker, with the reason
  */
-export async function readHistory(
+export async function readSnapshotHistory(
   cluster: Cluster,
   { snapshots, arrivals, marks }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks'>,
   read: ReadSummary,
@@ -302,7 +302,7 @@ export async function readHistory(
       return [];
     }
   };
-  const dated = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne)).flat().sort(byTime);
+  const dated = (await mapConcurrently(snapshots, READ_CONCURRENCY, readOne)).flat().sort(compareByTime);
   const notForgotten = dated.filter(({ id }) => !forgotten.has(id));
   const present = notForgotten.filter(({ id }) => !lateIds.has(id));
   return {

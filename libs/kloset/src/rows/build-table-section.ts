@@ -37,7 +37,7 @@ export function computeRowColumns(rows: DecodedRows, hashRow?: HashRowInto): Row
     columns.main[row] = rows.main(row);
     columns.sub[row] = rows.sub(row);
     columns.tombstone[row] = rows.isTombstone(row) ? 1 : 0;
-    addBytes(columns, row, buffer.subarray(0, size), hashRow);
+    setRowLengthAndChecksums(columns, row, buffer.subarray(0, size), hashRow);
   }
   return { ...columns, count: rows.count };
 }
@@ -46,12 +46,12 @@ export function computeBlockColumns(blocks: readonly PlainBlock[], hashRow: Hash
   const columns = newRowColumns(blocks.length);
   for (const [row, { number, bytes }] of blocks.entries()) {
     columns.main[row] = number;
-    addBytes(columns, row, bytes, hashRow);
+    setRowLengthAndChecksums(columns, row, bytes, hashRow);
   }
   return { ...columns, count: blocks.length };
 }
 
-function addBytes(columns: RowColumns, row: number, bytes: Uint8Array, hashRow?: HashRowInto): void {
+function setRowLengthAndChecksums(columns: RowColumns, row: number, bytes: Uint8Array, hashRow?: HashRowInto): void {
   columns.length[row] = bytes.length;
   columns.crc[row] = crc32c(bytes);
   if (hashRow === undefined) return;

@@ -5,7 +5,7 @@ import { type RowChunk } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/table.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { hashWord, storedChunks, type StoredChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
-import { createChunkUses, MinHeap, liveRows, markLive, withLiveMap } from './live-rows.ts';
+import { createChunkUses, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
 
 describe('the usage of a chunk by a snapshot', () => {
   const rows = Array.from({ length: 19 }, (_, i) => ({ main: 1 + i, sub: 0, content: i, live: i % 2 === 0 }));
@@ -59,17 +59,17 @@ describe('MinHeap', () => {
             heap.add(thing);
             model.push(thing);
           } else if (model.length > 0) {
-            const least = heap.least()!;
+            const least = heap.peekMin()!;
             if ('grow' in each) {
               least.value += each.grow;
-              heap.leastGrew();
+              heap.siftDownMin();
             } else {
-              heap.removeLeast();
+              heap.removeMin();
               model = model.filter((thing) => thing !== least);
             }
           }
           const sorted = model.map(({ value }) => value).sort((a, b) => a - b);
-          expect([heap.size, heap.least()?.value, heap.second()?.value]).toEqual([
+          expect([heap.size, heap.peekMin()?.value, heap.peekSecondMin()?.value]).toEqual([
             model.length,
             sorted[0],
             sorted[1],
@@ -88,7 +88,7 @@ async function merged(
   load: (digest: string) => Promise<readonly TableSection[]>,
 ): Promise<Seen[]> {
   const seen: Seen[] = [];
-  for await (const block of liveRows(chunks, load)) {
+  for await (const block of iterateLiveRows(chunks, load)) {
     const words = new Uint32Array(block.hash.buffer, block.hash.byteOffset);
     for (let i = 0; i < block.count; i++) {
       const content = block.length[i]! - 20;
@@ -187,7 +187,7 @@ describe('the live rows of a snapshot', () => {
     const stored = storedChunks(contents);
     const blocks: unknown[] = [];
     const counts: number[] = [];
-    for await (const block of liveRows(stored.chunks, loadFrom(stored).load)) {
+    for await (const block of iterateLiveRows(stored.chunks, loadFrom(stored).load)) {
       blocks.push(block);
       counts.push(block.count);
       expect(block.main[block.count - 1]! - block.main[0]!).toBe(block.count - 1);
@@ -204,7 +204,7 @@ describe('the live rows of a snapshot', () => {
     const stored = storedChunks([rows(1), rows(20_000), rows(40_000), rows(10_000_000)], (chunk) => chunk);
     const { loads, load } = loadFrom(stored);
     const loadedAt: number[] = [];
-    for await (const { count } of liveRows(stored.chunks, load)) if (count > 0) loadedAt.push(loads.length);
+    for await (const { count } of iterateLiveRows(stored.chunks, load)) if (count > 0) loadedAt.push(loads.length);
     expect(loadedAt).toEqual([1, 2, 3, 4, 4]);
     expect(loads).toEqual(stored.chunks.map(({ table }) => table));
   });
@@ -220,7 +220,7 @@ describe('the live rows of a snapshot', () => {
       return Promise.resolve(copy);
     };
     const held: number[] = [];
-    for await (const { count } of liveRows(stored.chunks, load)) {
+    for await (const { count } of iterateLiveRows(stored.chunks, load)) {
       await collectGarbage();
       if (count > 0) held.push(given.filter((table) => table.deref() !== undefined).length);
     }

@@ -34,13 +34,13 @@ interface Cursor {
  * @throws `object.malformed` if two rows have the same revision. An error about a table has its digest in
  * `context.table`
  */
-export async function* liveRows(
+export async function* iterateLiveRows(
   chunks: readonly RowChunk[],
   loadTable: LoadTable,
 ): AsyncGenerator<StoredRows & { count: number }> {
   const pending = chunks
     .map((chunk, i) => ({ chunk, i }))
-    .sort((a, b) => compare(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub))
+    .sort((a, b) => compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub))
     .reverse();
   const tables = createSectionLoader(chunks, loadTable);
   const block = {
@@ -48,33 +48,33 @@ export async function* liveRows(
     chunk: new Uint32Array(BLOCK_ROWS),
     index: new Uint32Array(BLOCK_ROWS),
   };
-  const active = new MinHeap(precedes);
+  const active = new MinHeap(cursorPrecedes);
 
   while (active.size > 0 || pending.length > 0) {
     const next = pending.at(-1);
-    let least = active.least();
-    if (next !== undefined && (least === undefined || !isBefore(least, next.chunk))) {
+    let least = active.peekMin();
+    if (next !== undefined && (least === undefined || !isBeforeChunk(least, next.chunk))) {
       pending.pop();
       const cursor = { chunk: next.i, rows: await tables.open(next.chunk), live: next.chunk.live, at: -1 };
-      advance(cursor);
+      advanceToLiveRow(cursor);
       if (cursor.at < cursor.rows.count) active.add(cursor);
       continue;
     }
     least = least!;
-    const rival = active.second();
-    if (rival !== undefined && !precedes(least, rival)) throw duplicateRowError(least, chunks[least.chunk]!);
+    const rival = active.peekSecondMin();
+    if (rival !== undefined && !cursorPrecedes(least, rival)) throw duplicateRowError(least, chunks[least.chunk]!);
     while (least.at < least.rows.count) {
-      if (rival !== undefined && !precedes(least, rival)) break;
-      if (next !== undefined && !isBefore(least, next.chunk)) break;
+      if (rival !== undefined && !cursorPrecedes(least, rival)) break;
+      if (next !== undefined && !isBeforeChunk(least, next.chunk)) break;
       copyRow(least, block);
-      advance(least);
+      advanceToLiveRow(least);
       if (block.count === BLOCK_ROWS) {
         yield block;
         block.count = 0;
       }
     }
-    if (least.at < least.rows.count) active.leastGrew();
-    else active.removeLeast();
+    if (least.at < least.rows.count) active.siftDownMin();
+    else active.removeMin();
   }
   if (block.count > 0) yield block;
 }
@@ -139,7 +139,7 @@ function withTableContext(error: unknown, table: string): unknown {
 }
 
 /** Moves to the next live row. */
-function advance(cursor: Cursor): void {
+function advanceToLiveRow(cursor: Cursor): void {
   cursor.at++;
   const { live } = cursor;
   if (live === undefined) return;
@@ -155,15 +155,15 @@ function duplicateRowError({ rows, at }: Cursor, { table, digest }: RowChunk): K
   );
 }
 
-function precedes(a: Cursor, b: Cursor): boolean {
-  return compare(a.rows.main[a.at]!, a.rows.sub[a.at]!, b.rows.main[b.at]!, b.rows.sub[b.at]!) < 0;
+function cursorPrecedes(a: Cursor, b: Cursor): boolean {
+  return compareRevisions(a.rows.main[a.at]!, a.rows.sub[a.at]!, b.rows.main[b.at]!, b.rows.sub[b.at]!) < 0;
 }
 
-function isBefore(a: Cursor, chunk: RowChunk): boolean {
-  return compare(a.rows.main[a.at]!, a.rows.sub[a.at]!, chunk.firstMain, chunk.firstSub) < 0;
+function isBeforeChunk(a: Cursor, chunk: RowChunk): boolean {
+  return compareRevisions(a.rows.main[a.at]!, a.rows.sub[a.at]!, chunk.firstMain, chunk.firstSub) < 0;
 }
 
-function compare(mainA: number, subA: number, mainB: number, subB: number): number {
+function compareRevisions(mainA: number, subA: number, mainB: number, subB: number): number {
   return mainA - mainB || subA - subB;
 }
 
@@ -195,12 +195,12 @@ export class MinHeap<T> {
     return this.#items.length;
   }
 
-  least(): T | undefined {
+  peekMin(): T | undefined {
     return this.#items[0];
   }
 
   /** Returns the second smallest item. */
-  second(): T | undefined {
+  peekSecondMin(): T | undefined {
     const [, a, b] = this.#items;
     return b === undefined || (a !== undefined && !this.#precedes(b, a)) ? a : b;
   }
@@ -216,15 +216,15 @@ export class MinHeap<T> {
     this.#items[at] = item;
   }
 
-  removeLeast(): void {
+  removeMin(): void {
     const last = this.#items.pop()!;
     if (this.#items.length === 0) return;
     this.#items[0] = last;
-    this.leastGrew();
+    this.siftDownMin();
   }
 
   /** Restores the heap order. Call it after increasing the smallest item. */
-  leastGrew(): void {
+  siftDownMin(): void {
     const items = this.#items;
     const item = items[0]!;
     let at = 0;
@@ -281,7 +281,7 @@ const MAX_CACHED_TABLE_BYTES = 16 * 1024 * 1024;
  * Returns a loader for a snapshot's tables, for callers that read them more than once. The tables are kept in
  * memory if they are small enough together, and are otherwise read again each time.
  */
-export function tableReader(cluster: Cluster, tables: readonly { readonly size: number }[]): LoadTable {
+export function createTableLoader(cluster: Cluster, tables: readonly { readonly size: number }[]): LoadTable {
   const largest = tables.reduce((most, { size }) => Math.max(most, size), 0);
   const load: LoadTable = (digest) => readTable(cluster, digest, largest);
   if (tables.reduce((sum, { size }) => sum + size, 0) > MAX_CACHED_TABLE_BYTES) return load;

@@ -15,8 +15,8 @@ import {
 } from '@etcd-kloset/mvcc';
 import { type RowColumns } from '../format/table.ts';
 import { columnsOfContent, storedChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
-import { liveRows, type StoredRows } from './live-rows.ts';
-import { matchRows, iterateNoRows } from './match-rows.ts';
+import { iterateLiveRows, type StoredRows } from './live-rows.ts';
+import { matchRowsAgainstParent, iterateNoRows } from './match-rows.ts';
 
 /** Converts columns to the row sequence that a scan produces. */
 function scanned(columns: RowColumns): RowSequence {
@@ -44,7 +44,7 @@ function scanned(columns: RowColumns): RowSequence {
 
 async function places(rows: RowSequence, parent: AsyncIterable<StoredRows>): Promise<(string | undefined)[]> {
   const all: (string | undefined)[] = [];
-  for await (const { batch, chunk, index } of matchRows(rows, parent)) {
+  for await (const { batch, chunk, index } of matchRowsAgainstParent(rows, parent)) {
     for (let i = 0; i < batch.count; i++) all.push(chunk[i] === -1 ? undefined : `${chunk[i]!}/${index[i]!}`);
   }
   return all;
@@ -52,7 +52,7 @@ async function places(rows: RowSequence, parent: AsyncIterable<StoredRows>): Pro
 
 function parentRows(contents: readonly (readonly StoredRow[])[]): AsyncIterable<StoredRows> {
   const { chunks, tables } = storedChunks(contents);
-  return liveRows(chunks, (digest) => Promise.resolve(tables.get(digest)!));
+  return iterateLiveRows(chunks, (digest) => Promise.resolve(tables.get(digest)!));
 }
 
 const someRows = fc

@@ -30,7 +30,7 @@ interface MatchedRows {
  * A row matches only if its revision, keyed hash, CRC, length and kind all agree. The revision alone is not
  * enough, because etcd reuses revisions after a restore.
  */
-export async function* matchRows(
+export async function* matchRowsAgainstParent(
   rows: RowSequence,
   parent: AsyncIterable<StoredRows>,
 ): AsyncGenerator<MatchedRows> {
@@ -67,7 +67,7 @@ export async function* matchRows(
         else if (block.main[at]! < main || (block.main[at] === main && block.sub[at]! < sub)) at++;
         else break;
       }
-      const known = block?.main[at] === main && block.sub[at] === sub && sameRow(u32, row, block, hashes, at);
+      const known = block?.main[at] === main && block.sub[at] === sub && isSameRow(u32, row, block, hashes, at);
       chunk[i] = known ? block!.chunk[at]! : -1;
       index[i] = known ? block!.index[at]! : 0;
     }
@@ -76,7 +76,7 @@ export async function* matchRows(
   await blocks.return?.(undefined);
 }
 
-function sameRow(u32: Uint32Array, row: number, block: StoredRows, hashes: Uint32Array, at: number): boolean {
+function isSameRow(u32: Uint32Array, row: number, block: StoredRows, hashes: Uint32Array, at: number): boolean {
   const hash = at * 4;
   return (
     block.length[at] === u32[row + LENGTH] &&

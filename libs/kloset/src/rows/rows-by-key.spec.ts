@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { joinRows, type PlainRow, plainRows, putRow } from '../spec-support/plain-rows.ts';
-import { type IndexedChunk, type KeyBounds, type KeyRow, rowsByKey } from './rows-by-key.ts';
+import { type IndexedChunk, type KeyBounds, type KeyRow, iterateRowsByKey } from './rows-by-key.ts';
 
 const CHUNKS = 5;
 
@@ -43,14 +43,14 @@ function expected(rows: readonly AssignedRow[], { from = '', to }: KeyBounds) {
     .map(({ key, main, sub, chunk, tombstone }) => [key, main, sub, chunk, tombstone]);
 }
 
-describe('rowsByKey', () => {
+describe('iterateRowsByKey', () => {
   it('yields the live rows of all chunks by key, then by revision', () => {
     const bounds = fc.constantFrom('', 'a', 'ab', '/registry/pods/default/web', '/s', 'ÿ').map(latin1OfText);
     fc.assert(
       fc.property(dealt, bounds, fc.option(bounds, { nil: undefined }), (rows, from, to) => {
         const range = to === undefined ? { from } : { from, to };
         let before: string | undefined;
-        const found = Array.from(rowsByKey(buildChunks(rows), range), (row) => {
+        const found = Array.from(iterateRowsByKey(buildChunks(rows), range), (row) => {
           expect(row.isNewKey).toBe(row.key !== before);
           before = row.key;
           return seen(row);
@@ -68,7 +68,7 @@ describe('rowsByKey', () => {
     const { index } = encodeRowsPayload(joinRows(rows));
     const at = Buffer.from(index).indexOf('ab');
     const turned = Buffer.concat([index.subarray(0, at), Buffer.from('ba'), index.subarray(at + 2)]);
-    const list = (bytes: Uint8Array) => [...rowsByKey([{ index: bytes, live: undefined }])];
+    const list = (bytes: Uint8Array) => [...iterateRowsByKey([{ index: bytes, live: undefined }])];
     expect(list(index)).toHaveLength(2);
     expect(await codeOf(() => list(turned))).toBe('object.malformed');
   });

@@ -1,5 +1,5 @@
 import { RowCursor } from '../format/rows-payload-reader.ts';
-import { ROW_RAW, ROW_TOMBSTONE, sharedPrefix } from '../format/rows-payload.ts';
+import { ROW_RAW, ROW_TOMBSTONE, sharedPrefixLength } from '../format/rows-payload.ts';
 import { isLive } from './live-rows.ts';
 
 /** The index section of a chunk of rows, and its live map. */
@@ -46,7 +46,7 @@ export interface KeyRow {
  *
  * @throws KlosetStoreError `object.malformed`
  */
-export function* rowsByKey(
+export function* iterateRowsByKey(
   chunks: readonly IndexedChunk[],
   { from = '', to }: KeyBounds = {},
   onRaw?: () => void,
@@ -59,12 +59,12 @@ export function* rowsByKey(
       .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(start)),
   );
   let lastSize = ENDED;
-  for (let least = runs.least; least !== undefined; least = runs.least) {
-    least.isNewKey = least.keySize !== lastSize || runs.common !== lastSize;
-    if (least.isNewKey && end !== undefined && !isBefore(least, end)) return;
+  for (let least = runs.smallestRun; least !== undefined; least = runs.smallestRun) {
+    least.isNewKey = least.keySize !== lastSize || runs.sharedPrefixLength !== lastSize;
+    if (least.isNewKey && end !== undefined && !isKeyBefore(least, end)) return;
     lastSize = least.keySize;
     yield least;
-    runs.leastMoved(least.next());
+    runs.replayAfterAdvance(least.next());
   }
 }
 
@@ -84,9 +84,9 @@ export function* rowsOfKey(index: Uint8Array, key: string): Generator<RankedRow>
   while (row.next() !== ENDED && row.key === key);
 }
 
-function isBefore({ keyBytes, keySize }: KeyRow, other: Uint8Array): boolean {
+function isKeyBefore({ keyBytes, keySize }: KeyRow, other: Uint8Array): boolean {
   const most = Math.min(keySize, other.length);
-  const at = sharedPrefix(keyBytes, other, most);
+  const at = sharedPrefixLength(keyBytes, other, most);
   return at < most ? keyBytes[at]! < other[at]! : keySize < other.length;
 }
 
@@ -161,7 +161,7 @@ class Cursor implements KeyRow, KeyRun {
 
   /** Moves to the first row whose key is at least `key`, and returns false if there is none. */
   skipTo(key: Uint8Array): boolean {
-    while (isBefore(this, key)) if (this.next() === ENDED) return false;
+    while (isKeyBefore(this, key)) if (this.next() === ENDED) return false;
     return true;
   }
 
@@ -233,12 +233,12 @@ class LoserTree<Run extends KeyRun> {
   }
 
   /** Undefined when all runs are exhausted. */
-  get least(): Run | undefined {
-    return this.common === ENDED ? undefined : this.#runs[this.#places[0]!];
+  get smallestRun(): Run | undefined {
+    return this.sharedPrefixLength === ENDED ? undefined : this.#runs[this.#places[0]!];
   }
 
   /** The length of the prefix that the smallest key shares with the previous smallest key. */
-  get common(): number {
+  get sharedPrefixLength(): number {
     return this.#common[this.#places[0]!] ?? ENDED;
   }
 
@@ -246,7 +246,7 @@ class LoserTree<Run extends KeyRun> {
    * Call this after advancing the smallest run.
    * @param common the length of the prefix that its old and new keys share, or {@link ENDED}
    */
-  leastMoved(common: number): void {
+  replayAfterAdvance(common: number): void {
     const places = this.#places;
     const all = this.#common;
     let best = places[0]!;
@@ -280,7 +280,7 @@ class LoserTree<Run extends KeyRun> {
     const { keyBytes: leftKey, keySize: leftSize } = left;
     const { keyBytes: rightKey, keySize: rightSize } = right;
     const most = Math.min(leftSize, rightSize);
-    const at = sharedPrefix(leftKey, rightKey, most, from);
+    const at = sharedPrefixLength(leftKey, rightKey, most, from);
     let isFirst: boolean;
     if (at < most) isFirst = leftKey[at]! < rightKey[at]!;
     else if (leftSize !== rightSize) isFirst = leftSize < rightSize;

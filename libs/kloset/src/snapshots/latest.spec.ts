@@ -1,4 +1,4 @@
-import { newBackdatedId, newId } from '../format/names.ts';
+import { newBackdatedId, newTimestampedId } from '../format/names.ts';
 import { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './latest.ts';
 
 const HOUR = 3_600_000;
@@ -11,7 +11,7 @@ interface Sample extends DatedSnapshot {
 /** A snapshot of a live cluster, dated `hoursAgo` by the clock of the machine that took it. */
 function taken(hoursAgo: number, revision: number, parent?: Sample, more: Partial<Sample> = {}): Sample {
   return {
-    id: newId(new Date(NOW - hoursAgo * HOUR)),
+    id: newTimestampedId(new Date(NOW - hoursAgo * HOUR)),
     source: 'cluster',
     revision,
     parent: parent?.id,

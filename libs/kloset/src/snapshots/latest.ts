@@ -42,14 +42,14 @@ const MAX_RECORDS_READ = 16;
  */
 export async function chooseLatestSnapshot({ ids, read, now }: LatestInput): Promise<Latest | undefined> {
   const records = new Map<string, Promise<DatedSnapshot | undefined>>();
-  const readOnce = (id: string): Promise<DatedSnapshot | undefined> => {
+  const readMemoized = (id: string): Promise<DatedSnapshot | undefined> => {
     const record = records.get(id) ?? read(id);
     records.set(id, record);
     return record;
   };
   const eligible = ids.filter((id) => !isBackdatedId(id));
-  const complete = await dropTruncatedImports(eligible, readOnce);
-  const latest = await latestByTime(complete, readOnce, now);
+  const complete = await dropTruncatedImports(eligible, readMemoized);
+  const latest = await latestByTime(complete, readMemoized, now);
   if (latest === undefined || complete.length === eligible.length) return latest;
   const warning = `${eligible.at(-1)!} was imported from a truncated file: the latest snapshot is ${latest.id}`;
   return { ...latest, doubt: latest.doubt ?? warning };

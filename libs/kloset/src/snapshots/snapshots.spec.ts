@@ -1,9 +1,9 @@
 import { countingStorage, StorageError } from '@etcd-kloset/storage';
-import { damage, flipBit } from '../check/testing/damage.ts';
+import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newBackdatedId, newId, snapshotName } from '../format/names.ts';
+import { newBackdatedId, newTimestampedId, snapshotName } from '../format/names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
@@ -75,13 +75,13 @@ describe('finding a snapshot', () => {
     expect(await find('latest', 'test')).toBe(D);
     expect(await find('20261125')).toBe(D);
     expect(await codeOf(() => find('20261125', 'prod'))).toBe('snapshot.not-found');
-    const writer = credentialRing(issueWriterCredential(test.bundle, 'test'));
+    const writer = createCredentialRing(issueWriterCredential(test.bundle, 'test'));
     expect((await findSnapshot(test.store, writer, 'latest')).id).toBe(D);
     expect(await codeOf(() => findSnapshot(test.store, writer, 'latest', 'prod'))).toBe('key.wrong-cluster');
   });
 
   it('resolves latest to a snapshot taken after a future-dated one, with a warning', async () => {
-    const ahead = newId(new Date(Date.now() + 30 * 86_400_000));
+    const ahead = newTimestampedId(new Date(Date.now() + 30 * 86_400_000));
     await put('prod', A);
     await putSummary('prod', { id: ahead, revision: 200, parent: A });
     expect(await findSnapshot(test.store, test.ring, 'latest')).toMatchObject({
@@ -101,7 +101,7 @@ describe('finding a snapshot', () => {
     const { storage } = test;
     const { id: cluster } = clusterByName(test.store, test.ring, 'prod');
     const others = Array.from({ length: 5000 }, (_, i) =>
-      newId(new Date(Date.parse('2024-01-01') + i * 60_000)),
+      newTimestampedId(new Date(Date.parse('2024-01-01') + i * 60_000)),
     );
     const counting = countingStorage({
       ...storage,
@@ -126,7 +126,7 @@ describe('finding a snapshot', () => {
 
   it('returns an unreadable snapshot instead of silently using an older one', async () => {
     await put('prod', A, B);
-    await damage(test.folder, snapshotName(test.ring.clusterIdOf('prod'), B), (bytes) => flipBit(bytes, 60));
+    await damageObject(test.folder, snapshotName(test.ring.clusterIdOf('prod'), B), (bytes) => flipBit(bytes, 60));
     expect(await find('latest')).toBe(B);
   });
 });
@@ -142,9 +142,9 @@ describe('listing snapshots', () => {
     expect(list.unreadable).toEqual([]);
 
     const prod = test.ring.clusterIdOf('prod');
-    await damage(test.folder, snapshotName(prod, B), (bytes) => flipBit(bytes, 60));
+    await damageObject(test.folder, snapshotName(prod, B), (bytes) => flipBit(bytes, 60));
     // This simulates a record that was renamed or copied from another snapshot.
-    await damage(test.folder, snapshotName(prod, D), () => undefined);
+    await damageObject(test.folder, snapshotName(prod, D), () => undefined);
     await test.storage.put(
       snapshotName(prod, D),
       await test.storage.get(snapshotName(test.ring.clusterIdOf('test'), A)),

@@ -1,6 +1,6 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { clusterPrefix, parseName } from '../format/names.ts';
+import { clusterPrefix, parseObjectName } from '../format/names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
@@ -272,7 +272,7 @@ export async function findSnapshot(
     const forgotten = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();
     for (const id of listing.snapshots) if (!forgotten.has(id)) all.push({ cluster, id });
   }
-  const deleted = await findDeleted(store, clusters, reference, all);
+  const deleted = await findDeletedSnapshot(store, clusters, reference, all);
   if (deleted !== undefined) return deleted;
   const where =
     clusterName === undefined ? `the store ${store.storage.url}` : `cluster ${JSON.stringify(clusterName)}`;
@@ -374,7 +374,7 @@ async function findLatestComplete(
  * Listings do not show a deleted record, but given its full id a versioned bucket may still have an older
  * version.
  */
-async function findDeleted(
+async function findDeletedSnapshot(
   store: Store,
   clusters: readonly Cluster[],
   reference: string,
@@ -383,7 +383,7 @@ async function findDeleted(
   const id = reference.toLowerCase();
   const isWanted =
     store.onRecovered !== undefined &&
-    parseName(`${clusterPrefix('0'.repeat(32))}snapshots/${id}`).kind === 'snapshot' &&
+    parseObjectName(`${clusterPrefix('0'.repeat(32))}snapshots/${id}`).kind === 'snapshot' &&
     !listed.some((each) => each.id === id);
   if (!isWanted) return undefined;
   for (const cluster of clusters) {

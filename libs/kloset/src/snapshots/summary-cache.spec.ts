@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, truncateSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import { countingStorage, type CountingStorage } from '@etcd-kloset/storage';
-import { diskCache } from '../cache/disk-cache.ts';
+import { createDiskCache } from '../cache/disk-cache.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { snapshotName } from '../format/names.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
@@ -16,7 +16,7 @@ let cache: string;
 beforeEach(async () => {
   test = await makeTestStore(countingStorage);
   cache = path.join(test.folder, '../', `${path.basename(test.folder)}-cache`);
-  const kept = diskCache(test.store.id, { folder: cache, isBesideStore: true, warn: fail });
+  const kept = createDiskCache(test.store.id, { folder: cache, isBesideStore: true, warn: fail });
   cluster = { ...clusterByName(test.store, test.ring, 'prod'), store: { ...test.store, cache: kept } };
   for (const id of IDS) await putRecord(cluster, { id, cluster: 'prod', labels: { id } });
 });

@@ -4,7 +4,7 @@ import { compress } from '../format/compress.ts';
 import { snapshotName, summariesCacheName } from '../format/names.ts';
 import { type SnapshotSummary, summarySchema } from '../format/summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { decryptSummary, readRecord } from '../objects/snapshot-record.ts';
+import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/metadata.ts';
 import { type Cluster, type ClusterListing, RECORD_BYTES } from '../cluster/cluster.ts';
 import { readObject } from '../store/read-object.ts';
@@ -55,7 +55,7 @@ export async function withSummaryCache<T>(
       return packed;
     }
     return readObject(store, name, RECORD_BYTES, (bytes) => {
-      const record = readRecord(bytes, name);
+      const record = parseSnapshotRecord(bytes, name);
       const summary = decryptSummary(ring, folder, id, record, name);
       fresh++;
       const read = { id, modified, epoch: record.epoch, summary };

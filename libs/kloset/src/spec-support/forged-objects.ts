@@ -1,6 +1,6 @@
 import { configName, snapshotName } from '../format/names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
@@ -17,7 +17,7 @@ function forgedRing(bundle: MasterBundle, cluster: string, pretended: string): K
   const credential = issueWriterCredential(bundle, cluster);
   const { reach } = credential;
   if (reach.to !== 'cluster') throw new Error('It is a key of the whole store.');
-  return credentialRing({ ...credential, reach: { ...reach, name: pretended } });
+  return createCredentialRing({ ...credential, reach: { ...reach, name: pretended } });
 }
 
 /** The cluster folder as the attacker sees it. */

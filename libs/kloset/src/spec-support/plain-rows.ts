@@ -62,7 +62,7 @@ export function joinRows(rows: readonly PlainRow[]): RawRows {
 }
 
 /** Builds table columns. The hash is derived from the CRC, so different rows get different hashes. */
-export function columnsOf(rows: readonly PlainRow[]): RowColumns {
+export function buildRowColumns(rows: readonly PlainRow[]): RowColumns {
   const columns = newRowColumns(rows.length);
   columns.count = rows.length;
   rows.forEach(({ main, sub, tombstone, bytes }, i) => {

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { encodeHeader, FORMAT_VERSION } from '../objects/header.ts';
-import { pack } from '../objects/metadata-object.ts';
+import { compressWithSize } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/metadata.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 
 /** The parts of a record before encryption. */
@@ -28,7 +28,7 @@ export function encryptRecordParts(
         key: ring.metadataKey(cluster, epoch),
         context: { format: FORMAT_VERSION, store, cluster, kind, id: partId, epoch },
       },
-      pack([plain]),
+      compressWithSize([plain]),
     );
   const encrypted = [
     encrypt('snapshot-summary', id, summary),
@@ -38,5 +38,5 @@ export function encryptRecordParts(
   const head = Buffer.alloc(21);
   head.set(encodeHeader('KLS', epoch));
   encrypted.forEach((bytes, i) => head.writeUInt32LE(bytes.length, 9 + i * 4));
-  return withTrailer([head, ...encrypted]);
+  return appendChecksumTrailer([head, ...encrypted]);
 }

@@ -86,7 +86,7 @@ function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): Harmf
   const { id, does, storageClass, afterDays } = rule;
   if (does === 'move' && !isFrozenClass(storageClass) && rule.mayFreeze !== true) return [];
   const reached = new Set(
-    NEEDED.filter(({ name, maxBytes }) => canBeginWith(name, rule.prefix) && rule.minBytes <= maxBytes).map(
+    NEEDED.filter(({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes).map(
       ({ what }) => what,
     ),
   );
@@ -113,8 +113,8 @@ function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): Harmf
   return [{ rule: id, does: 'freeze', afterDays, message, isFatal: !onlyChunks || afterDays < EARLY_DAYS }];
 }
 
-function canBeginWith(name: string, prefix: string): boolean {
-  const fits = (character: string, at: number): boolean =>
+function canPatternStartWith(name: string, prefix: string): boolean {
+  const matchesCharacter = (character: string, at: number): boolean =>
     name[at] === '*' ? character !== '/' : name[at] === character;
-  return Array.from(prefix).every(fits);
+  return Array.from(prefix).every(matchesCharacter);
 }

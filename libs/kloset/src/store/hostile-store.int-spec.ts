@@ -5,13 +5,13 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { ByteWriter } from '../format/bytes.ts';
 import { chunkName, configName, snapshotName, tableName } from '../format/names.ts';
 import { encodeSummary } from '../format/summary.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encodeCredential } from '../keys/credential-file.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
 import { encodeHeader } from '../objects/header.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { withTrailer } from '../crypto/digests.ts';
+import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { encryptRecordParts, type PlainParts } from '../spec-support/record-parts.ts';
 import { withDigest, type Cluster } from '../cluster/cluster.ts';
@@ -69,7 +69,7 @@ function recordWithNeeds(count: number): Uint8Array[] {
     Buffer.alloc(count * one.length, one),
   ]);
   const sizes = new ByteWriter(12).u32(48).u32(48).u32(list.length).finish();
-  return withTrailer([encodeHeader('KLS', 1), sizes, new Uint8Array(96), list]);
+  return appendChecksumTrailer([encodeHeader('KLS', 1), sizes, new Uint8Array(96), list]);
 }
 
 describe('a store that was filled with objects to exhaust its readers’ memory', () => {
@@ -103,7 +103,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
 
 describe('a store with decompression bombs that were written with one cluster’s key', () => {
   const mine = (): Pick<Cluster, 'ring' | 'id'> => {
-    const ring = credentialRing(issueWriterCredential(test.bundle, 'mine'));
+    const ring = createCredentialRing(issueWriterCredential(test.bundle, 'mine'));
     return { ring, id: ring.clusterIdOf('mine') };
   };
   /** Repeats pieces up to the given size. The result compresses to a few kilobytes. */

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { countingStorage, type ObjectVersion, type Storage, StorageError } from '@etcd-kloset/storage';
 import { flipBit } from '../check/testing/damage.ts';
-import { someRows } from '../check/testing/plain-rows.ts';
+import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { diskCache } from '../cache/disk-cache.ts';
+import { createDiskCache } from '../cache/disk-cache.ts';
 import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
 import { ownerRing } from '../keys/master-bundle.ts';
 import { codeOf } from '../spec-support/malformed-bytes.ts';
@@ -74,7 +74,7 @@ beforeEach(async () => {
   test = await makeTestStore(versionedStorage);
   parts = await putSnapshot(test, {
     cluster: 'prod',
-    chunks: [someRows(2, 20)],
+    chunks: [sampleRows(2, 20)],
     time: new Date('2026-01-01T00:00:00Z'),
   });
   recovered = [];
@@ -312,7 +312,7 @@ describe('an object in the cache', () => {
   const cached = () => {
     const storage = countingStorage(test.storage);
     const warnings: string[] = [];
-    const cache = diskCache(test.store.id, { folder, warn: (sentence) => warnings.push(sentence) });
+    const cache = createDiskCache(test.store.id, { folder, warn: (sentence) => warnings.push(sentence) });
     return { storage, cache, cluster: { ...parts.cluster, store: { ...test.store, storage, cache } } };
   };
 

@@ -62,7 +62,7 @@ async function readWithinSizeLimit<T>(
   verify: Verify<T>,
 ): Promise<T | typeof EXCEEDS_LIMIT> {
   const { limit, most, signal } = bounds;
-  const held = await fromCache(store, name, limit, verify);
+  const held = await readFromCache(store, name, limit, verify);
   if (held !== undefined) return held.result;
   try {
     const bytes = await getObject(store, name, limit, signal);
@@ -116,7 +116,7 @@ export async function putObject(
   return outcome;
 }
 
-async function fromCache<T>(
+async function readFromCache<T>(
   { cache }: Pick<Store, 'cache'>,
   name: string,
   maxBytes: number,
@@ -299,7 +299,7 @@ const HEAP_BYTES_PER_NAME = 500;
  *
  * @throws `store.too-many-objects`; StorageError
  */
-export async function* listBounded(
+export async function* listWithinMemoryLimit(
   storage: Pick<Storage, 'list' | 'url'>,
   prefix: string,
   options?: ListOptions,

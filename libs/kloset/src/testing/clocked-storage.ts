@@ -8,9 +8,9 @@ export interface TestClock {
 /**
  * Wraps a storage with a test clock, which also sets the modification time of each object that is written.
  */
-export function clockedStorage(storage: Storage, clock: TestClock): Storage {
+export function withTestClock(storage: Storage, clock: TestClock): Storage {
   const written = new Map<string, Date>();
-  const dated = (info: ObjectInfo): ObjectInfo => ({
+  const withTestClockTime = (info: ObjectInfo): ObjectInfo => ({
     ...info,
     modified: written.get(info.name) ?? info.modified,
   });
@@ -19,7 +19,7 @@ export function clockedStorage(storage: Storage, clock: TestClock): Storage {
     (_, options, send) => send(storage, options),
     {
       async *list(prefix, options) {
-        for await (const info of storage.list(prefix, options)) yield dated(info);
+        for await (const info of storage.list(prefix, options)) yield withTestClockTime(info);
       },
       close: () => storage.close(),
       async put(name, parts, options) {
@@ -36,7 +36,7 @@ export function clockedStorage(storage: Storage, clock: TestClock): Storage {
     now: () => Promise.resolve(new Date(clock.now)),
     async stat(name, options) {
       const info = await storage.stat(name, options);
-      return info && dated(info);
+      return info && withTestClockTime(info);
     },
   };
 }

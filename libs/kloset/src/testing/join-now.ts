@@ -4,7 +4,7 @@ import { listSegmentObjects } from '../change-log/segment-objects.ts';
 import { joinOldSegments } from '../prune/join-segments.ts';
 
 /** Joins a cluster's change-log segments and deletes the single ones, as prunes would hours later. */
-export async function joinNow(cluster: Cluster): Promise<void> {
+export async function joinSegmentsNow(cluster: Cluster): Promise<void> {
   const later = new Date(Date.now() + 3 * 3_600_000);
   const join = async () => joinOldSegments(cluster, await listSegmentObjects(cluster), later, undefined);
   await join();

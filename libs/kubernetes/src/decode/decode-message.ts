@@ -13,14 +13,14 @@ export class MessageDecoder {
    * @throws RangeError if the bytes are not a valid message of that type.
    */
   decode(wire: WireReader, type: string): Json {
-    return this.#message(wire, wire.length, type);
+    return this.#decodeMessage(wire, wire.length, type);
   }
 
-  #message(wire: WireReader, end: number, typeName: string): Json {
+  #decodeMessage(wire: WireReader, end: number, typeName: string): Json {
     const { fields, byNumber, isWrapper } = getMessageType(typeName);
     const values: (Json | undefined)[] = new Array<undefined>(fields.length).fill(undefined);
     while (wire.at < end) {
-      const tag = Number(wire.integer());
+      const tag = Number(wire.readInteger());
       const field = byNumber.get(tag >>> 3);
       if (field === undefined || field.isGone || !matchesWireType(field, tag & 7)) {
         this.unknown.add([...this.#path, field?.name ?? `#${tag >>> 3}`].join('.'));
@@ -28,19 +28,19 @@ export class MessageDecoder {
         continue;
       }
       if (field.name !== '') this.#path.push(field.name);
-      values[field.at] = this.#field(wire, field, tag & 7, values[field.at]);
+      values[field.at] = this.#decodeField(wire, field, tag & 7, values[field.at]);
       if (field.name !== '') this.#path.pop();
     }
     if (wire.at !== end) throw new RangeError('a field extends past the end of its message');
-    return isWrapper ? (values[0] ?? (fields[0]!.isList ? [] : {})) : this.#object(fields, values);
+    return isWrapper ? (values[0] ?? (fields[0]!.isList ? [] : {})) : this.#buildObject(fields, values);
   }
 
-  #object(fields: readonly Field[], values: readonly (Json | undefined)[]): Json {
+  #buildObject(fields: readonly Field[], values: readonly (Json | undefined)[]): Json {
     const object: Record<string, Json> = {};
     for (const field of fields) {
       if (field.isGone) continue;
       const read = values[field.at];
-      const value = read === undefined ? this.#absent(field) : read;
+      const value = read === undefined ? this.#absentFieldValue(field) : read;
       if (field.isInline) Object.assign(object, value);
       else if (value !== undefined && !isOmitted(field, value)) object[field.name] = value;
     }
@@ -51,67 +51,67 @@ export class MessageDecoder {
    * Returns the value that Go gives an absent field: null if the field is nullable, and otherwise the zero
    * value of its type.
    */
-  #absent(field: Field): Json | undefined {
+  #absentFieldValue(field: Field): Json | undefined {
     // Go encodes every struct that it knows, even an empty one. An absent struct was therefore added in a
     // later release, and is omitted.
     if (field.of.length > 1 && !field.isInline && !field.isAlways) return undefined;
-    if (!field.isPointer && !isCollection(field) && field.of !== 'y' && !isWrapper(field))
-      return this.#missing(field.of);
+    if (!field.isPointer && !isCollection(field) && field.of !== 'y' && !isWrapperType(field))
+      return this.#zeroValue(field.of);
     return field.isAlways ? null : undefined;
   }
 
-  #field(wire: WireReader, field: Field, wireType: number, before: Json | undefined): Json {
+  #decodeField(wire: WireReader, field: Field, wireType: number, before: Json | undefined): Json {
     if (field.isMap) {
       const map = (before ?? {}) as Record<string, Json>;
-      this.#entry(wire, field.of, map);
+      this.#decodeMapEntry(wire, field.of, map);
       return map;
     }
-    if (!field.isList) return this.#value(wire, field.of);
+    if (!field.isList) return this.#decodeValue(wire, field.of);
     const list = (before ?? []) as Json[];
-    if (wireType === 2 && isNumber(field.of)) {
+    if (wireType === 2 && isNumericType(field.of)) {
       // This is a packed repeated field: several numbers under one tag.
-      for (const end = wire.size() + wire.at; wire.at < end;) list.push(this.#value(wire, field.of));
-    } else list.push(this.#value(wire, field.of));
+      for (const end = wire.readLength() + wire.at; wire.at < end;) list.push(this.#decodeValue(wire, field.of));
+    } else list.push(this.#decodeValue(wire, field.of));
     return list;
   }
 
-  #entry(wire: WireReader, of: string, map: Record<string, Json>): void {
-    const end = wire.size() + wire.at;
+  #decodeMapEntry(wire: WireReader, of: string, map: Record<string, Json>): void {
+    const end = wire.readLength() + wire.at;
     let key = '';
     let value: Json | undefined;
     while (wire.at < end) {
-      const tag = Number(wire.integer());
-      if (tag === 0x0a) key = wire.text();
-      else if (tag >>> 3 === 2) value = this.#value(wire, of);
+      const tag = Number(wire.readInteger());
+      if (tag === 0x0a) key = wire.readString();
+      else if (tag >>> 3 === 2) value = this.#decodeValue(wire, of);
       else wire.skip(tag & 7);
     }
-    setField(map, key, value === undefined ? this.#missing(of) : value);
+    setField(map, key, value === undefined ? this.#zeroValue(of) : value);
   }
 
   /** Returns Go's zero value for a type. */
-  #missing(of: string): Json {
+  #zeroValue(of: string): Json {
     if (of === 'y') return '';
-    return of in ZERO ? ZERO[of]! : this.#message(new WireReader(new Uint8Array()), 0, of);
+    return of in ZERO ? ZERO[of]! : this.#decodeMessage(new WireReader(new Uint8Array()), 0, of);
   }
 
-  #value(wire: WireReader, of: string): Json {
+  #decodeValue(wire: WireReader, of: string): Json {
     switch (of) {
       case 's':
-        return wire.text();
+        return wire.readString();
       case 'i':
-        return wire.integer();
+        return wire.readInteger();
       case 'b':
-        return wire.integer() !== 0;
+        return wire.readInteger() !== 0;
       case 'd':
-        return wire.double();
+        return wire.readDouble();
       case 'y':
-        return wire.base64();
+        return wire.readBase64();
       default: {
         if (of.length > 1) {
-          const size = wire.size();
-          return this.#message(wire, wire.at + size, of);
+          const size = wire.readLength();
+          return this.#decodeMessage(wire, wire.at + size, of);
         }
-        return this.#special(new WireReader(wire.bytes()), of);
+        return this.#decodeCustomJsonType(new WireReader(wire.readBytes()), of);
       }
     }
   }
@@ -120,18 +120,18 @@ export class MessageDecoder {
    * Decodes the types that have a custom JSON encoding in Go: quantities, IntOrString, raw extensions and
    * times.
    */
-  #special(wire: WireReader, of: string): Json {
+  #decodeCustomJsonType(wire: WireReader, of: string): Json {
     let first: number | bigint = 0;
     let second: number | bigint = 0;
     let text = '';
     let bytes: Uint8Array | undefined;
     const isEmpty = wire.length === 0;
     while (wire.at < wire.length) {
-      const tag = Number(wire.integer());
-      if (tag === 0x08) first = wire.integer();
-      else if (tag === 0x10) second = wire.integer();
-      else if (tag === 0x0a && of === 'r') bytes = wire.bytes();
-      else if ((tag === 0x0a && of === 'q') || (tag === 0x1a && of === 'o')) text = wire.text();
+      const tag = Number(wire.readInteger());
+      if (tag === 0x08) first = wire.readInteger();
+      else if (tag === 0x10) second = wire.readInteger();
+      else if (tag === 0x0a && of === 'r') bytes = wire.readBytes();
+      else if ((tag === 0x0a && of === 'q') || (tag === 0x1a && of === 'o')) text = wire.readString();
       else wire.skip(tag & 7);
     }
     switch (of) {
@@ -140,14 +140,14 @@ export class MessageDecoder {
       case 'o':
         return first === 0 ? second : text;
       case 'r':
-        return bytes === undefined ? null : this.#raw(bytes);
+        return bytes === undefined ? null : this.#decodeRawExtension(bytes);
       default:
         return isEmpty ? null : formatGoTime(Number(first), of === 'u' ? Number(second) : undefined);
     }
   }
 
   /** Decodes a raw extension, which holds an embedded object as JSON. */
-  #raw(bytes: Uint8Array): Json {
+  #decodeRawExtension(bytes: Uint8Array): Json {
     try {
       return parseJson(Buffer.from(bytes).toString());
     } catch {
@@ -169,16 +169,16 @@ const ZERO: Readonly<Record<string, Json>> = {
   o: 0,
 };
 
-function isNumber(of: string): boolean {
+function isNumericType(of: string): boolean {
   return of === 'i' || of === 'b' || of === 'd';
 }
 
 function matchesWireType(field: Field, wireType: number): boolean {
-  if (field.isMap || !isNumber(field.of)) return wireType === 2;
+  if (field.isMap || !isNumericType(field.of)) return wireType === 2;
   return wireType === (field.of === 'd' ? 1 : 0) || (field.isList && wireType === 2);
 }
 
-function isWrapper({ of }: Field): boolean {
+function isWrapperType({ of }: Field): boolean {
   return of.length > 1 && getMessageType(of).isWrapper;
 }
 
@@ -187,9 +187,9 @@ function isOmitted(field: Field, value: Json): boolean {
   if (field.isAlways) return false;
   if (field.isLeftOutWhenZero && value === null) return true;
   if (field.isPointer) return false;
-  if (isCollection(field) || isWrapper(field)) return Object.keys(value as object).length === 0;
+  if (isCollection(field) || isWrapperType(field)) return Object.keys(value as object).length === 0;
   return (
-    (isNumber(field.of) || field.of === 's' || field.of === 'y') &&
+    (isNumericType(field.of) || field.of === 's' || field.of === 'y') &&
     (value === 0 || value === '' || value === false)
   );
 }

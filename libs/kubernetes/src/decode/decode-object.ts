@@ -41,7 +41,7 @@ export function decodeObject(value: Uint8Array): KubernetesObject | undefined {
   if (unknown === undefined || type === undefined) return undefined;
   const { apiVersion, kind, raw } = unknown;
   const decoder = new MessageDecoder();
-  const fields = orUndefined(() => decoder.decode(new WireReader(raw), type));
+  const fields = undefinedIfMalformed(() => decoder.decode(new WireReader(raw), type));
   if (fields === undefined) return undefined;
   const object = { apiVersion, kind, ...(fields as JsonObject) };
   return { apiVersion, kind, object, encoding: 'protobuf', unknownFields: [...decoder.unknown] };
@@ -63,13 +63,13 @@ export function isEncrypted(value: Uint8Array): boolean {
 /** Parses the envelope around every protobuf object (`runtime.Unknown` in apimachinery). */
 function parseEnvelope(value: Uint8Array): (ObjectType & { readonly raw: Uint8Array }) | undefined {
   if (!PROTOBUF.equals(value.subarray(0, PROTOBUF.length))) return undefined;
-  return orUndefined(() => {
+  return undefinedIfMalformed(() => {
     const wire = new WireReader(value.subarray(PROTOBUF.length));
     const found = { apiVersion: '', kind: '', raw: new Uint8Array() as Uint8Array };
     while (wire.at < wire.length) {
-      const tag = Number(wire.integer());
-      if (tag === 0x0a) Object.assign(found, parseTypeMeta(new WireReader(wire.bytes())));
-      else if (tag === 0x12) found.raw = wire.bytes();
+      const tag = Number(wire.readInteger());
+      if (tag === 0x0a) Object.assign(found, parseTypeMeta(new WireReader(wire.readBytes())));
+      else if (tag === 0x12) found.raw = wire.readBytes();
       else wire.skip(tag & 7);
     }
     return found.kind === '' ? undefined : found;
@@ -79,24 +79,24 @@ function parseEnvelope(value: Uint8Array): (ObjectType & { readonly raw: Uint8Ar
 function parseTypeMeta(wire: WireReader): Partial<ObjectType> {
   const found: { apiVersion?: string; kind?: string } = {};
   while (wire.at < wire.length) {
-    const tag = Number(wire.integer());
-    if (tag === 0x0a) found.apiVersion = wire.text();
-    else if (tag === 0x12) found.kind = wire.text();
+    const tag = Number(wire.readInteger());
+    if (tag === 0x0a) found.apiVersion = wire.readString();
+    else if (tag === 0x12) found.kind = wire.readString();
     else wire.skip(tag & 7);
   }
   return found;
 }
 
 function decodeJsonObject(value: Uint8Array): KubernetesObject | undefined {
-  const json = orUndefined(() => parseJson(new TextDecoder('utf-8', { fatal: true }).decode(value)));
+  const json = undefinedIfMalformed(() => parseJson(new TextDecoder('utf-8', { fatal: true }).decode(value)));
   if (!isObject(json)) return undefined;
-  const { apiVersion, kind, ...fields } = definitionToV1(json);
+  const { apiVersion, kind, ...fields } = convertCrdToV1(json);
   if (typeof apiVersion !== 'string' || typeof kind !== 'string') return undefined;
   return { apiVersion, kind, object: { apiVersion, kind, ...fields }, encoding: 'json', unknownFields: [] };
 }
 
 /** Returns undefined if `read` fails because the bytes are malformed. */
-function orUndefined<T>(read: () => T): T | undefined {
+function undefinedIfMalformed<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -112,7 +112,7 @@ const BETA = 'apiextensions.k8s.io/v1beta1';
  * Converts a CustomResourceDefinition from v1beta1 to v1, as the API server does. API servers still store
  * definitions as v1beta1, but have neither served nor accepted that version since Kubernetes 1.22.
  */
-function definitionToV1(object: JsonObject): JsonObject {
+function convertCrdToV1(object: JsonObject): JsonObject {
   const { spec } = object;
   if (object['apiVersion'] !== BETA || object['kind'] !== 'CustomResourceDefinition' || !isObject(spec))
     return object;
@@ -140,14 +140,14 @@ function definitionToV1(object: JsonObject): JsonObject {
     apiVersion: 'apiextensions.k8s.io/v1',
     spec: withoutUndefined({
       ...rest,
-      versions: versions.map((each) => versionToV1({ ...each, ...shared })),
-      conversion: isObject(conversion) ? conversionToV1(conversion) : conversion,
+      versions: versions.map((each) => convertCrdVersionToV1({ ...each, ...shared })),
+      conversion: isObject(conversion) ? convertCrdConversionToV1(conversion) : conversion,
       preserveUnknownFields: rest['preserveUnknownFields'] === true ? true : undefined,
     }),
   };
 }
 
-function versionToV1(version: JsonObject): JsonObject {
+function convertCrdVersionToV1(version: JsonObject): JsonObject {
   const columns = version['additionalPrinterColumns'];
   if (!Array.isArray(columns)) return version;
   return {
@@ -158,7 +158,7 @@ function versionToV1(version: JsonObject): JsonObject {
   };
 }
 
-function conversionToV1(conversion: JsonObject): JsonObject {
+function convertCrdConversionToV1(conversion: JsonObject): JsonObject {
   const { webhookClientConfig, conversionReviewVersions, ...rest } = conversion;
   if (getAtPath(conversion, 'strategy') !== 'Webhook') return rest;
   return {

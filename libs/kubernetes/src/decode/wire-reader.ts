@@ -13,18 +13,18 @@ export class WireReader {
   }
 
   /** Reads a varint as a signed 64-bit integer, which is how Go encodes all its integers. */
-  integer(): number | bigint {
+  readInteger(): number | bigint {
     let low = 0;
     let scale = 1;
     for (let i = 0; i < 7; i++) {
-      const byte = this.#byte();
+      const byte = this.#readByte();
       low += (byte & 0x7f) * scale;
       if (byte < 0x80) return low;
       scale *= 128;
     }
     let high = 0n;
     for (let shift = 0n; shift < 21n; shift += 7n) {
-      const byte = this.#byte();
+      const byte = this.#readByte();
       high |= BigInt(byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
       const whole = BigInt.asIntN(64, (high << 49n) | BigInt(low));
@@ -35,49 +35,49 @@ export class WireReader {
   }
 
   /** Reads the length prefix of a field. */
-  size(): number {
-    const size = Number(this.integer());
+  readLength(): number {
+    const size = Number(this.readInteger());
     if (size < 0 || size > this.length - this.at) throw new RangeError('a field is truncated');
     return size;
   }
 
-  double(): number {
+  readDouble(): number {
     this.at += 8;
     return this.#bytes.readDoubleLE(this.at - 8);
   }
 
-  text(): string {
-    return this.#slice('utf8');
+  readString(): string {
+    return this.#readEncoded('utf8');
   }
 
-  base64(): string {
-    return this.#slice('base64');
+  readBase64(): string {
+    return this.#readEncoded('base64');
   }
 
-  bytes(): Uint8Array {
-    const size = this.size();
+  readBytes(): Uint8Array {
+    const size = this.readLength();
     this.at += size;
     return this.#bytes.subarray(this.at - size, this.at);
   }
 
   /** Skips the value of a field with the given wire type. */
   skip(wireType: number): void {
-    if (wireType === 0) this.integer();
+    if (wireType === 0) this.readInteger();
     else if (wireType === 1) this.at += 8;
-    else if (wireType === 2) this.bytes();
+    else if (wireType === 2) this.readBytes();
     else if (wireType === 5) this.at += 4;
     else throw new RangeError(`${wireType} is not a valid wire type`);
     if (this.at > this.length) throw new RangeError('a field is truncated');
   }
 
-  #byte(): number {
+  #readByte(): number {
     const byte = this.#bytes[this.at++];
     if (byte === undefined) throw new RangeError('a varint is truncated');
     return byte;
   }
 
-  #slice(encoding: 'utf8' | 'base64'): string {
-    const size = this.size();
+  #readEncoded(encoding: 'utf8' | 'base64'): string {
+    const size = this.readLength();
     this.at += size;
     return this.#bytes.toString(encoding, this.at - size, this.at);
   }

@@ -1,4 +1,4 @@
-import { getAtPath, type JsonObject, lookUp, getStringAtPath } from '../json.ts';
+import { getAtPath, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
 import { RESOURCES } from './resources.data.ts';
 
 /** An API resource, as `kubectl api-resources` lists it. */
@@ -77,7 +77,7 @@ let known: readonly Resource[] | undefined;
  * kubectl would choose comes first.
  */
 export function listBuiltInResources(): readonly Resource[] {
-  known ??= [...RESOURCES.trim().split('\n').map(parseResourceLine).sort(byPrecedence), ...IN_JSON];
+  known ??= [...RESOURCES.trim().split('\n').map(parseResourceLine).sort(compareByPrecedence), ...IN_JSON];
   return known;
 }
 
@@ -99,9 +99,9 @@ function parseResourceLine(line: string): Resource {
  * Sorts Kubernetes resources first, then OpenShift resources, which reuse some names, and last the obsolete
  * `extensions` group.
  */
-function byPrecedence(a: Resource, b: Resource): number {
-  const age = ({ group }: Resource): number => (group === 'extensions' ? 2 : Number(isOpenshift(group)));
-  return age(a) - age(b);
+function compareByPrecedence(a: Resource, b: Resource): number {
+  const precedenceRank = ({ group }: Resource): number => (group === 'extensions' ? 2 : Number(isOpenshift(group)));
+  return precedenceRank(a) - precedenceRank(b);
 }
 
 let types: ReadonlySet<string> | undefined;
@@ -129,7 +129,7 @@ let byKind: ReadonlyMap<string, readonly Resource[]> | undefined;
 export function listKeyRoots(kind: string): readonly string[] {
   byKind ??= Map.groupBy(listBuiltInResources(), (resource) => resource.kind);
   const known = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
-  const parts = [...known, ...(lookUp(UNLISTED, kind) ?? [])];
+  const parts = [...known, ...(getOwnProperty(UNLISTED, kind) ?? [])];
   if (parts.length > 0) return parts;
   // The kind comes from a later release, so its resource name is guessed.
   const name = kind.toLowerCase();

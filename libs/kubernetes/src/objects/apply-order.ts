@@ -46,7 +46,7 @@ const CUSTOM = RANKS.get('*')!;
 
 /** Sorts objects into an order in which they can be applied. */
 export function compareForApply(a: JsonObject, b: JsonObject): number {
-  return getRank(a) - getRank(b) || compare(getSortKey(a), getSortKey(b));
+  return getRank(a) - getRank(b) || compareStrings(getSortKey(a), getSortKey(b));
 }
 
 /**
@@ -72,6 +72,6 @@ function getSortKey(object: JsonObject): string {
   return parts.map(String).join('\0');
 }
 
-function compare(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }

@@ -1,4 +1,4 @@
-import { getAtPath, type JsonObject, lookUp, getStringAtPath } from '../json.ts';
+import { getAtPath, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
 import { getTypeName } from './manifest.ts';
 
 /**
@@ -8,7 +8,7 @@ import { getTypeName } from './manifest.ts';
  */
 export function describeExternalState(object: JsonObject): string | undefined {
   const type = getTypeName(object);
-  return MACHINES.test(type) ? MACHINE : lookUp(ADVICE_BY_TYPE, type)?.(object);
+  return MACHINES.test(type) ? MACHINE : getOwnProperty(ADVICE_BY_TYPE, type)?.(object);
 }
 
 /** The machine kinds of Cluster API and OpenShift. */

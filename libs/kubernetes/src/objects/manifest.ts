@@ -1,4 +1,4 @@
-import { getAtPath, isObject, type Json, type JsonObject, lookUp, getStringAtPath, toJson } from '../json.ts';
+import { getAtPath, isObject, type Json, type JsonObject, getOwnProperty, getStringAtPath, toJson } from '../json.ts';
 import { toServedVersion, type KnownTypes } from './served-version.ts';
 
 export interface Manifest {
@@ -39,8 +39,8 @@ export function toManifest(
   if (hasStatus) delete draft['status'];
   cleanMetadata(draft, removed, remarks);
   removeNullTimestamps(draft);
-  lookUp(RULES, getTypeName(object))?.({ draft, object, removed, remarks, recreate });
-  if (isTooLarge(draft as JsonObject)) remarks.push(TOO_LARGE_REMARK);
+  getOwnProperty(RULES, getTypeName(object))?.({ draft, object, removed, remarks, recreate });
+  if (isTooLargeForApply(draft as JsonObject)) remarks.push(TOO_LARGE_REMARK);
   return { manifest: draft as JsonObject, removed, remarks };
 }
 
@@ -54,7 +54,7 @@ const MAX_ANNOTATION_BYTES = 256 * 1024;
  * kubectl stores the applied manifest as JSON in an annotation. Go escapes `<`, `>` and `&` there as six
  * characters each.
  */
-function isTooLarge(manifest: JsonObject): boolean {
+function isTooLargeForApply(manifest: JsonObject): boolean {
   const text = `kubectl.kubernetes.io/last-applied-configuration${toJson(manifest)}"annotations":{},`;
   if (text.length * 6 <= MAX_ANNOTATION_BYTES) return false;
   const others = getAtPath(manifest, 'metadata', 'annotations');
@@ -107,7 +107,7 @@ function cleanMetadata(draft: Draft, removed: string[], remarks: string[]): void
   const metadata = getObjectField(draft, 'metadata');
   if (metadata === undefined) return;
   if (metadata['deletionTimestamp'] !== undefined) remarks.push('The object was already being deleted.');
-  drop(metadata, SET_BY_SERVER);
+  deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {
     delete metadata['ownerReferences'];
@@ -116,8 +116,8 @@ function cleanMetadata(draft: Draft, removed: string[], remarks: string[]): void
       'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately. If the object still exists, `kubectl apply` keeps its current owner, but `kubectl replace` does not.',
     );
   }
-  dropWithin(metadata, 'annotations', INTERNAL_ANNOTATIONS);
-  keepItems(metadata, 'finalizers', (name) => typeof name !== 'string' || !OWN_FINALIZER.test(name));
+  deleteNestedFields(metadata, 'annotations', INTERNAL_ANNOTATIONS);
+  filterListField(metadata, 'finalizers', (name) => typeof name !== 'string' || !OWN_FINALIZER.test(name));
 }
 
 /** Returns the kind and its group in kubectl's notation, such as `Pod` or `Job.batch`. */
@@ -135,17 +135,17 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
   Secret: cleanSecret,
   ServiceAccount: ({ draft, object }) => {
     const own = `${getStringAtPath(object, 'metadata', 'name')}-`;
-    const isGenerated = (reference: Json): boolean => {
+    const isGeneratedPullSecret = (reference: Json): boolean => {
       const name = getStringAtPath(reference, 'name');
       return name.startsWith(own) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(own.length));
     };
-    for (const list of ['secrets', 'imagePullSecrets']) keepItems(draft, list, (each) => !isGenerated(each));
+    for (const list of ['secrets', 'imagePullSecrets']) filterListField(draft, list, (each) => !isGeneratedPullSecret(each));
   },
   PersistentVolumeClaim: ({ draft, object, removed, remarks, recreate }) => {
     const volume = getStringAtPath(object, 'spec', 'volumeName');
     if (volume === '') return;
     if (recreate.includes('volumes')) {
-      dropWithin(draft, 'spec', ['volumeName']);
+      deleteNestedFields(draft, 'spec', ['volumeName']);
       removed.push('spec.volumeName');
       return;
     }
@@ -160,13 +160,13 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
   },
   PersistentVolume: ({ draft }) => {
     // The volume stays reserved for the claim with that name, whatever its new UID is.
-    dropWithin(getObjectField(draft, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
+    deleteNestedFields(getObjectField(draft, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
   },
   'StatefulSet.apps': ({ draft }) => {
     for (const claim of getListField(getObjectField(draft, 'spec'), 'volumeClaimTemplates'))
       delete claim['status'];
   },
-  'CustomResourceDefinition.apiextensions.k8s.io': cleanDefinition,
+  'CustomResourceDefinition.apiextensions.k8s.io': cleanCrd,
 };
 
 function cleanService({ draft, removed, remarks, recreate }: CleanupContext): void {
@@ -174,7 +174,7 @@ function cleanService({ draft, removed, remarks, recreate }: CleanupContext): vo
   if (spec === undefined) return;
   const hasAddress = !['None', '', undefined].includes(spec['clusterIP'] as string | undefined);
   if (hasAddress && recreate.includes('addresses')) {
-    drop(spec, ['clusterIP', 'clusterIPs']);
+    deleteFields(spec, ['clusterIP', 'clusterIPs']);
     removed.push('spec.clusterIP');
   } else if (hasAddress) {
     remarks.push(
@@ -203,16 +203,16 @@ function cleanPod({ draft }: CleanupContext): void {
   const spec = getObjectField(draft, 'spec');
   if (spec === undefined) return;
   // The scheduler and admission plugins set these fields again, and reject values that differ from theirs.
-  drop(spec, SET_FOR_PODS);
+  deleteFields(spec, SET_FOR_PODS);
   const tokens = new Set<string>();
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
-    keepItems(container, 'volumeMounts', (mount) => {
+    filterListField(container, 'volumeMounts', (mount) => {
       const volume = getStringAtPath(mount, 'name');
       const isToken = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volume);
       if (isToken) tokens.add(volume);
       return !isToken;
     });
-  keepItems(spec, 'volumes', (volume) => !tokens.has(getStringAtPath(volume, 'name')));
+  filterListField(spec, 'volumes', (volume) => !tokens.has(getStringAtPath(volume, 'name')));
 }
 
 const JOB_LABELS = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
@@ -229,8 +229,8 @@ function cleanJob({ draft, object, remarks }: CleanupContext): void {
   // The server generates the selector from the job's new UID, and rejects any other selector.
   if (spec === undefined || spec['manualSelector'] === true) return;
   delete spec['selector'];
-  dropWithin(getObjectField(draft, 'metadata'), 'labels', JOB_LABELS);
-  dropWithin(getObjectField(getObjectField(spec, 'template'), 'metadata'), 'labels', JOB_LABELS);
+  deleteNestedFields(getObjectField(draft, 'metadata'), 'labels', JOB_LABELS);
+  deleteNestedFields(getObjectField(getObjectField(spec, 'template'), 'metadata'), 'labels', JOB_LABELS);
 }
 
 function cleanSecret({ draft, removed, remarks }: CleanupContext): void {
@@ -248,7 +248,7 @@ function cleanSecret({ draft, removed, remarks }: CleanupContext): void {
  * Since Kubernetes 1.22, a new definition must have a schema, and only the schema can preserve unknown
  * fields.
  */
-function cleanDefinition({ draft }: CleanupContext): void {
+function cleanCrd({ draft }: CleanupContext): void {
   const spec = getObjectField(draft, 'spec');
   if (spec?.['preserveUnknownFields'] !== true) return;
   delete spec['preserveUnknownFields'];
@@ -269,25 +269,25 @@ function getListField(parent: Draft | undefined, name: string): readonly Draft[]
   return Array.isArray(items) ? (items as Draft[]) : [];
 }
 
-function drop(fields: Draft, names: readonly string[]): void {
+function deleteFields(fields: Draft, names: readonly string[]): void {
   for (const name of names) Reflect.deleteProperty(fields, name);
 }
 
 /** Removes fields from a nested object, and removes that object too if it becomes empty. */
-function dropWithin(parent: Draft | undefined, name: string, names: readonly string[]): void {
+function deleteNestedFields(parent: Draft | undefined, name: string, names: readonly string[]): void {
   const fields = getObjectField(parent, name);
   if (parent === undefined || fields === undefined) return;
-  drop(fields, names);
-  if (Object.keys(fields).length === 0) drop(parent, [name]);
+  deleteFields(fields, names);
+  if (Object.keys(fields).length === 0) deleteFields(parent, [name]);
 }
 
 /** Filters a list, and removes it if it becomes empty. */
-function keepItems(parent: Draft, name: string, isKept: (item: Json) => boolean): void {
+function filterListField(parent: Draft, name: string, isKept: (item: Json) => boolean): void {
   const items = parent[name];
   if (!Array.isArray(items)) return;
   const kept = items.filter(isKept);
   if (kept.length > 0) parent[name] = kept;
-  else drop(parent, [name]);
+  else deleteFields(parent, [name]);
 }
 
 /** Removes the meaningless `creationTimestamp: null` from templates. */

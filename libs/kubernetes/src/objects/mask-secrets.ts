@@ -5,7 +5,7 @@ import {
   isObject,
   type Json,
   type JsonObject,
-  lookUp,
+  getOwnProperty,
   setField,
   getStringAtPath,
   toJson,
@@ -23,7 +23,7 @@ const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /** Whether objects of this type contain secrets that must be masked. */
 export function isSecret({ apiVersion, kind }: ObjectType): boolean {
-  return lookUp(SECRET, getTypeName({ apiVersion, kind })) !== undefined;
+  return getOwnProperty(SECRET, getTypeName({ apiVersion, kind })) !== undefined;
 }
 
 const key = randomBytes(32);
@@ -34,7 +34,7 @@ const key = randomBytes(32);
  * value.
  */
 export function maskSecrets(object: JsonObject): JsonObject {
-  const fields = lookUp(SECRET, getTypeName(object));
+  const fields = getOwnProperty(SECRET, getTypeName(object));
   if (fields === undefined) return object;
   const place = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
   const hidden: Record<string, Json> = { ...object };

@@ -7,7 +7,7 @@ const NOISY = new Set(['events', 'leases', 'leasecandidates', 'masterleases', 'p
  * Whether a resource changes constantly without being informative, as events and leases do. Custom resources
  * with the same names do not count.
  */
-export function isNoise({ group = '', resource }: ObjectKey): boolean {
+export function isNoisyResource({ group = '', resource }: ObjectKey): boolean {
   return NOISY.has(resource) && (!group.includes('.') || group.endsWith('.k8s.io'));
 }
 
@@ -39,14 +39,14 @@ export function withoutNoise(object: JsonObject): JsonObject {
 /** Removes `metadata.managedFields`, as kubectl does by default. */
 export function withoutManagedFields(object: JsonObject): JsonObject {
   const metadata = object['metadata'];
-  return isObject(metadata) ? { ...object, metadata: without(metadata, new Set(['managedFields'])) } : object;
+  return isObject(metadata) ? { ...object, metadata: omitFields(metadata, new Set(['managedFields'])) } : object;
 }
 
 function withoutNoisyMetadata(metadata: Json): Json {
   if (!isObject(metadata)) return metadata;
-  const { annotations, ...rest } = without(metadata, FIELDS);
+  const { annotations, ...rest } = omitFields(metadata, FIELDS);
   if (!isObject(annotations)) return rest;
-  const left = without(annotations, ANNOTATIONS);
+  const left = omitFields(annotations, ANNOTATIONS);
   return Object.keys(left).length === 0 ? rest : { ...rest, annotations: left };
 }
 
@@ -54,10 +54,10 @@ function withoutHeartbeats(status: Json): Json {
   if (Array.isArray(status)) return (status as readonly Json[]).map(withoutHeartbeats);
   if (!isObject(status)) return status;
   return Object.fromEntries(
-    Object.entries(without(status, HEARTBEATS)).map(([name, value]) => [name, withoutHeartbeats(value)]),
+    Object.entries(omitFields(status, HEARTBEATS)).map(([name, value]) => [name, withoutHeartbeats(value)]),
   );
 }
 
-function without(object: JsonObject, names: ReadonlySet<string>): JsonObject {
+function omitFields(object: JsonObject, names: ReadonlySet<string>): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([name]) => !names.has(name)));
 }

@@ -6,7 +6,7 @@ import { findRecreator } from './recreated-objects.ts';
 import { toManifest } from './manifest.ts';
 import { maskSecrets } from './mask-secrets.ts';
 import { buildNodeCommands } from './node-commands.ts';
-import { isNoise, withoutNoise } from './noise.ts';
+import { isNoisyResource, withoutNoise } from './noise.ts';
 
 function object(apiVersion: string, kind: string, rest = '{}'): JsonObject {
   return { apiVersion, kind, ...(parse(rest) as JsonObject) };
@@ -155,10 +155,10 @@ describe('masking secrets', () => {
 
 it('events and leases are noise, but custom resources with the same name are not', () => {
   const place = { prefix: '/registry/', name: 'a' };
-  expect(isNoise({ ...place, resource: 'events' })).toBe(true);
-  expect(isNoise({ ...place, resource: 'leases', group: 'coordination.k8s.io' })).toBe(true);
-  expect(isNoise({ ...place, resource: 'leases', group: 'example.com' })).toBe(false);
-  expect(isNoise({ ...place, resource: 'pods' })).toBe(false);
+  expect(isNoisyResource({ ...place, resource: 'events' })).toBe(true);
+  expect(isNoisyResource({ ...place, resource: 'leases', group: 'coordination.k8s.io' })).toBe(true);
+  expect(isNoisyResource({ ...place, resource: 'leases', group: 'example.com' })).toBe(false);
+  expect(isNoisyResource({ ...place, resource: 'pods' })).toBe(false);
 });
 
 it('two versions of a node that differ only in heartbeats are equal without noise', () => {

@@ -1,4 +1,4 @@
-import { getAtPath, isObject, type JsonObject, lookUp, getStringAtPath, toJson } from '../json.ts';
+import { getAtPath, isObject, type JsonObject, getOwnProperty, getStringAtPath, toJson } from '../json.ts';
 import { isBuiltIn } from '../keys/resources.ts';
 import { getTypeName } from './manifest.ts';
 
@@ -9,7 +9,7 @@ import { getTypeName } from './manifest.ts';
  */
 export function findRecreator(object: JsonObject): string | undefined {
   const type = getTypeName(object);
-  const found = lookUp(ALWAYS, type) ?? lookUp(SOMETIMES, type)?.(object) ?? findBootstrapRecreator(object);
+  const found = getOwnProperty(ALWAYS, type) ?? getOwnProperty(SOMETIMES, type)?.(object) ?? findBootstrapRecreator(object);
   // Custom resources are excluded too, because operators may use them to track what they created outside the
   // cluster.
   return found ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object));
@@ -41,7 +41,7 @@ const NEVER_RECREATED = new Set(['Secret', 'ConfigMap', 'PersistentVolume', 'Per
 
 const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefined>> = {
   // This is the mirror pod of a static pod.
-  Pod: (object) => (annotation(object, 'kubernetes.io/config.mirror') === undefined ? undefined : KUBELET),
+  Pod: (object) => (getAnnotation(object, 'kubernetes.io/config.mirror') === undefined ? undefined : KUBELET),
   Endpoints: (object) => {
     // API servers record their own addresses in nameless Endpoints objects, which the API does not expose.
     if (getName(object) === '') return API_SERVER;
@@ -56,7 +56,7 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
     // Only OpenShift generates these. Kubernetes fills in existing token Secrets, but has not created any
     // since 1.24.
     const isGenerated = /-dockercfg-[a-z0-9]{5}$/.test(getName(object));
-    const account = annotation(object, 'kubernetes.io/service-account.name');
+    const account = getAnnotation(object, 'kubernetes.io/service-account.name');
     return isGenerated && account !== undefined
       ? `the token controller, for ServiceAccount/${account}`
       : undefined;
@@ -76,9 +76,9 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
 /** Recognizes the objects that an API server creates at startup. */
 function findBootstrapRecreator(object: JsonObject): string | undefined {
   const isOwn =
-    label(object, 'kubernetes.io/bootstrapping') === 'rbac-defaults' ||
-    label(object, 'kube-aggregator.kubernetes.io/automanaged') !== undefined ||
-    annotation(object, 'apf.kubernetes.io/autoupdate-spec') === 'true' ||
+    getLabel(object, 'kubernetes.io/bootstrapping') === 'rbac-defaults' ||
+    getLabel(object, 'kube-aggregator.kubernetes.io/automanaged') !== undefined ||
+    getAnnotation(object, 'apf.kubernetes.io/autoupdate-spec') === 'true' ||
     (BOOTSTRAP_OBJECTS.has(
       `${getTypeName(object)} ${getStringAtPath(object, 'metadata', 'namespace')}/${getName(object)}`,
     ) &&
@@ -119,10 +119,10 @@ function getName(object: JsonObject): string {
   return getStringAtPath(object, 'metadata', 'name');
 }
 
-function label(object: JsonObject, name: string): string | undefined {
+function getLabel(object: JsonObject, name: string): string | undefined {
   return getAtPath(object, 'metadata', 'labels', name) as string | undefined;
 }
 
-function annotation(object: JsonObject, name: string): string | undefined {
+function getAnnotation(object: JsonObject, name: string): string | undefined {
   return getAtPath(object, 'metadata', 'annotations', name) as string | undefined;
 }

@@ -1,5 +1,5 @@
 import { type Field, getMessageType, findMessageTypeName, listKindVersions } from '../decode/field-table.ts';
-import { getAtPath, isObject, type Json, type JsonObject, lookUp, getStringAtPath } from '../json.ts';
+import { getAtPath, isObject, type Json, type JsonObject, getOwnProperty, getStringAtPath } from '../json.ts';
 import { isBuiltIn, type Resource } from '../keys/resources.ts';
 
 /** The types that a cluster's API server serves. */
@@ -91,7 +91,7 @@ function convertBuiltIn(
   if (isStable(apiVersion)) return { object };
   if (apiVersion === 'apiregistration.k8s.io/v1beta1')
     return { object: { ...object, apiVersion: 'apiregistration.k8s.io/v1' } };
-  const versions = [...(lookUp(MOVED, group) ?? []), group]
+  const versions = [...(getOwnProperty(MOVED, group) ?? []), group]
     .flatMap((each) => listKindVersions(each, kind))
     .sort((a, b) => getVersionRank(a) - getVersionRank(b));
   const isKnown = apiServices.size > 0;
@@ -106,7 +106,7 @@ function convertBuiltIn(
   if (!isSurelyStable && served.includes(apiVersion)) return { object };
   for (const each of isSurelyStable ? served : served.toReversed()) {
     if (each === apiVersion) return { object };
-    const changed = (isStable(each) ? lookUp(CONVERSIONS, kind)?.(object) : undefined) ?? object;
+    const changed = (isStable(each) ? getOwnProperty(CONVERSIONS, kind)?.(object) : undefined) ?? object;
     const { apiVersion: _, kind: __, status: ___, ...fields } = changed;
     if (matchesMessageType(fields, findMessageTypeName(each, kind)!))
       return { object: { ...changed, apiVersion: each } };
@@ -135,18 +135,18 @@ function getVersionRank(apiVersion: string): number {
 /** Whether every field of the object exists in the given type. */
 function matchesMessageType(json: Json, typeName: string): boolean {
   const { fields, isWrapper } = getMessageType(typeName);
-  if (isWrapper) return valueFits(json, fields[0]!);
+  if (isWrapper) return valueMatchesField(json, fields[0]!);
   const known = new Map(listJsonFields(fields).map((field) => [field.name, field]));
   return (
     isObject(json) &&
     Object.entries(json).every(([name, value]) => {
       const field = known.get(name);
-      return field !== undefined && valueFits(value, field);
+      return field !== undefined && valueMatchesField(value, field);
     })
   );
 }
 
-function valueFits(value: Json, { of, isList, isMap }: Field): boolean {
+function valueMatchesField(value: Json, { of, isList, isMap }: Field): boolean {
   if (value === null || of.length === 1) return true;
   return isList || isMap
     ? Object.values(value).every((each: Json) => matchesMessageType(each, of))
@@ -171,8 +171,8 @@ const CONVERSIONS: Readonly<Record<string, (object: JsonObject) => JsonObject>> 
       ...object,
       spec: {
         ...spec,
-        ...(backend !== undefined && { defaultBackend: ingressBackend(backend) }),
-        ...(Array.isArray(rules) && { rules: (rules as readonly JsonObject[]).map(ingressRule) }),
+        ...(backend !== undefined && { defaultBackend: convertIngressBackend(backend) }),
+        ...(Array.isArray(rules) && { rules: (rules as readonly JsonObject[]).map(convertIngressRule) }),
       },
     };
   },
@@ -197,18 +197,18 @@ function getSpec({ spec }: JsonObject): JsonObject {
   return isObject(spec) ? spec : {};
 }
 
-function ingressRule(rule: JsonObject): JsonObject {
+function convertIngressRule(rule: JsonObject): JsonObject {
   const paths = getAtPath(rule, 'http', 'paths');
   if (!Array.isArray(paths)) return rule;
   const now = (paths as readonly JsonObject[]).map(({ backend, ...path }) => ({
     pathType: 'ImplementationSpecific',
     ...path,
-    backend: ingressBackend(backend!),
+    backend: convertIngressBackend(backend!),
   }));
   return { ...rule, http: { paths: now } };
 }
 
-function ingressBackend(backend: Json): Json {
+function convertIngressBackend(backend: Json): Json {
   if (!isObject(backend)) return backend;
   const { serviceName, servicePort, ...rest } = backend;
   if (serviceName === undefined || serviceName === '') return rest;

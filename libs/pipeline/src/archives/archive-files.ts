@@ -25,9 +25,9 @@ export class ArchiveFiles {
   async add(entryName: string, size: number, parts: AsyncIterable<Uint8Array>): Promise<void> {
     // RKE writes absolute names.
     const name = path.posix.normalize(entryName).replace(/^\//, '');
-    if (!isSafeName(name)) this.leaveOut(entryName, 'unsafe name');
-    else if (this.#names.has(name)) this.leaveOut(entryName, 'another attachment has this name');
-    else if (size > this.#freeBytes) this.leaveOut(entryName, 'over the limit of 64 MiB');
+    if (!isSafeName(name)) this.recordSkippedFile(entryName, 'unsafe name');
+    else if (this.#names.has(name)) this.recordSkippedFile(entryName, 'another attachment has this name');
+    else if (size > this.#freeBytes) this.recordSkippedFile(entryName, 'over the limit of 64 MiB');
     else {
       try {
         const bytes = await buffer(parts);
@@ -36,12 +36,12 @@ export class ArchiveFiles {
         this.#freeBytes -= size;
       } catch (error) {
         if (!(error instanceof PackedError) || error.isCutOff) throw error;
-        this.leaveOut(entryName, 'corrupt');
+        this.recordSkippedFile(entryName, 'corrupt');
       }
     }
   }
 
-  leaveOut(name: string, reason: string): void {
+  recordSkippedFile(name: string, reason: string): void {
     this.leftOut.push(`${name} (${reason})`);
   }
 }

@@ -70,10 +70,10 @@ export async function* readParts(handle: FileHandle): Parts {
 
 /** Copies each part, because a stream reads ahead. */
 export function toReadable(parts: Parts): Readable {
-  async function* copies(): Parts {
+  async function* copyEachPart(): Parts {
     for await (const part of parts) yield Buffer.from(part);
   }
-  return Readable.from(copies(), { highWaterMark: 1 });
+  return Readable.from(copyEachPart(), { highWaterMark: 1 });
 }
 
 function pipeThroughZlib(packed: Parts, packing: 'gzip' | 'zlib' | 'zstd'): AsyncIterable<Buffer> {
@@ -126,7 +126,7 @@ export async function peek(
   wanted: number,
 ): Promise<{ readonly head: Buffer; readonly parts: Parts }> {
   const { head } = await splitHead(parts, wanted);
-  async function* whole(): Parts {
+  async function* replayHeadAndRest(): Parts {
     try {
       yield head;
       yield* parts;
@@ -134,7 +134,7 @@ export async function peek(
       await parts.return();
     }
   }
-  return { head, parts: whole() };
+  return { head, parts: replayHeadAndRest() };
 }
 
 /** Returns the first bytes of a stream, or all of a shorter one, and closes the stream. */

@@ -23,7 +23,7 @@ export async function* unpackLzw(packed: AsyncIterable<Uint8Array>): AsyncGenera
   const decoder = new LzwDecoder();
   for await (const bytes of packed) {
     for (let from = 0; from < bytes.length && !decoder.hasEnded;) {
-      from = decoder.take(bytes, from);
+      from = decoder.decodeBytes(bytes, from);
       if (decoder.isFull) yield decoder.flush();
     }
     if (decoder.hasEnded) break;
@@ -62,7 +62,7 @@ class LzwDecoder {
    * @returns the offset at which decoding stopped: the end of the input or stream, or where the output filled
    * up
    */
-  take(bytes: Uint8Array, from: number): number {
+  decodeBytes(bytes: Uint8Array, from: number): number {
     const prefix = this.#prefix;
     const suffix = this.#suffix;
     const lengths = this.#lengths;

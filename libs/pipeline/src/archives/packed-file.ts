@@ -15,7 +15,7 @@ import {
   readParts,
   decompressParts,
 } from './decompress.ts';
-import { findInZip } from './zip-entry.ts';
+import { findDatabaseInZip } from './zip-entry.ts';
 
 const TAR_HEAD_BYTES = 512;
 const TAR_MAGIC_AT = 257;
@@ -71,12 +71,12 @@ export async function openPackedFile(
     const packing = await detectPacking(head);
     if (packing === 'zip') {
       if (regular === undefined) throw zipFromPipeError(file);
-      const { name, parts, ...entry } = await findInZip(regular.handle, others);
+      const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, others);
       return { ...common, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
     }
     const plain = await peek(decompressParts(raw, packing), TAR_HEAD_BYTES);
     if (plain.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
-      const { findInTar } = await import('./tar-entry.ts');
+      const { findDatabaseInTar: findInTar } = await import('./tar-entry.ts');
       const { name, parts, ...entry } = await findInTar(plain.parts, others);
       return {
         ...common,
@@ -186,23 +186,23 @@ export function badFileError(message: string, cause?: unknown): PipelineError {
 
 /** Signatures of formats that are mistaken for snapshots, in hex, and the command that unpacks each. */
 const OTHER_FORMATS: readonly (readonly [signature: string, is: string, unpack: string])[] = [
-  [hex('age-encryption.org/'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
-  [hex('-----BEGIN AGE'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
-  [hex('-----BEGIN PGP MESSAGE'), 'encrypted with GnuPG', 'gpg --decrypt FILE'],
-  [hex('Salted__'), 'encrypted with OpenSSL', 'openssl enc -d -CIPHER -in FILE'],
+  [toHex('age-encryption.org/'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
+  [toHex('-----BEGIN AGE'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
+  [toHex('-----BEGIN PGP MESSAGE'), 'encrypted with GnuPG', 'gpg --decrypt FILE'],
+  [toHex('Salted__'), 'encrypted with OpenSSL', 'openssl enc -d -CIPHER -in FILE'],
   ['fd377a585a00', 'compressed with xz', 'xz -dc FILE'],
-  [hex('BZh'), 'compressed with bzip2', 'bzip2 -dc FILE'],
+  [toHex('BZh'), 'compressed with bzip2', 'bzip2 -dc FILE'],
   ['04224d18', 'compressed with LZ4', 'lz4 -dc FILE'],
 ];
 
-function hex(text: string): string {
+function toHex(text: string): string {
   return Buffer.from(text).toString('hex');
 }
 
 /** The error for content that is not an etcd database. It names the format when the first bytes show it. */
 export function notADatabaseError(file: string, head: Uint8Array, reason: string): PipelineError {
   const start = Buffer.from(head.subarray(0, 32)).toString('hex');
-  if (start.startsWith(hex('SQLite format 3'))) {
+  if (start.startsWith(toHex('SQLite format 3'))) {
     return new PipelineError('import.bad-file', `${file} is an SQLite database, not an etcd snapshot`, {
       advice:
         'k3s uses SQLite unless it is started with --cluster-init. Only snapshots of etcd can be imported.',

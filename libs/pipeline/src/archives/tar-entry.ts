@@ -11,7 +11,7 @@ import { type ArchiveEntry } from './zip-entry.ts';
  *
  * @throws PackedError, NotOneSnapshot
  */
-export async function findInTar(archive: Parts, others: ArchiveFiles): Promise<ArchiveEntry> {
+export async function findDatabaseInTar(archive: Parts, others: ArchiveFiles): Promise<ArchiveEntry> {
   const extractor = extract();
   // An error of either stream reaches whichever entry is being read.
   pipeline(toReadable(archive), extractor as never, () => undefined);
@@ -27,7 +27,7 @@ export async function findInTar(archive: Parts, others: ArchiveFiles): Promise<A
         throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
       if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
       if (header.type === 'file') await others.add(header.name, header.size, parts);
-      else others.leaveOut(header.name, 'not a regular file');
+      else others.recordSkippedFile(header.name, 'not a regular file');
       // The next entry comes only when this one has been read to its end.
       while ((await parts.next()).done !== true);
     }

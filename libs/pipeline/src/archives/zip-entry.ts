@@ -21,7 +21,7 @@ export interface ArchiveEntry {
  *
  * @throws PackedError, NotOneSnapshot
  */
-export async function findInZip(handle: FileHandle, others: ArchiveFiles): Promise<ArchiveEntry> {
+export async function findDatabaseInZip(handle: FileHandle, others: ArchiveFiles): Promise<ArchiveEntry> {
   // Load yauzl lazily, because no service needs it.
   const { default: yauzl } = await import('yauzl');
   const { zip, entries } = await translateZipErrors(async () => {

@@ -75,7 +75,7 @@ export function suspiciousAttachmentWarning({
   name,
   bytes,
 }: Pick<AttachmentFile, 'name' | 'bytes'>): string | undefined {
-  if (holdsIdentity(bytes)) {
+  if (containsAgeIdentity(bytes)) {
     return `${name} holds an age identity: keep a copy elsewhere, because this store can be read only with its owner key`;
   }
   if (name.endsWith(`/${STORE_FILE}`)) {
@@ -92,13 +92,13 @@ const IDENTITY = /^AGE-SECRET-KEY-/m;
 const MAX_IDENTITY_BYTES = 64 * 1024;
 
 /** Whether a file holds an age identity, such as the owner's. */
-function holdsIdentity(bytes: Uint8Array): boolean {
+function containsAgeIdentity(bytes: Uint8Array): boolean {
   return bytes.length <= MAX_IDENTITY_BYTES && IDENTITY.test(Buffer.from(bytes).toString('latin1'));
 }
 
 /** @throws PipelineError `backup.bad-attachment` */
-export function requireNoIdentity(file: string, bytes: Uint8Array): void {
-  if (!holdsIdentity(bytes)) return;
+export function requireNoAgeIdentity(file: string, bytes: Uint8Array): void {
+  if (!containsAgeIdentity(bytes)) return;
   throw badAttachmentError(
     `${file} holds an age identity: if it is the key to this store, a copy inside the store cannot be read without it`,
     'Keep the owner identity off this host. If this identity is for something else, name the file itself with --attach.',

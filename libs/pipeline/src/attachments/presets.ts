@@ -57,11 +57,11 @@ const KUBERNETES = 'etc/kubernetes';
 const KUBELET = 'var/lib/kubelet';
 
 async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promise<PresetPaths> {
-  const tolerate = (error: unknown): void => {
+  const recordMalformedFile = (error: unknown): void => {
     if (!(error instanceof HostError) || error.code !== 'host.malformed') throw error;
     malformed.push(error);
   };
-  const manifests = (await kubeletFolder(host).catch(tolerate)) ?? `/${KUBERNETES}/manifests`;
+  const manifests = (await kubeletFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const problems: HostError[] = [];
   const apiServer = await findApiServerPod(
     host,
@@ -69,7 +69,7 @@ async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promis
     problems,
   );
   // A malformed manifest may be that of the API server.
-  if (apiServer === undefined) problems.forEach(tolerate);
+  if (apiServer === undefined) problems.forEach(recordMalformedFile);
   return {
     essential: [`${KUBERNETES}/pki`],
     usual: [
@@ -143,7 +143,7 @@ function toAttachmentName(file: string): string {
 async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
   const folder = `${KUBERNETES}/static-pod-resources`;
   const names = await listHostFolder(host, folder);
-  const newest = (pod: string): string => {
+  const findNewestPodRevision = (pod: string): string => {
     const revisions = names
       .map((name) => new RegExp(`^${pod}-(\\d+)$`).exec(name)?.[1])
       .filter((revision) => revision !== undefined)
@@ -151,8 +151,8 @@ async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
     return `${folder}/${pod}-${revisions.length === 0 ? 'N' : Math.max(...revisions)}`;
   };
   return {
-    essential: [newest('kube-apiserver-pod')],
-    usual: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(newest),
+    essential: [findNewestPodRevision('kube-apiserver-pod')],
+    usual: ['kube-controller-manager-pod', 'kube-scheduler-pod', 'etcd-pod'].map(findNewestPodRevision),
     possible: [],
     named: [],
   };

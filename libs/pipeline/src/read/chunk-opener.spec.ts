@@ -12,10 +12,10 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { PipelineThreads } from '../threads/pipeline-threads.ts';
-import { chunkOpener, withHashingThread, mainThreadWork } from './chunk-opener.ts';
+import { createChunkOpener, withHashingThread, mainThreadWork } from './chunk-opener.ts';
 import { type OpenJob } from '../threads/thread-messages.ts';
 
-describe('chunkOpener', () => {
+describe('createChunkOpener', () => {
   let folder: string;
   let storage: Storage;
   let threads: PipelineThreads;
@@ -38,7 +38,7 @@ describe('chunkOpener', () => {
     const chunk = Buffer.alloc(2000, 0xff);
     const [sound, damaged] = [hash('sha256', chunk, 'hex'), 'b'.repeat(64)];
     for (const digest of [sound, damaged]) await storage.put(chunkName(id, digest), chunk);
-    const open = chunkOpener(
+    const open = createChunkOpener(
       { cluster: clusterOf(), map: { tables: [], rowChunks: [], bucketChunks: [] } },
       threads,
     );
@@ -59,7 +59,7 @@ describe('chunkOpener', () => {
       rowChunks: [{ ...chunk, firstMain: 1, firstSub: 0, live: undefined }],
       bucketChunks: [{ digest: bucket, size: 99 }],
     };
-    const open = chunkOpener({ cluster, map }, threads);
+    const open = createChunkOpener({ cluster, map }, threads);
     for (const digest of [row, bucket]) {
       await expect(open(digest)).rejects.toMatchObject({
         code: 'object.rotten',

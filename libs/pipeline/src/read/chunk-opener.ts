@@ -22,18 +22,18 @@ const MAX_ATTACHMENT_CHUNK_BYTES = 32 * 1024 * 1024;
  * Returns a function that downloads, verifies and decrypts a chunk. It rejects objects larger than the record
  * says.
  */
-export function chunkOpener(
+export function createChunkOpener(
   snapshot: Pick<OpenedSnapshot, 'cluster' | 'map'>,
   work: ChunkWork,
 ): (digest: string) => Promise<OpenedChunk> {
-  return chunkReader(snapshot, (chunk) => work.openChunk(chunk));
+  return createChunkReader(snapshot, (chunk) => work.openChunk(chunk));
 }
 
 /**
  * Returns a function that downloads a chunk and passes it to `work`. It rejects objects larger than the
  * record says.
  */
-export function chunkReader<Done>(
+export function createChunkReader<Done>(
   { cluster, map }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
   work: (chunk: OpenJob) => Promise<Done>,
 ): (digest: string) => Promise<Done> {
@@ -156,7 +156,7 @@ export class RowChunks<Opened, Decoded> {
   }
 
   /** The chunk, if it was decoded already. */
-  ready(chunk: number): Decoded | undefined {
+  getIfDecoded(chunk: number): Decoded | undefined {
     return this.#decoded.get(chunk);
   }
 
@@ -172,21 +172,21 @@ export class RowChunks<Opened, Decoded> {
   }
 
   /** The caller must call this once for each row that it has consumed. */
-  rowTaken(chunk: number): void {
+  markRowConsumed(chunk: number): void {
     if (--this.#left[chunk]! > 0 || !this.#opened.has(chunk)) return;
     this.#decoded.delete(chunk);
     this.#release(this.#opened.get(chunk)!);
     this.#opened.delete(chunk);
   }
 
-  #isFarAhead(): boolean {
+  #isReadAheadFull(): boolean {
     const { size } = this.#opening;
     const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#chunks[chunk]!.plainBytes, 0);
     return size >= AHEAD.most || (size >= AHEAD.least && bytes >= AHEAD.bytes);
   }
 
   #openAhead(): void {
-    while (this.#next < this.#order.length && !this.#isFarAhead()) {
+    while (this.#next < this.#order.length && !this.#isReadAheadFull()) {
       const chunk = this.#order[this.#next++]!;
       if (this.#decoded.has(chunk) || this.#left[chunk] === 0) continue;
       const opening = this.#open(this.#chunks[chunk]!.digest);

@@ -1,12 +1,12 @@
 import {
   decodeRowsPayload,
   type DecodedRows,
-  liveRows,
+  iterateLiveRows,
   type LoadTable,
   readKeySection,
   rowMismatchError,
 } from '@etcd-kloset/kloset';
-import { createYielder } from '../abortable.ts';
+import { createEventLoopYielder } from '../abortable.ts';
 import { RowChunks } from './chunk-opener.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
 
@@ -31,16 +31,16 @@ export async function forEachKeyRow(
     undefined,
     held,
   );
-  const yieldIfDue = createYielder(signal);
-  for await (const block of liveRows(rowChunks, loadTable)) {
+  const yieldIfDue = createEventLoopYielder(signal);
+  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const chunk = block.chunk[i]!;
       const row = block.index[i]!;
-      const rows = chunks.ready(chunk) ?? (await chunks.load(chunk));
+      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
       if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
       take(rows, row, chunk);
-      chunks.rowTaken(chunk);
+      chunks.markRowConsumed(chunk);
     }
   }
 }

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { BoltError } from '@etcd-kloset/bbolt';
 import { expectMatchesPlainWalk, generateWrites } from '../testing/scan-assertions.ts';
-import { etcdFile, walkBuckets } from '../testing/etcd-file.ts';
-import { ID_KEY, scan, Scratch } from '../testing/scanned-file.ts';
+import { buildEtcdFile, walkBuckets } from '../testing/etcd-file.ts';
+import { ID_KEY, scanInSlices, Scratch } from '../testing/scanned-file.ts';
 import { StreamScan } from './stream-scan.ts';
 
 const KIB = 1024;
@@ -13,13 +13,13 @@ afterEach(() => scratch.closeFiles());
 afterAll(() => scratch.remove());
 
 describe('scanning a corrupt file', () => {
-  const file = etcdFile(generateWrites(120, 9 * KIB));
+  const file = buildEtcdFile(generateWrites(120, 9 * KIB));
 
   /**
    * Asserts that the scan either refuses to decode the file or finds exactly what a plain tree walk finds.
    */
   function expectRefusedOrCorrect(damaged: Buffer): boolean {
-    const { analysis } = scan(scratch, damaged, [2 * 64 * KIB, 64 * KIB]);
+    const { analysis } = scanInSlices(scratch, damaged, [2 * 64 * KIB, 64 * KIB]);
     scratch.closeFiles();
     if (!analysis.decoded) {
       expect(analysis.reason).toMatch(/\w/);
@@ -73,7 +73,7 @@ describe('scanning a corrupt file', () => {
   });
 
   describe('whose leaves look intact in the stream', () => {
-    const ordered = etcdFile(
+    const ordered = buildEtcdFile(
       Array.from({ length: 300 }, (_, i) => ({ main: 10 + 10 * i, key: 'k', value: 'v'.repeat(90) })),
     );
     /**
@@ -108,12 +108,12 @@ describe('scanning a corrupt file', () => {
       change(damaged);
       expect(() => walkBuckets(damaged)).toThrow(expect.objectContaining({ code }) as Error);
       const reason = expect.stringContaining(code) as string;
-      expect(scan(scratch, damaged).analysis).toMatchObject({ decoded: false, reason });
+      expect(scanInSlices(scratch, damaged).analysis).toMatchObject({ decoded: false, reason });
     });
   });
 
   it('with a zeroed page refuses to decode it whenever a plain walk fails', () => {
-    const small = etcdFile(generateWrites(60, 5 * KIB));
+    const small = buildEtcdFile(generateWrites(60, 5 * KIB));
     const pages = small.length / 4096;
     let refused = 0;
     for (let page = 2; page < pages; page++) {
@@ -135,15 +135,15 @@ describe('scanning a corrupt file', () => {
 });
 
 describe('a spool file that differs from the stream', () => {
-  const file = etcdFile(generateWrites(60, 2 * KIB));
+  const file = buildEtcdFile(generateWrites(60, 2 * KIB));
 
   it('is detected on every read, so wrong bytes never reach the result', () => {
-    const sound = JSON.stringify(scan(scratch, file).analysis, jsonReplacer);
+    const sound = JSON.stringify(scanInSlices(scratch, file).analysis, jsonReplacer);
     let refused = 0;
     for (let page = 0; page < file.length / 4096; page++) {
       const spooled = Buffer.from(file);
       spooled.fill(0, page * 4096, (page + 1) * 4096);
-      const stream = new StreamScan(ID_KEY, scratch.file(spooled), scratch.folder);
+      const stream = new StreamScan(ID_KEY, scratch.openUnlinkedFile(spooled), scratch.folder);
       stream.push(file);
       try {
         const { analysis } = stream.finish(false, () => undefined);

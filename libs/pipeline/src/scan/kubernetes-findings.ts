@@ -21,14 +21,14 @@ import { type RowDigester } from './page-scanner.ts';
  * @param counts the number of rows in each class
  * @param source the file that contains the rows
  */
-export function kubernetesFindings(
+export function summarizeKubernetesData(
   counts: Uint32Array,
   rows: RowSequence,
   digester: RowDigester,
   source: ByteSource,
 ): KubernetesFindings | undefined {
   const { kubernetes } = digester;
-  const isDecided = counts.every((count, number) => count === 0 || !kubernetes.isUndecided(number));
+  const isDecided = counts.every((count, number) => count === 0 || !kubernetes.needsReclassification(number));
   const final = isDecided ? counts : reclassifyRows(counts, rows, digester, source);
   let keys = 0;
   const prefixes = new Set<string>();
@@ -67,7 +67,7 @@ function reclassifyRows(
     for (let i = 0; i < count; i++) {
       const flags = u32[i * ROW_U32 + FLAGS]!;
       const before = flags >>> FLAG_BITS;
-      if (!kubernetes.isUndecided(before)) continue;
+      if (!kubernetes.needsReclassification(before)) continue;
       const row = source.read(f64[i * ROW_F64 + LOCATION]!, u32[i * ROW_U32 + LENGTH]!);
       if (crc32c(row) !== u32[i * ROW_U32 + CRC]!) throw corruptSpoolError();
       const now = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describeWith, EtcdCluster, fillKube, requireEtcd, type KeyValue } from '@etcd-kloset/testing';
-import { scan, Scratch } from '../testing/scanned-file.ts';
+import { scanInSlices, Scratch } from '../testing/scanned-file.ts';
 import { type KubernetesFindings } from './scan-result.ts';
 
 const REGISTRY = '/registry';
@@ -22,7 +22,7 @@ await describeWith(requireEtcd(), 'the etcd of a Kubernetes cluster', () => {
   async function findings(cluster: EtcdCluster): Promise<KubernetesFindings | undefined> {
     const file = path.join(scratch.folder, `${clusters.length}.db`);
     await cluster.etcdctl(['snapshot', 'save', file]);
-    const { analysis } = scan(scratch, readFileSync(file), undefined, { trailer: true });
+    const { analysis } = scanInSlices(scratch, readFileSync(file), undefined, { trailer: true });
     if (!analysis.decoded) throw new Error(analysis.reason);
     return analysis.kubernetes;
   }

@@ -1,14 +1,14 @@
-import { bboltFile, etcdFile, type Row, encodeRow, type Write } from '../testing/etcd-file.ts';
-import { scan, Scratch } from '../testing/scanned-file.ts';
+import { buildBboltFile, buildEtcdFile, type Row, encodeRow, type Write } from '../testing/etcd-file.ts';
+import { scanInSlices, Scratch } from '../testing/scanned-file.ts';
 import { type KubernetesFindings } from './scan-result.ts';
-import { parseEncryptionPrefix, isEncrypted, isKubernetes } from './kubernetes.ts';
+import { parseEncryptionPrefix, isEncrypted, isKubernetesSnapshot } from './kubernetes.ts';
 
 let scratch: Scratch;
 beforeAll(() => (scratch = new Scratch()));
 afterAll(() => scratch.remove());
 
 function findings(file: Uint8Array): KubernetesFindings | undefined {
-  const { analysis } = scan(scratch, file);
+  const { analysis } = scanInSlices(scratch, file);
   if (!analysis.decoded) throw new Error(analysis.reason);
   return analysis.kubernetes;
 }
@@ -26,7 +26,7 @@ const ROUTE = '{"apiVersion":"networking.example.net/v1","kind":"Route","metadat
 
 describe('the Kubernetes findings of a scan', () => {
   it('count its keys, and its encrypted values by provider and key, with their resources', () => {
-    const file = etcdFile(
+    const file = buildEtcdFile(
       writes(
         ['/registry/secrets/default/a', 'k8s:enc:aescbc:v1:key1:\x01\x02'],
         ['/registry/secrets/default/b', 'k8s:enc:aescbc:v1:key1:\x03'],
@@ -51,7 +51,7 @@ describe('the Kubernetes findings of a scan', () => {
   });
 
   it('are absent when no key belongs to Kubernetes', () => {
-    expect(findings(etcdFile(writes(['/other', 'k8s:enc:aescbc:v1:key1:x'])))).toBeUndefined();
+    expect(findings(buildEtcdFile(writes(['/other', 'k8s:enc:aescbc:v1:key1:x'])))).toBeUndefined();
   });
 
   it('use only the key of a row that is not in etcd’s canonical encoding', () => {
@@ -61,7 +61,7 @@ describe('the Kubernetes findings of a scan', () => {
       value: 'k8s:enc:aescbc:v1:key1:x',
     });
     const odd: Row = [key, Buffer.concat([value, Buffer.of(0x38, 1)])];
-    expect(findings(bboltFile({ key: [odd] }))).toEqual({ keys: 1, prefixes: ['/registry'], encrypted: [] });
+    expect(findings(buildBboltFile({ key: [odd] }))).toEqual({ keys: 1, prefixes: ['/registry'], encrypted: [] });
   });
 
   it('stay bounded when every value names a different encryption key', () => {
@@ -69,7 +69,7 @@ describe('the Kubernetes findings of a scan', () => {
       { length: 1500 },
       (_, i) => [`/registry/secrets/${i}`, `k8s:enc:x:v1:key-${i}:y`] as const,
     );
-    const { keys, encrypted } = findings(etcdFile(writes(...rows)))!;
+    const { keys, encrypted } = findings(buildEtcdFile(writes(...rows)))!;
     expect(keys).toBe(1500);
     expect(encrypted).toHaveLength(1001);
     expect(encrypted.reduce((sum, { values }) => sum + values, 0)).toBe(1500);
@@ -80,7 +80,7 @@ describe('the Kubernetes findings of a scan', () => {
 
 describe('the prefix of an API server', () => {
   const prefixes = (...rows: readonly KeyWrite[]): readonly string[] | undefined =>
-    findings(etcdFile(writes(...rows)))?.prefixes;
+    findings(buildEtcdFile(writes(...rows)))?.prefixes;
 
   it.each([
     ['/own', '/own/pods/default/web', POD],
@@ -130,7 +130,7 @@ describe('the prefix of an API server', () => {
 
   it('is detected for each of several API servers, ignoring unrelated keys', () => {
     const found = findings(
-      etcdFile(
+      buildEtcdFile(
         writes(
           ['/kubernetes.io/secrets/a/b', 'k8s:enc:aescbc:v1:1:x'],
           ['/openshift.io/oauth/accesstokens/t', 'k8s:enc:aescbc:v1:1:y'],
@@ -149,7 +149,7 @@ describe('the prefix of an API server', () => {
 
   it('also applies to rows that precede the row that revealed it', () => {
     const found = findings(
-      etcdFile(
+      buildEtcdFile(
         writes(
           ['/clusters/a/pods/default/old', undefined],
           ['/clusters/a/networking.example.net/routes/default/r', 'k8s:enc:kms:v2:cloud:x'],
@@ -169,10 +169,10 @@ describe('the prefix of an API server', () => {
 });
 
 it('isKubernetes is true if a snapshot has keys of an API server, also for records without prefixes', () => {
-  expect(isKubernetes({ kubernetes: { keys: 3, encrypted: [] } })).toBe(true);
-  expect(isKubernetes({ kubernetes: { keys: 3, prefixes: ['/own'], encrypted: [] } })).toBe(true);
-  expect(isKubernetes({ kubernetes: { keys: 0, encrypted: [] } })).toBe(false);
-  expect(isKubernetes({})).toBe(false);
+  expect(isKubernetesSnapshot({ kubernetes: { keys: 3, encrypted: [] } })).toBe(true);
+  expect(isKubernetesSnapshot({ kubernetes: { keys: 3, prefixes: ['/own'], encrypted: [] } })).toBe(true);
+  expect(isKubernetesSnapshot({ kubernetes: { keys: 0, encrypted: [] } })).toBe(false);
+  expect(isKubernetesSnapshot({})).toBe(false);
 });
 
 describe('the prefix of an encrypted value', () => {

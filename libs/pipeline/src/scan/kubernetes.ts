@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { emptyFields, type KeyValueFields, parseCanonical } from '@etcd-kloset/mvcc';
+import { emptyFields, type KeyValueFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 import { listKeyRoots } from '@etcd-kloset/kubernetes/resources';
 
 /**
@@ -12,7 +12,7 @@ export const KNOWN_PREFIXES: readonly string[] = ['/registry/', '/kubernetes.io/
  * Whether a snapshot is of a Kubernetes cluster. This also works for older records, which do not list
  * prefixes and recognised only `/registry`.
  */
-export function isKubernetes({ kubernetes }: Pick<SnapshotSummary, 'kubernetes'>): boolean {
+export function isKubernetesSnapshot({ kubernetes }: Pick<SnapshotSummary, 'kubernetes'>): boolean {
   return (kubernetes?.keys ?? 0) > 0;
 }
 
@@ -67,7 +67,7 @@ export class KubernetesRows {
   #undecided = FOREIGN;
 
   constructor() {
-    for (const prefix of KNOWN_PREFIXES) this.#learn(prefix);
+    for (const prefix of KNOWN_PREFIXES) this.#registerPrefix(prefix);
   }
 
   /** Returns the class number of a row whose encoded KeyValue spans `valueStart` to `end`. */
@@ -77,18 +77,18 @@ export class KubernetesRows {
     const fields = this.#fields;
     const known = this.#matchPrefix(bytes, keyStart, keyEnd);
     if (known === undefined && !mayBeKubernetesValue(bytes, keyEnd, end)) return this.#undecided;
-    if (!parseCanonical(bytes, valueStart, end, fields)) return known?.plainClass ?? this.#undecided;
-    const found = known ?? this.#discover(bytes, { start: keyStart, end: keyEnd }, fields);
+    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields)) return known?.plainClass ?? this.#undecided;
+    const found = known ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
     if (found === undefined) return this.#undecided;
     if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return found.plainClass;
     const path = { start: keyStart + found.bytes.length, end: keyEnd };
-    return this.#encrypted(found.text, parseEncryptionPrefix(bytes, path, valueSpan(fields)));
+    return this.#encryptedRowClass(found.text, parseEncryptionPrefix(bytes, path, valueSpan(fields)));
   }
 
   /**
    * Whether rows of this class must be classified again, because more prefixes have been discovered since.
    */
-  isUndecided(number: number): boolean {
+  needsReclassification(number: number): boolean {
     const found = this.classes[number]!;
     return found.prefix === undefined && found.knownPrefixes < this.#prefixes.length;
   }
@@ -100,13 +100,13 @@ export class KubernetesRows {
     return undefined;
   }
 
-  #discover(bytes: Uint8Array, key: Span, fields: KeyValueFields): Prefix | undefined {
+  #discoverPrefix(bytes: Uint8Array, key: Span, fields: KeyValueFields): Prefix | undefined {
     if (this.#prefixes.length >= MAX_PREFIXES) return undefined;
     const text = inferApiServerPrefix(bytes, key, valueSpan(fields));
-    return text === undefined ? undefined : this.#learn(text);
+    return text === undefined ? undefined : this.#registerPrefix(text);
   }
 
-  #learn(text: string): Prefix {
+  #registerPrefix(text: string): Prefix {
     const plainClass = this.classes.push({ prefix: text, encryption: undefined }) - 1;
     const prefix = { text, bytes: Buffer.from(text, 'latin1'), plainClass };
     // Keep the prefix "/" last, so that it does not capture the rows of more specific prefixes.
@@ -118,7 +118,7 @@ export class KubernetesRows {
     return prefix;
   }
 
-  #encrypted(prefix: string, found: EncryptedValues): number {
+  #encryptedRowClass(prefix: string, found: EncryptedValues): number {
     const known = this.#encryptions.get(encryptionClassKey(prefix, found));
     if (known !== undefined) return known;
     const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? found : OTHER;
@@ -173,13 +173,13 @@ const ENCRYPTED_WHOLE = /^k8s:enc:[\w.-]+:v\d+:[\w./-]+:/;
 export function inferApiServerPrefix(bytes: Uint8Array, key: Span, value: Span): string | undefined {
   const places = expectedKeyPaths(bytes, value);
   if (places === undefined) return undefined;
-  const parts = latin1(bytes, key.start, key.end).split('/');
+  const parts = toLatin1(bytes, key.start, key.end).split('/');
   const last = parts.length - 1 - places.partsBelow;
-  const isPlace = (part: string, i: number): boolean => i <= last && places.names.includes(part);
+  const isKnownResourceSegment = (part: string, i: number): boolean => i <= last && places.names.includes(part);
   // Prefer to treat the first component as the prefix, even if it is named like a resource. Otherwise the
   // prefix is "/".
-  const at = parts.findIndex((part, i) => i >= 2 && isPlace(part, i));
-  if (at < 0) return isPlace(parts[1] ?? '', 1) ? '/' : undefined;
+  const at = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
+  if (at < 0) return isKnownResourceSegment(parts[1] ?? '', 1) ? '/' : undefined;
   const prefix = `${parts.slice(0, at).join('/')}/`;
   return prefix.length > MAX_PREFIX_BYTES ? undefined : prefix;
 }
@@ -213,20 +213,20 @@ interface ExpectedKeyPaths {
 }
 
 function expectedKeyPaths(bytes: Uint8Array, { start, end }: Span): ExpectedKeyPaths | undefined {
-  const head = (): string => latin1(bytes, start, Math.min(end, start + HEAD_BYTES));
+  const readValueHead = (): string => toLatin1(bytes, start, Math.min(end, start + HEAD_BYTES));
   if (startsWith(bytes, start, end, PROTOBUF)) {
-    const [, apiVersion, kind] = TYPE_META.exec(head()) ?? [];
+    const [, apiVersion, kind] = TYPE_META.exec(readValueHead()) ?? [];
     if (apiVersion === undefined || kind === undefined) return undefined;
     const group = apiVersion.split('/', 1)[0]!;
     return { names: [...listKeyRoots(kind), ...(group.includes('.') ? [group] : [])], partsBelow: 1 };
   }
   if (startsWith(bytes, start, end, JSON_OBJECT)) {
-    const group = CUSTOM.exec(head())?.[1];
+    const group = CUSTOM.exec(readValueHead())?.[1];
     return group === undefined ? undefined : { names: [group], partsBelow: 2 };
   }
   // An encrypted value hides its type. Nearly every cluster that encrypts includes these two namespaced
   // resources.
-  if (startsWith(bytes, start, end, ENCRYPTED) && ENCRYPTED_WHOLE.test(head()))
+  if (startsWith(bytes, start, end, ENCRYPTED) && ENCRYPTED_WHOLE.test(readValueHead()))
     return { names: ['secrets', 'configmaps'], partsBelow: 2 };
   return undefined;
 }
@@ -258,11 +258,11 @@ export function isEncrypted(bytes: Uint8Array, start: number, end: number): bool
  * @param path the key below the prefix of the API server
  */
 export function parseEncryptionPrefix(bytes: Uint8Array, path: Span, value: Span): EncryptedValues {
-  const prefix = latin1(bytes, value.start, Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES));
+  const prefix = toLatin1(bytes, value.start, Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES));
   // If the prefix is malformed, report `unknown`. No part of a value may enter the record, which weaker keys
   // can read.
   const [, provider = UNKNOWN, name = UNKNOWN] = WHOLE_PREFIX.exec(prefix) ?? [];
-  const resource = latin1(bytes, path.start, path.end).split('/', 1)[0] ?? '';
+  const resource = toLatin1(bytes, path.start, path.end).split('/', 1)[0] ?? '';
   return { provider, key: name, resource };
 }
 
@@ -279,6 +279,6 @@ export function startsWith(bytes: Uint8Array, start: number, end: number, wanted
 }
 
 /** One character for each byte. */
-function latin1(bytes: Uint8Array, start: number, end: number): string {
+function toLatin1(bytes: Uint8Array, start: number, end: number): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1', start, end);
 }

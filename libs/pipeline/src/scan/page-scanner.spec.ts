@@ -1,7 +1,7 @@
 import { BoltFile, memorySource } from '@etcd-kloset/bbolt';
-import { rowHasher } from '@etcd-kloset/kloset';
+import { createRowHasher } from '@etcd-kloset/kloset';
 import { LOCATION, MAIN, RowLog } from '@etcd-kloset/mvcc';
-import { etcdFile, writePageHeader, type Write } from '../testing/etcd-file.ts';
+import { buildEtcdFile, writePageHeader, type Write } from '../testing/etcd-file.ts';
 import { ID_KEY } from '../testing/scanned-file.ts';
 import { PageScanner, RowDigester } from './page-scanner.ts';
 
@@ -16,7 +16,7 @@ function scanned(
       throw new Error('so few rows need no spill file');
     },
   });
-  const scanner = new PageScanner(new RowDigester(rowHasher(ID_KEY)), log);
+  const scanner = new PageScanner(new RowDigester(createRowHasher(ID_KEY)), log);
   for (let at = 0, turn = 0; at < file.length; turn++) {
     const slab = Buffer.from(file.subarray(at, at + slices[turn % slices.length]!));
     scanner.push(slab, at);
@@ -50,7 +50,7 @@ const mixed = writes(400, (i) => (i % 9 === 0 ? 30_000 : i % 60 === 1 ? 300_000 
 
 describe.each([4, 16, 64])('streamed leaves with a page size of %d KiB', (pageKib) => {
   const pageSize = pageKib * KIB;
-  const file = etcdFile(mixed, pageSize);
+  const file = buildEtcdFile(mixed, pageSize);
   const leaves = leavesOf(file);
 
   it.each([
@@ -61,7 +61,7 @@ describe.each([4, 16, 64])('streamed leaves with a page size of %d KiB', (pageKi
     expect(leaves.some(({ overflow }) => overflow * pageSize > 200_000)).toBe(true);
     const { scanner, log } = scanned(file, slices);
     for (const { id, overflow, firstMain, rows } of leaves) {
-      const known = scanner.leaf(id);
+      const known = scanner.findRecordedLeaf(id);
       expect([id, known?.overflow, known?.rows]).toEqual([id, overflow, rows]);
       const { f64 } = log.read(known!.firstRow, 1);
       expect(f64[MAIN]).toBe(firstMain);
@@ -73,7 +73,7 @@ describe.each([4, 16, 64])('streamed leaves with a page size of %d KiB', (pageKi
 
 describe('streamed pages', () => {
   const pageSize = 4 * KIB;
-  const file = etcdFile(mixed, pageSize);
+  const file = buildEtcdFile(mixed, pageSize);
   const leaves = leavesOf(file);
 
   it('are not recorded unless they are leaves with etcd rows', () => {
@@ -82,21 +82,21 @@ describe('streamed pages', () => {
       leaves.flatMap(({ id, overflow }) => Array.from({ length: overflow + 1 }, (_, i) => id + i)),
     );
     for (let page = 0; page < file.length / pageSize; page++)
-      if (!known.has(page)) expect(scanner.leaf(page)).toBeUndefined();
-    expect(scanner.leaf(10_000_000)).toBeUndefined();
+      if (!known.has(page)) expect(scanner.findRecordedLeaf(page)).toBeUndefined();
+    expect(scanner.findRecordedLeaf(10_000_000)).toBeUndefined();
   });
 
   it('are not recorded when they are truncated or their header has another page id', () => {
     const long = leaves.find(({ overflow }) => overflow > 2)!;
     const cut = file.subarray(0, (long.id + long.overflow) * pageSize);
-    expect(scanned(cut).scanner.leaf(long.id)).toBeUndefined();
-    expect(scanned(cut.subarray(0, -100)).scanner.leaf(long.id)).toBeUndefined();
+    expect(scanned(cut).scanner.findRecordedLeaf(long.id)).toBeUndefined();
+    expect(scanned(cut.subarray(0, -100)).scanner.findRecordedLeaf(long.id)).toBeUndefined();
     const [first] = leaves;
     const moved = Buffer.from(file);
     const { rows: count, overflow } = first!;
     writePageHeader(moved, first!.id, pageSize, { id: 7777, flags: 2, count, overflow });
-    expect(scanned(moved).scanner.leaf(first!.id)).toBeUndefined();
-    expect(scanned(moved).scanner.leaf(7777)).toBeUndefined();
+    expect(scanned(moved).scanner.findRecordedLeaf(first!.id)).toBeUndefined();
+    expect(scanned(moved).scanner.findRecordedLeaf(7777)).toBeUndefined();
   });
 
   it('are recorded even if an earlier stale leaf claims them as overflow pages', () => {
@@ -107,8 +107,8 @@ describe('streamed pages', () => {
         const altered = Buffer.from(file);
         writePageHeader(altered, stale!.id, pageSize, { flags: 2, count: stale!.rows, overflow });
         const { scanner } = scanned(altered, slices);
-        expect(scanner.leaf(stale!.id)).toBeUndefined();
-        for (const { id, rows } of behind) expect(scanner.leaf(id)?.rows).toBe(rows);
+        expect(scanner.findRecordedLeaf(stale!.id)).toBeUndefined();
+        for (const { id, rows } of behind) expect(scanner.findRecordedLeaf(id)?.rows).toBe(rows);
       }
     }
   });
@@ -119,13 +119,13 @@ describe('streamed pages', () => {
     const altered = Buffer.from(file);
     writePageHeader(altered, long.id + 2, pageSize, { flags: 2, count: 0, overflow: 0 });
     const { scanner, log } = scanned(altered);
-    expect(scanner.leaf(long.id)).toBeUndefined();
-    expect(scanner.leaf(long.id + 2)).toBeUndefined();
+    expect(scanner.findRecordedLeaf(long.id)).toBeUndefined();
+    expect(scanner.findRecordedLeaf(long.id + 2)).toBeUndefined();
     expect(log.count).toBe(mixed.length - long.rows);
   });
 
   it('are recorded when a value imitates page headers with other ids', () => {
-    const plain = etcdFile([{ main: 2, key: 'k', value: Buffer.alloc(10 * pageSize, 'v') }]);
+    const plain = buildEtcdFile([{ main: 2, key: 'k', value: Buffer.alloc(10 * pageSize, 'v') }]);
     const first = plain.indexOf('vvvv');
     const value = Buffer.alloc(10 * pageSize, 'v');
     for (let at = Math.ceil(first / pageSize) * pageSize - first; at < value.length - 16; at += pageSize) {
@@ -133,13 +133,13 @@ describe('streamed pages', () => {
       value.writeUInt16LE(2, at + 8);
       value.writeUInt32LE(0, at + 12);
     }
-    const lookalike = etcdFile([{ main: 2, key: 'k', value }]);
+    const lookalike = buildEtcdFile([{ main: 2, key: 'k', value }]);
     const [leaf] = leavesOf(lookalike);
-    expect(scanned(lookalike).scanner.leaf(leaf!.id)).toMatchObject({ rows: 1, overflow: leaf!.overflow });
+    expect(scanned(lookalike).scanner.findRecordedLeaf(leaf!.id)).toMatchObject({ rows: 1, overflow: leaf!.overflow });
   });
 
   it('of a leaf too long to buffer are left to the tree walk, and later leaves are recorded', () => {
-    const huge = etcdFile([
+    const huge = buildEtcdFile([
       { main: 2, key: 'a', value: Buffer.alloc(10, 'a') },
       { main: 3, key: 'b', value: Buffer.alloc(33 * 1024 * KIB, 'b') },
       ...Array.from({ length: 50 }, (_, i): Write => ({
@@ -150,14 +150,14 @@ describe('streamed pages', () => {
     ]);
     const { scanner } = scanned(huge);
     for (const { id, overflow, rows } of leavesOf(huge)) {
-      if (overflow > 1000) expect(scanner.leaf(id)).toBeUndefined();
-      else expect(scanner.leaf(id)?.rows).toBe(rows);
+      if (overflow > 1000) expect(scanner.findRecordedLeaf(id)).toBeUndefined();
+      else expect(scanner.findRecordedLeaf(id)?.rows).toBe(rows);
     }
   });
 
   it('are recorded at any page id', () => {
     // Use an id beyond the initial capacity of 65,536 pages.
-    const many = etcdFile(
+    const many = buildEtcdFile(
       writes(300, () => 1000),
       1024,
     );
@@ -166,16 +166,16 @@ describe('streamed pages', () => {
     const leaf = Buffer.from(many.subarray(last.id * 1024, (last.id + 1 + last.overflow) * 1024));
     writePageHeader(leaf, 0, 1024, { id: far, flags: 2, count: last.rows, overflow: last.overflow });
     const log = new RowLog({ openSpill: () => NaN });
-    const scanner = new PageScanner(new RowDigester(rowHasher(ID_KEY)), log);
+    const scanner = new PageScanner(new RowDigester(createRowHasher(ID_KEY)), log);
     scanner.push(many, 0);
     scanner.push(leaf, far * 1024);
-    expect(scanner.leaf(far)).toMatchObject({ rows: last.rows, overflow: last.overflow });
-    expect(scanner.leaf(last.id)?.rows).toBe(last.rows);
-    expect(scanner.leaf(far - 1)).toBeUndefined();
+    expect(scanner.findRecordedLeaf(far)).toMatchObject({ rows: last.rows, overflow: last.overflow });
+    expect(scanner.findRecordedLeaf(last.id)?.rows).toBe(last.rows);
+    expect(scanner.findRecordedLeaf(far - 1)).toBeUndefined();
   });
 
   it('are not recorded if the file is not a bbolt database', () => {
     const { scanner, log } = scanned(Buffer.alloc(3 * 1024 * KIB, 2));
-    expect([scanner.leaf(0), scanner.leaf(5), log.count]).toEqual([undefined, undefined, 0]);
+    expect([scanner.findRecordedLeaf(0), scanner.findRecordedLeaf(5), log.count]).toEqual([undefined, undefined, 0]);
   });
 });

@@ -14,8 +14,8 @@ import {
   LENGTH,
   LOCATION,
   MAIN,
-  readMain,
-  readSub,
+  readMainRevision,
+  readSubRevision,
   REVISION_KEY_SIZE,
   ROW_F64,
   ROW_U32,
@@ -74,7 +74,7 @@ export class PageScanner {
    * first must include both meta pages.
    */
   push(bytes: Uint8Array, position: number): void {
-    if (position === 0) this.#begin(bytes);
+    if (position === 0) this.#detectPageSize(bytes);
     if (this.#hasInvalidMeta) return;
     const size = this.#pageSize;
     // Where the open leaf starts in `bytes`. It is 0 if the leaf began in an earlier call.
@@ -84,7 +84,7 @@ export class PageScanner {
       const header = readPageHeader(bytes, at);
       const known = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
       if (this.#open !== undefined && !known) {
-        if (--this.#open.pagesLeft === 0) this.#close(bytes, openAt, at + size);
+        if (--this.#open.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, at + size);
         continue;
       }
       // A valid page header inside the open leaf's overflow means that the leaf was freed and its pages
@@ -94,7 +94,7 @@ export class PageScanner {
       const mayBeLong = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
       if (!known || header.flags !== LEAF_PAGE || header.count === 0 || !mayBeLong) {
         this.sums.add(page, position + at);
-      } else if (header.overflow === 0) this.#digest(page, id, 0, position + at);
+      } else if (header.overflow === 0) this.#digestPage(page, id, 0, position + at);
       else {
         this.#open = {
           id,
@@ -110,13 +110,13 @@ export class PageScanner {
   }
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
-  leaf(id: number): ScannedLeaf | undefined {
+  findRecordedLeaf(id: number): ScannedLeaf | undefined {
     const firstRow = this.#firstRow[id];
     if (firstRow === undefined || firstRow === 0) return undefined;
     return { firstRow: firstRow - 1, rows: this.#rows[id]!, overflow: this.#overflow[id]! };
   }
 
-  #begin(bytes: Uint8Array): void {
+  #detectPageSize(bytes: Uint8Array): void {
     try {
       this.#pageSize = readMeta(bytes.subarray(0, META_AREA_BYTES)).pageSize;
     } catch {
@@ -125,15 +125,15 @@ export class PageScanner {
     }
   }
 
-  #close(bytes: Uint8Array, from: number, to: number): void {
+  #finishOpenPage(bytes: Uint8Array, from: number, to: number): void {
     const { id, overflow, start, held } = this.#open!;
     this.#open = undefined;
     const page =
       held.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...held, bytes.subarray(0, to)]);
-    this.#digest(page, id, overflow, start);
+    this.#digestPage(page, id, overflow, start);
   }
 
-  #digest(page: Uint8Array, id: number, overflow: number, position: number): void {
+  #digestPage(page: Uint8Array, id: number, overflow: number, position: number): void {
     const leaf = tryParseLeaf(page, id);
     if (leaf === undefined || !this.#digester.canDigest(leaf)) {
       this.sums.add(page, position);
@@ -141,10 +141,10 @@ export class PageScanner {
     }
     const firstRow = this.#log.count;
     this.#digester.digest(leaf, position, this.#log);
-    this.#remember(id, firstRow, leaf.count, overflow);
+    this.#recordLeaf(id, firstRow, leaf.count, overflow);
   }
 
-  #remember(id: number, firstRow: number, rows: number, overflow: number): void {
+  #recordLeaf(id: number, firstRow: number, rows: number, overflow: number): void {
     if (id >= this.#firstRow.length) {
       const grow = (old: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
         const grown = new Uint32Array(Math.max(id + 1, old.length * 2));
@@ -225,9 +225,9 @@ export class RowDigester {
       const { f64, u32 } = batch;
       const f = index * ROW_F64;
       const u = index * ROW_U32;
-      f64[f + MAIN] = readMain(bytes, start);
+      f64[f + MAIN] = readMainRevision(bytes, start);
       f64[f + LOCATION] = position + start;
-      u32[u + SUB] = readSub(bytes, start);
+      u32[u + SUB] = readSubRevision(bytes, start);
       u32[u + LENGTH] = end - start;
       u32[u + CRC] = crc32c(bytes.subarray(start, end));
       u32[u + KEY_LOW] = hash.low;
@@ -271,7 +271,7 @@ class StreamSums {
   }
 
   /** Wraps a source so that a read throws `backup.spool-failed` if a recorded page has changed. */
-  checked(source: ByteSource): ByteSource {
+  withChecksumVerification(source: ByteSource): ByteSource {
     return {
       size: source.size,
       read: (position, length) => {

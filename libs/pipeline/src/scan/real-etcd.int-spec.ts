@@ -10,7 +10,7 @@ import {
   type EtcdClient,
 } from '@etcd-kloset/testing';
 import { walkBuckets } from '../testing/etcd-file.ts';
-import { listScannedRows, scan, Scratch } from '../testing/scanned-file.ts';
+import { listScannedRows, scanInSlices, Scratch } from '../testing/scanned-file.ts';
 import { type DecodedFile } from './scan-result.ts';
 
 /** A pseudo-random generator with a fixed seed. */
@@ -73,7 +73,7 @@ for (const version of testedEtcdVersions('3.5')) {
       const name = path.join(scratch.folder, `snapshot-${next(2 ** 31)}.db`);
       await cluster.etcdctl(['snapshot', 'save', name]);
       const stream = readFileSync(name);
-      const { analysis, trailer, sha256 } = scan(scratch, stream, [1024 * 1024], { trailer: true });
+      const { analysis, trailer, sha256 } = scanInSlices(scratch, stream, [1024 * 1024], { trailer: true });
       expect(trailer).toBe(sha256);
       if (!analysis.decoded) throw new Error(analysis.reason);
       const { stdout } = await run(etcdutl!, ['snapshot', 'status', name, '-w', 'json']);

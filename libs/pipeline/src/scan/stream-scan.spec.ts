@@ -1,16 +1,16 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
-import { decoded, expectMatchesPlainWalk, numbers, generateWrites } from '../testing/scan-assertions.ts';
+import { requireDecoded, expectMatchesPlainWalk, createFixedRandom, generateWrites } from '../testing/scan-assertions.ts';
 import {
-  bboltFile,
-  etcdFile,
+  buildBboltFile,
+  buildEtcdFile,
   OTHER_BUCKETS,
   encodeRow,
   writePageHeader,
   type Row,
   type Write,
 } from '../testing/etcd-file.ts';
-import { listScannedRows, scan, Scratch } from '../testing/scanned-file.ts';
+import { listScannedRows, scanInSlices, Scratch } from '../testing/scanned-file.ts';
 import { type Analysis } from './scan-result.ts';
 
 const KIB = 1024;
@@ -29,23 +29,23 @@ describe.each([4, 16, 64])('a database with pages of %d KiB', (pageKib) => {
     ...generateWrites(500, 9 * KIB),
     { main: 100_000, key: 'long', value: Buffer.alloc(700 * KIB, 'l') },
   ];
-  const file = etcdFile([...writes, { main: 100_001, key: 'long', value: undefined }], pageSize);
+  const file = buildEtcdFile([...writes, { main: 100_001, key: 'long', value: undefined }], pageSize);
 
   it('yields the same rows as a plain walk, with their metadata', () => {
     const revisions: number[] = [];
-    const { analysis, sha256, size, trailer } = scan(scratch, file, undefined, {
+    const { analysis, sha256, size, trailer } = scanInSlices(scratch, file, undefined, {
       onRevision: (r) => revisions.push(r),
     });
     expectMatchesPlainWalk(analysis, file);
     expect([sha256, size, trailer]).toEqual([hash('sha256', file), file.length, undefined]);
-    expect(decoded(analysis)).toMatchObject({
+    expect(requireDecoded(analysis)).toMatchObject({
       pageSize,
       revision: 100_001,
       compactRevision: 5,
       storageVersion: '3.6.0',
     });
     expect(revisions).toEqual([100_001]);
-    const rows = listScannedRows(decoded(analysis), file);
+    const rows = listScannedRows(requireDecoded(analysis), file);
     writes.forEach(({ main, sub = 0, value }, i) => {
       expect([rows[i]!.main, rows[i]!.sub, rows[i]!.tombstone]).toEqual([main, sub, value === undefined]);
     });
@@ -58,13 +58,13 @@ describe.each([4, 16, 64])('a database with pages of %d KiB', (pageKib) => {
   });
 
   it('yields the same result however the stream is sliced', () => {
-    const whole = listScannedRows(decoded(scan(scratch, file).analysis), file);
+    const whole = listScannedRows(requireDecoded(scanInSlices(scratch, file).analysis), file);
     const slices = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 5 });
     fc.assert(
       fc.property(slices, (sizes) => {
         // The first slice holds both meta pages.
-        const { analysis, sha256 } = scan(scratch, file, [first, ...sizes.map((n) => n * 64 * KIB)]);
-        const rows = listScannedRows(decoded(analysis), file);
+        const { analysis, sha256 } = scanInSlices(scratch, file, [first, ...sizes.map((n) => n * 64 * KIB)]);
+        const rows = listScannedRows(requireDecoded(analysis), file);
         expect(rows.length).toBe(whole.length);
         expect(rows.findIndex(({ bytes }, i) => !bytes.equals(whole[i]!.bytes))).toBe(-1);
         expect(sha256).toBe(hash('sha256', file));
@@ -77,7 +77,7 @@ describe.each([4, 16, 64])('a database with pages of %d KiB', (pageKib) => {
     const sha256 = hash('sha256', file);
     const stream = Buffer.concat([file, Buffer.from(sha256, 'hex')]);
     for (const slices of [[1024 * KIB], [first, 64 * KIB]]) {
-      const result = scan(scratch, stream, slices, { trailer: true });
+      const result = scanInSlices(scratch, stream, slices, { trailer: true });
       expect(result).toMatchObject({ sha256, trailer: sha256, size: file.length });
       expectMatchesPlainWalk(result.analysis, file);
     }
@@ -97,7 +97,7 @@ describe('the trailer of a stream', () => {
     [100_000, true],
   ])('is detected in a stream of %d bytes: %p', (length, there) => {
     const bytes = Buffer.from(Array.from({ length }, (_, i) => i % 251));
-    const result = scan(scratch, bytes, [64 * KIB], { trailer: true });
+    const result = scanInSlices(scratch, bytes, [64 * KIB], { trailer: true });
     const body = there ? bytes.subarray(0, -32) : bytes;
     expect(result).toMatchObject({
       trailer: there ? bytes.subarray(-32).toString('hex') : undefined,
@@ -105,14 +105,14 @@ describe('the trailer of a stream', () => {
       sha256: hash('sha256', body),
       analysis: { decoded: false, reason: expect.stringMatching(/./) as string },
     });
-    const without = scan(scratch, bytes, [64 * KIB], { trailer: false });
+    const without = scanInSlices(scratch, bytes, [64 * KIB], { trailer: false });
     expect(without).toMatchObject({ trailer: undefined, size: length, sha256: hash('sha256', bytes) });
   });
 
   it('is found wherever a slice boundary falls within it', () => {
     const bytes = Buffer.from(Array.from({ length: 200 }, (_, i) => i));
     for (const slices of [[1], [7], [31], [32], [33], [168, 5, 27], [170, 30], [199, 1]]) {
-      expect(scan(scratch, bytes, slices, { trailer: true })).toMatchObject({
+      expect(scanInSlices(scratch, bytes, slices, { trailer: true })).toMatchObject({
         trailer: bytes.subarray(-32).toString('hex'),
         sha256: hash('sha256', bytes.subarray(0, -32)),
         size: 168,
@@ -132,7 +132,7 @@ describe('pages that are not part of the tree', () => {
       Buffer.from(`alarm-${1000 + i}`),
       Buffer.alloc(900, 'a'),
     ]);
-    const file = bboltFile({ ...OTHER_BUCKETS, alarm: filler, key: writes.map(encodeRow) }, pageSize);
+    const file = buildBboltFile({ ...OTHER_BUCKETS, alarm: filler, key: writes.map(encodeRow) }, pageSize);
     // The root leaf has one entry per bucket, and `alarm` is the first.
     const pos = file.readUInt32LE(2 * pageSize + 16 + 4);
     const entry = 2 * pageSize + 16 + pos + 'alarm'.length;
@@ -146,7 +146,7 @@ describe('pages that are not part of the tree', () => {
   it('exist in the fixture of these tests', () => {
     const { file, from, to } = withFreePages(live);
     expect(to - from).toBeGreaterThan(50);
-    expectMatchesPlainWalk(scan(scratch, file).analysis, file);
+    expectMatchesPlainWalk(scanInSlices(scratch, file).analysis, file);
   });
 
   /** Builds a valid leaf of etcd rows for the page `id`. */
@@ -170,7 +170,7 @@ describe('pages that are not part of the tree', () => {
   }
 
   it('are ignored whatever they contain: old leaves, long leaves, partly reused leaves or noise', () => {
-    const next = numbers();
+    const next = createFixedRandom();
     const stale = fc.record({
       at: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
       what: fc.constantFrom('leaf', 'long', 'beyond', 'noise', 'branch', 'stranger'),
@@ -194,7 +194,7 @@ describe('pages that are not part of the tree', () => {
           else if (what === 'stranger') staleLeaf(page + 1, old(10)).copy(room);
           else for (let i = 0; i < pageSize; i++) room[i] = Math.floor(next() * 256);
         }
-        const { analysis } = scan(scratch, file, small ? [2 * 64 * KIB, 64 * KIB] : undefined);
+        const { analysis } = scanInSlices(scratch, file, small ? [2 * 64 * KIB, 64 * KIB] : undefined);
         expectMatchesPlainWalk(analysis, file);
       }),
       { numRuns: 12 },
@@ -205,14 +205,14 @@ describe('pages that are not part of the tree', () => {
     const { file, to } = withFreePages(live);
     // The claimed overflow ends inside the bucket `key`, whose leaves have their own headers.
     writePageHeader(file, to - 1, pageSize, { flags: LEAF, count: 1, overflow: 40 });
-    expectMatchesPlainWalk(scan(scratch, file).analysis, file);
+    expectMatchesPlainWalk(scanInSlices(scratch, file).analysis, file);
   });
 });
 
 describe('a long leaf whose value looks like pages', () => {
   it('is read correctly', () => {
     const pageSize = 4 * KIB;
-    const plain = etcdFile([{ main: 2, key: 'k', value: Buffer.alloc(10 * pageSize, 'v') }], pageSize);
+    const plain = buildEtcdFile([{ main: 2, key: 'k', value: Buffer.alloc(10 * pageSize, 'v') }], pageSize);
     const first = plain.indexOf('vvvv');
     const firstPage = Math.ceil(first / pageSize);
     // A value may contain anything, including leaf and branch headers with the correct page ids.
@@ -224,16 +224,16 @@ describe('a long leaf whose value looks like pages', () => {
       value.writeUInt16LE(page % 3, at + 10);
       value.writeUInt32LE(page % 4, at + 12);
     }
-    const file = etcdFile([{ main: 2, key: 'k', value }], pageSize);
+    const file = buildEtcdFile([{ main: 2, key: 'k', value }], pageSize);
     expect(file.length).toBe(plain.length);
-    expectMatchesPlainWalk(scan(scratch, file).analysis, file);
+    expectMatchesPlainWalk(scanInSlices(scratch, file).analysis, file);
   });
 });
 
 describe('rows that are not in etcd’s canonical encoding', () => {
   const analysisOf = (rows: readonly Row[], others = OTHER_BUCKETS): { analysis: Analysis; file: Buffer } => {
-    const file = bboltFile({ ...others, key: rows });
-    return { file, analysis: scan(scratch, file).analysis };
+    const file = buildBboltFile({ ...others, key: rows });
+    return { file, analysis: scanInSlices(scratch, file).analysis };
   };
   const sound = encodeRow({ main: 7, key: 'a', value: 'b' });
 
@@ -245,7 +245,7 @@ describe('rows that are not in etcd’s canonical encoding', () => {
     const empty: Row = [encodeRow({ main: 9, key: 'a', value: 'b' })[0], Buffer.alloc(0)];
     const { analysis, file } = analysisOf([sound, odd, empty]);
     expectMatchesPlainWalk(analysis, file);
-    const [first, second, third] = listScannedRows(decoded(analysis), file);
+    const [first, second, third] = listScannedRows(requireDecoded(analysis), file);
     expect(second!.keyHash).toBe(first!.keyHash);
     expect(third!.keyHash).not.toBe(first!.keyHash);
   });
@@ -273,12 +273,12 @@ describe('rows that are not in etcd’s canonical encoding', () => {
   it('are not reported for an empty bucket', () => {
     const { analysis, file } = analysisOf([]);
     expectMatchesPlainWalk(analysis, file);
-    expect(decoded(analysis)).toMatchObject({ revision: 5, compactRevision: 5, kubernetes: undefined });
+    expect(requireDecoded(analysis)).toMatchObject({ revision: 5, compactRevision: 5, kubernetes: undefined });
   });
 
   it('are not searched for in a file without the bucket `key`, which is undecodable', () => {
-    const file = bboltFile(OTHER_BUCKETS);
-    expect(scan(scratch, file).analysis).toMatchObject({
+    const file = buildBboltFile(OTHER_BUCKETS);
+    expect(scanInSlices(scratch, file).analysis).toMatchObject({
       decoded: false,
       reason: expect.stringContaining('"key"') as string,
     });
@@ -288,9 +288,9 @@ describe('rows that are not in etcd’s canonical encoding', () => {
 describe('the meta bucket', () => {
   const withMeta = (...meta: Row[]): Analysis => {
     const sorted = meta.toSorted(([a], [b]) => Buffer.compare(a, b));
-    return scan(
+    return scanInSlices(
       scratch,
-      bboltFile({ ...OTHER_BUCKETS, meta: sorted, key: [encodeRow({ main: 7, key: 'a', value: '' })] }),
+      buildBboltFile({ ...OTHER_BUCKETS, meta: sorted, key: [encodeRow({ main: 7, key: 'a', value: '' })] }),
     ).analysis;
   };
   const revision = (main: number) => encodeRow({ main, key: '', value: '' })[0];
@@ -321,19 +321,19 @@ describe('the meta bucket', () => {
 
 describe('buckets other than `key`', () => {
   it('are preserved even if they are unknown or inline', () => {
-    const file = etcdFile(generateWrites(20, 100), 4096, {
+    const file = buildEtcdFile(generateWrites(20, 100), 4096, {
       ...OTHER_BUCKETS,
       zzz: [[Buffer.from('k'), Buffer.alloc(20_000, 'z')]],
       'k\xff': [],
     });
-    expectMatchesPlainWalk(scan(scratch, file).analysis, file);
+    expectMatchesPlainWalk(scanInSlices(scratch, file).analysis, file);
   });
 
   it('make the file undecodable if together they are too large', () => {
     const half = Array.from({ length: 33 }, (_, i): Row => [Buffer.of(i), Buffer.alloc(1024 * KIB)]);
-    const file = bboltFile({ ...OTHER_BUCKETS, other: half, yet: half, key: [] });
+    const file = buildBboltFile({ ...OTHER_BUCKETS, other: half, yet: half, key: [] });
     const reason = expect.stringContaining('64 MiB') as string;
-    expect(scan(scratch, file).analysis).toMatchObject({ decoded: false, reason });
-    expect(scan(scratch, bboltFile({ other: half, key: [] })).analysis.decoded).toBe(true);
+    expect(scanInSlices(scratch, file).analysis).toMatchObject({ decoded: false, reason });
+    expect(scanInSlices(scratch, buildBboltFile({ other: half, key: [] })).analysis.decoded).toBe(true);
   });
 });

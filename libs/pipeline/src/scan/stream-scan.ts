@@ -4,9 +4,9 @@ import {
   BoltFile,
   type ByteSource,
   fileSource,
-  requireBounds,
+  requireKeysWithinBounds,
 } from '@etcd-kloset/bbolt';
-import { rowHasher } from '@etcd-kloset/kloset';
+import { createRowHasher } from '@etcd-kloset/kloset';
 import {
   FLAG_BITS,
   FLAG_TOMBSTONE,
@@ -16,11 +16,11 @@ import {
   MAIN,
   MvccError,
   openPrivateFile,
-  readMain,
+  readMainRevision,
   ROW_BYTES,
   ROW_F64,
   ROW_U32,
-  rowBatch,
+  createRowBatch,
   type RowBatch,
   RowLog,
   RowRuns,
@@ -38,7 +38,7 @@ import {
   type StreamSums,
   TRAILER_BYTES,
 } from './scan-result.ts';
-import { kubernetesFindings } from './kubernetes-findings.ts';
+import { summarizeKubernetesData } from './kubernetes-findings.ts';
 
 /** Finds the rows of a snapshot stream as its bytes arrive. It runs in the scan thread. */
 export class StreamScan {
@@ -51,7 +51,7 @@ export class StreamScan {
   constructor(idKey: Uint8Array, spool: number, spillFolder: string) {
     this.#spool = spool;
     this.#log = new RowLog({ openSpill: () => openPrivateFile(spillFolder) });
-    this.#digester = new RowDigester(rowHasher(idKey));
+    this.#digester = new RowDigester(createRowHasher(idKey));
     this.#scanner = new PageScanner(this.#digester, this.#log);
   }
 
@@ -67,7 +67,7 @@ export class StreamScan {
    */
   finish(hasTrailer: boolean, onRevision: (revision: number) => void): Omit<ScanResult, keyof StreamSums> {
     const size = this.#size - (hasTrailer && this.#size >= TRAILER_BYTES ? TRAILER_BYTES : 0);
-    const source = this.#scanner.sums.checked(fileSource(this.#spool, size));
+    const source = this.#scanner.sums.withChecksumVerification(fileSource(this.#spool, size));
     return { size, analysis: walkFile(source, this.#scanner, this.#digester, this.#log, onRevision) };
   }
 
@@ -111,7 +111,7 @@ function walkFile(
     const file = BoltFile.open(source);
     pageSize = file.meta.pageSize;
     onRevision(readFileRevision(file));
-    return decode(file, source, scanner, digester, log);
+    return decodeBuckets(file, source, scanner, digester, log);
   } catch (error) {
     if (error instanceof NotDecodable) {
       const foreign = error instanceof NotAnEtcdDatabase;
@@ -141,7 +141,7 @@ function readFileRevision(file: BoltFile): number {
     const name = Buffer.from(bucket.name).toString('latin1');
     if (name === KEY_BUCKET) {
       const key = bucket.lastKey();
-      if (key !== undefined && isRevisionKey(key, 0, key.length)) last = readMain(key, 0);
+      if (key !== undefined && isRevisionKey(key, 0, key.length)) last = readMainRevision(key, 0);
     } else if (name === META_BUCKET) {
       compacted = readCompactRevision(readSmallBucket(bucket, MAX_OTHER_BYTES));
     }
@@ -149,7 +149,7 @@ function readFileRevision(file: BoltFile): number {
   return Math.max(last, compacted);
 }
 
-function decode(
+function decodeBuckets(
   file: BoltFile,
   source: ByteSource,
   scanner: PageScanner,
@@ -164,15 +164,15 @@ function decode(
   let budget = MAX_OTHER_BYTES;
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
-    hash.bucket(bucket.name);
+    hash.addBucket(bucket.name);
     if (name === KEY_BUCKET) {
-      collectRuns(bucket, scanner, digester, log, runs);
+      collectLeafRowRuns(bucket, scanner, digester, log, runs);
       tally = tallyRows(runs, digester);
-      hash.rows(runs);
+      hash.addRows(runs);
       buckets.push({ name, sequence: bucket.sequence, rows: runs.count, bytes: tally.bytes });
     } else {
       const other = readSmallBucket(bucket, budget);
-      for (const { key, value } of other.rows) hash.row(key, value);
+      for (const { key, value } of other.rows) hash.addRow(key, value);
       const bytes = other.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
       budget -= bytes;
       others.push(other);
@@ -191,9 +191,9 @@ function decode(
     statusHash: hash.value(),
     buckets,
     others,
-    log: log.share(),
-    runs: runs.share(),
-    kubernetes: kubernetesFindings(tally.classes, runs, digester, source),
+    log: log.toShared(),
+    runs: runs.toShared(),
+    kubernetes: summarizeKubernetesData(tally.classes, runs, digester, source),
     storageVersion: readMetaText(meta, 'storageVersion'),
   };
 }
@@ -202,7 +202,7 @@ function decode(
  * Adds each leaf, in key order, as a run of rows in the log. The few leaves that the scanner missed are
  * recorded now.
  */
-function collectRuns(
+function collectLeafRowRuns(
   bucket: BoltBucket,
   scanner: PageScanner,
   digester: RowDigester,
@@ -210,16 +210,16 @@ function collectRuns(
   runs: RowRuns,
 ): void {
   const ends = new Uint8Array(2 * ROW_BYTES);
-  const batch = rowBatch(ends.buffer, 0, 2);
+  const batch = createRowBatch(ends.buffer, 0, 2);
   const keys = new Uint8Array(2 * TOMBSTONE_KEY_SIZE);
-  for (const leaf of bucket.leaves((id) => scanner.leaf(id)?.overflow)) {
+  for (const leaf of bucket.leaves((id) => scanner.findRecordedLeaf(id)?.overflow)) {
     if (leaf.page === undefined) {
-      const known = scanner.leaf(leaf.id)!;
+      const known = scanner.findRecordedLeaf(leaf.id)!;
       if (leaf.lowerBound !== undefined || leaf.upperBound !== undefined) {
         log.readInto(known.firstRow, 1, ends, 0);
         log.readInto(known.firstRow + known.rows - 1, 1, ends, ROW_BYTES);
         const first = encodeRevisionKey(batch, 0, keys);
-        requireBounds(leaf.id, first, encodeRevisionKey(batch, 1, keys), leaf.lowerBound, leaf.upperBound);
+        requireKeysWithinBounds(leaf.id, first, encodeRevisionKey(batch, 1, keys), leaf.lowerBound, leaf.upperBound);
       }
       runs.add(known.firstRow, known.rows);
       continue;
@@ -298,7 +298,7 @@ export function readCompactRevision(meta: Pick<OtherBucket, 'rows'> | undefined)
 /** etcd keeps compaction revisions as 17-byte revision keys (server/storage/schema/bucket.go). */
 function readMetaRevision(meta: Pick<OtherBucket, 'rows'> | undefined, name: string): number {
   const value = findBucketValue(meta, name);
-  return value?.length === 17 ? readMain(value, 0) : 0;
+  return value?.length === 17 ? readMainRevision(value, 0) : 0;
 }
 
 function readMetaText(meta: OtherBucket | undefined, name: string): string | undefined {

@@ -42,22 +42,22 @@ export function compressLzw(bytes: Uint8Array): Buffer {
   let width = 9;
   let next = 257;
   const strings = new Map<number, number>();
-  const write = (code: number): void => {
+  const writeCode = (code: number): void => {
     bits |= code << held;
     held += width;
     for (; held >= 8; held -= 8, bits >>>= 8) out.push(bits & 0xff);
   };
-  const grow = (): boolean => {
+  const addDictionaryEntry = (): boolean => {
     next++;
     if (next === 1 << width) width++;
     if (next < 4095) return true;
-    write(256);
+    writeCode(256);
     width = 9;
     next = 257;
     strings.clear();
     return false;
   };
-  write(256);
+  writeCode(256);
   let [code = 0] = bytes;
   for (const byte of bytes.subarray(1)) {
     const key = (code << 8) | byte;
@@ -66,13 +66,13 @@ export function compressLzw(bytes: Uint8Array): Buffer {
       code = known;
       continue;
     }
-    write(code);
+    writeCode(code);
     code = byte;
-    if (grow()) strings.set(key, next);
+    if (addDictionaryEntry()) strings.set(key, next);
   }
-  write(code);
-  grow();
-  write(257);
+  writeCode(code);
+  addDictionaryEntry();
+  writeCode(257);
   if (held > 0) out.push(bits & 0xff);
   return Buffer.from(out);
 }

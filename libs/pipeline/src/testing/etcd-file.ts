@@ -45,32 +45,32 @@ export function encodeRow({ main, sub = 0, key, value, lease = 0n }: Write): Row
 }
 
 /** Builds a compact bbolt file. Each bucket's sequence number is its position. */
-export function bboltFile(buckets: Buckets, pageSize = 4096): Buffer {
+export function buildBboltFile(buckets: Buckets, pageSize = 4096): Buffer {
   const sorted = Object.entries(buckets)
     .map(([name, rows]) => [Buffer.from(name), rows] as const)
     .sort(([a], [b]) => a.compare(b));
   const planner = new BoltPlanner({ pageSize });
   sorted.forEach(([name, rows], i) => {
     planner.startBucket(name, BigInt(i));
-    for (const [key, value] of rows) planner.row(key.length, value.length);
+    for (const [key, value] of rows) planner.addRow(key.length, value.length);
   });
   const parts: Buffer[] = [];
   const writer = new BoltWriter(planner.finish(), (bytes) => parts.push(Buffer.from(bytes)));
   for (const [name, rows] of sorted) {
     writer.startBucket(name);
-    for (const [key, value] of rows) writer.row(key, value);
+    for (const [key, value] of rows) writer.writeRow(key, value);
   }
   writer.finish();
   return Buffer.concat(parts);
 }
 
 /** Builds an etcd database file that contains the writes. */
-export function etcdFile(
+export function buildEtcdFile(
   writes: readonly Write[],
   pageSize?: number,
   others: Buckets = OTHER_BUCKETS,
 ): Buffer {
-  return bboltFile({ ...others, key: writes.map(encodeRow) }, pageSize);
+  return buildBboltFile({ ...others, key: writes.map(encodeRow) }, pageSize);
 }
 
 /** Reads all buckets and rows with a plain tree walk. @throws BoltError */

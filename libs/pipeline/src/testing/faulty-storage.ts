@@ -1,5 +1,5 @@
 import { type Storage } from '@etcd-kloset/storage';
-import { boundStorage } from './test-store.ts';
+import { bindStorageMethods } from './test-store.ts';
 
 /**
  * A simulated crash. A real crash ends the process, so code under test must not replace this with another
@@ -25,7 +25,7 @@ interface FaultyStorage {
  */
 export function faultyStorage(real: Storage, at: number, when: 'before' | 'after'): FaultyStorage {
   const requests: string[] = [];
-  const bound = boundStorage(real);
+  const bound = bindStorageMethods(real);
   async function request<T>(what: string, make: () => Promise<T>): Promise<T> {
     const number = requests.push(what);
     if (number > at || (number === at && when === 'before')) throw new Crash(what);

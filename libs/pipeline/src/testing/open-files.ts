@@ -2,7 +2,7 @@ import { readdirSync, readlinkSync } from 'node:fs';
 import path from 'node:path';
 
 /** Lists the files in a folder that this process has open, including deleted ones. */
-export function openFiles(folder: string): string[] {
+export function listOpenFiles(folder: string): string[] {
   const names = readdirSync('/proc/self/fd').flatMap((fd) => {
     try {
       const file = readlinkSync(path.join('/proc/self/fd', fd));

@@ -1,7 +1,7 @@
 import { type EtcdClient, type WriteOperation } from '@etcd-kloset/testing';
 
 /** A reproducible generator (mulberry32) of numbers in [0, 1). */
-export function seeded(seed: number): () => number {
+export function createSeededRandom(seed: number): () => number {
   let state = seed;
   return () => {
     state = (state + 0x6d2b79f5) | 0;
@@ -35,38 +35,38 @@ export class RandomWrites {
   async write(times: number): Promise<void> {
     for (let i = 0; i < times; i++) {
       const kind = this.#chance();
-      if (kind < this.#transactions) await this.#client.txn(this.#operations());
-      else if (kind < 0.85) await this.#client.put(this.#key(), this.#value(), await this.#lease());
-      else if (kind < 0.95) await this.#client.delete(this.#key());
+      if (kind < this.#transactions) await this.#client.txn(this.#randomOperations());
+      else if (kind < 0.85) await this.#client.put(this.#randomKey(), this.#randomValue(), await this.#maybePickLease());
+      else if (kind < 0.95) await this.#client.delete(this.#randomKey());
       else if (kind < 0.97)
-        await this.#client.delete(`/random/${this.#below(10)}`, `/random/${this.#below(10)}~`);
+        await this.#client.delete(`/random/${this.#randomIntBelow(10)}`, `/random/${this.#randomIntBelow(10)}~`);
       else if (this.#leases.length > 0)
-        await this.#client.revokeLease(this.#leases.splice(this.#below(this.#leases.length), 1)[0]!);
+        await this.#client.revokeLease(this.#leases.splice(this.#randomIntBelow(this.#leases.length), 1)[0]!);
     }
   }
 
-  async #lease(): Promise<bigint | undefined> {
+  async #maybePickLease(): Promise<bigint | undefined> {
     if (this.#chance() > 0.1) return undefined;
-    if (this.#leases.length < 5) this.#leases.push(await this.#client.grantLease(600 + this.#below(600)));
-    return this.#leases[this.#below(this.#leases.length)];
+    if (this.#leases.length < 5) this.#leases.push(await this.#client.grantLease(600 + this.#randomIntBelow(600)));
+    return this.#leases[this.#randomIntBelow(this.#leases.length)];
   }
 
-  #operations(): WriteOperation[] {
-    const keys = new Set(Array.from({ length: 2 + this.#below(6) }, () => this.#key()));
+  #randomOperations(): WriteOperation[] {
+    const keys = new Set(Array.from({ length: 2 + this.#randomIntBelow(6) }, () => this.#randomKey()));
     return Array.from(keys, (key) =>
-      this.#chance() < 0.2 ? { delete: key } : { key, value: this.#value() },
+      this.#chance() < 0.2 ? { delete: key } : { key, value: this.#randomValue() },
     );
   }
 
-  #key(): string {
-    return `/random/${this.#below(400)}`;
+  #randomKey(): string {
+    return `/random/${this.#randomIntBelow(400)}`;
   }
 
-  #value(): string {
-    return String(this.#chance()).repeat(this.#below(40));
+  #randomValue(): string {
+    return String(this.#chance()).repeat(this.#randomIntBelow(40));
   }
 
-  #below(most: number): number {
+  #randomIntBelow(most: number): number {
     return Math.floor(this.#chance() * most);
   }
 }

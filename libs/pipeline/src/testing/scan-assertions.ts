@@ -4,14 +4,14 @@ import { type Row, walkBuckets, type Write } from './etcd-file.ts';
 import { listScannedRows } from './scanned-file.ts';
 
 /** A pseudo-random generator with a fixed seed. */
-export function numbers(): () => number {
+export function createFixedRandom(): () => number {
   let state = 7;
   return () => (state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32;
 }
 
 /** Generates writes with values of up to `most` bytes. Some are deletions, and some share a transaction. */
 export function generateWrites(count: number, most: number): Write[] {
-  const next = numbers();
+  const next = createFixedRandom();
   let main = 1;
   let sub = 0;
   return Array.from({ length: count }, (_, i): Write => {
@@ -29,14 +29,14 @@ export function generateWrites(count: number, most: number): Write[] {
   });
 }
 
-export function decoded(analysis: Analysis): DecodedFile {
+export function requireDecoded(analysis: Analysis): DecodedFile {
   if (!analysis.decoded) throw new Error(analysis.reason);
   return analysis;
 }
 
 /** Asserts that a scan found the same as a plain tree walk of the same bytes. */
 export function expectMatchesPlainWalk(analysis: Analysis, file: Uint8Array): void {
-  const found = decoded(analysis);
+  const found = requireDecoded(analysis);
   const buckets = walkBuckets(file);
   const key = buckets.find(({ name }) => name === 'key')!;
   const rows = listScannedRows(found, file);

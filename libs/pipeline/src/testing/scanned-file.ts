@@ -18,7 +18,7 @@ import {
   RowRuns,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { rowHasher } from '@etcd-kloset/kloset';
+import { createRowHasher } from '@etcd-kloset/kloset';
 import { type DecodedFile, type ScanResult, TrailerAwareHash } from '../scan/scan-result.ts';
 import { StreamScan } from '../scan/stream-scan.ts';
 
@@ -31,7 +31,7 @@ export class Scratch {
   #files = 0;
 
   /** Creates an unlinked file with these bytes and returns its descriptor. */
-  file(bytes: Uint8Array): number {
+  openUnlinkedFile(bytes: Uint8Array): number {
     const file = path.join(this.folder, `file-${this.#files++}`);
     const fd = openSync(file, 'w+');
     rmSync(file);
@@ -40,7 +40,7 @@ export class Scratch {
     return fd;
   }
 
-  named(name: string, bytes: Uint8Array): string {
+  writeNamedFile(name: string, bytes: Uint8Array): string {
     const file = path.join(this.folder, name);
     writeFileSync(file, bytes);
     return file;
@@ -59,7 +59,7 @@ export class Scratch {
 /**
  * Scans a file in slices, cycling through the given sizes. The spool contains the whole file from the start.
  */
-export function scan(
+export function scanInSlices(
   scratch: Scratch,
   file: Uint8Array,
   slices: readonly number[] = [1024 * 1024],
@@ -70,7 +70,7 @@ export function scan(
     readonly spool?: number;
   } = {},
 ): ScanResult {
-  const { idKey = ID_KEY, spool = scratch.file(file) } = options;
+  const { idKey = ID_KEY, spool = scratch.openUnlinkedFile(file) } = options;
   const stream = new StreamScan(idKey, spool, scratch.folder);
   const digest = new TrailerAwareHash();
   for (let at = 0, turn = 0; at < file.length; turn++) {
@@ -103,7 +103,7 @@ interface ScannedRow {
 /** Returns the rows that a scan found, in order, after verifying each row's checksums against the file. */
 export function listScannedRows({ log, runs }: DecodedFile, file: Uint8Array): ScannedRow[] {
   const rows: ScannedRow[] = [];
-  const hash = rowHasher(ID_KEY);
+  const hash = createRowHasher(ID_KEY);
   const expected = Buffer.alloc(16);
   for (const { f64, u32, bytes, count } of RowRuns.fromShared(RowLog.fromShared(log), runs).batches()) {
     for (let i = 0; i < count; i++) {

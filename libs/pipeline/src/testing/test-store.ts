@@ -37,7 +37,7 @@ export async function makeTestStore(): Promise<TestStore> {
 }
 
 /** Binds the methods of a storage, so that a test can spread the result and override some of them. */
-export function boundStorage(real: Storage): Storage {
+export function bindStorageMethods(real: Storage): Storage {
   return {
     url: real.url,
     capabilities: real.capabilities,

@@ -5,13 +5,13 @@ import { type DigestJob, type EndDigestJob, type StreamDigest } from './thread-m
 const streams = new Map<number, Hash>();
 
 /** Adds the next bytes of a stream. */
-export function digestJob({ stream, bytes }: DigestJob): void {
+export function updateStreamDigest({ stream, bytes }: DigestJob): void {
   let hash = streams.get(stream);
   if (hash === undefined) streams.set(stream, (hash = createHash('sha256')));
   hash.update(bytes);
 }
 
-export function endDigestJob({ stream }: EndDigestJob): StreamDigest {
+export function finishStreamDigest({ stream }: EndDigestJob): StreamDigest {
   const hash = streams.get(stream) ?? createHash('sha256');
   streams.delete(stream);
   const trailer = new Uint8Array(hash.copy().digest());

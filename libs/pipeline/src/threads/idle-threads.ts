@@ -50,8 +50,8 @@ export function acquireThread(kind: ThreadKind): Worker {
 export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<void> {
   removeListeners(worker);
   const bytes = await new Promise<number>((resolve) => {
-    const gone = (): void => resolve(Infinity);
-    worker.once('error', gone).once('exit', gone);
+    const onThreadGone = (): void => resolve(Infinity);
+    worker.once('error', onThreadGone).once('exit', onThreadGone);
     worker.on('message', (message: FromThread) => {
       if (message.kind === 'resting') resolve(message.bytes);
     });
@@ -65,8 +65,8 @@ export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<v
   const end = setTimeout(() => void removeFromIdle(entry).terminate(), MAX_IDLE_MS).unref();
   const entry = { kind, worker, end };
   idleThreads.push(entry);
-  const gone = (): void => void removeFromIdle(entry);
-  worker.once('error', gone).once('exit', gone).unref();
+  const onThreadGone = (): void => void removeFromIdle(entry);
+  worker.once('error', onThreadGone).once('exit', onThreadGone).unref();
 }
 
 function removeFromIdle(entry: IdleThread): Worker {

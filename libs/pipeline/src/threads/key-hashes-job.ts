@@ -9,7 +9,7 @@ import { type KeyHashes, type KeyHashesJob } from './thread-messages.ts';
  *
  * @throws KlosetStoreError
  */
-export function keyHashesJob({ chunk, seed }: KeyHashesJob): KeyHashes {
+export function hashChunkKeys({ chunk, seed }: KeyHashesJob): KeyHashes {
   const opened = verifyAndOpenChunk(chunk);
   const index = opened.index();
   let rows = decodeRowsPayload(index, undefined);

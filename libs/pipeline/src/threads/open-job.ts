@@ -2,7 +2,7 @@ import { KlosetStoreError, openChunk, requireDigest, type OpenChunk } from '@etc
 import { type OpenedChunk, type OpenJob } from './thread-messages.ts';
 
 /** Verifies, decrypts and decompresses a chunk. @throws KlosetStoreError */
-export function openJob(job: OpenJob): OpenedChunk {
+export function decryptAndDecompressChunk(job: OpenJob): OpenedChunk {
   const chunk = verifyAndOpenChunk(job);
   return { kind: chunk.kind, index: toTransferable(chunk.index()), values: toTransferable(chunk.values()) };
 }
@@ -18,7 +18,7 @@ export function verifyAndOpenChunk(
   found?: string,
 ): OpenChunk {
   requireDigest(bytes, digest, name, found);
-  const keyOf = (epoch: number): Uint8Array => {
+  const findPrivateKey = (epoch: number): Uint8Array => {
     const found = privateKeys.find(([each]) => each === epoch);
     if (found === undefined) {
       throw new KlosetStoreError(
@@ -31,7 +31,7 @@ export function verifyAndOpenChunk(
     }
     return found[1];
   };
-  return openChunk(bytes, keyOf, { store, cluster }, name);
+  return openChunk(bytes, findPrivateKey, { store, cluster }, name);
 }
 
 /**

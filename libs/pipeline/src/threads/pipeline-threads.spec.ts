@@ -31,7 +31,7 @@ let threads: PipelineThreads;
 let listening: jest.SpiedFunction<Worker['on']>;
 beforeAll(() => {
   scratch = new Scratch();
-  spool = scratch.file(Buffer.concat(pieces));
+  spool = scratch.openUnlinkedFile(Buffer.concat(pieces));
 });
 afterAll(() => scratch.remove());
 beforeEach(() => {
@@ -99,7 +99,7 @@ describe('worker threads', () => {
     const file = Buffer.from(Array.from({ length: 200_000 }, (_, i) => (i * 7) % 251));
     const job: ChunkJob = {
       kind: 'blocks',
-      spool: scratch.file(file),
+      spool: scratch.openUnlinkedFile(file),
       numbers: Float64Array.of(0, 2, 3),
       lengths: Uint32Array.of(65_536, 65_536, 200_000 - 3 * 65_536),
       crcs: Uint32Array.from([0, 2, 3], (n) => crc32c(file.subarray(n * 65_536, (n + 1) * 65_536))),
@@ -274,7 +274,7 @@ describe('worker threads', () => {
     const large = Buffer.concat(encodeRow({ main: 2, key: 'key', value: Buffer.alloc(40 * 1024 * 1024) }));
     await threads.makeChunk({
       ...rowsJob(0, 1),
-      ...{ spool: scratch.file(large), locations: Float64Array.of(0), lengths: Uint32Array.of(large.length) },
+      ...{ spool: scratch.openUnlinkedFile(large), locations: Float64Array.of(0), lengths: Uint32Array.of(large.length) },
       crcs: Uint32Array.of(crc32c(large)),
     });
     expect(started()).toHaveLength(1);

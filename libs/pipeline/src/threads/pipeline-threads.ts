@@ -1,5 +1,5 @@
 import { type Worker } from 'node:worker_threads';
-import { fromPortable } from './portable-error.ts';
+import { deserializeError } from './portable-error.ts';
 import { releaseThread, type ThreadKind, acquireThread } from './idle-threads.ts';
 import {
   type ChunkJob,
@@ -86,18 +86,18 @@ export class PipelineThreads {
     onMessage: (message: FromThread) => void,
     onFailure: (error: Error) => void,
   ): (message: ToThread) => void {
-    const thread = this.#start(setup.scan === undefined ? 'chunks' : 'scan', onMessage, onFailure);
+    const thread = this.#startThread(setup.scan === undefined ? 'chunks' : 'scan', onMessage, onFailure);
     thread.scans = true;
-    const tell = (message: ToThread): void => {
+    const postToThread = (message: ToThread): void => {
       thread.worker.postMessage(message);
     };
-    tell({ kind: 'stream', setup });
-    return tell;
+    postToThread({ kind: 'stream', setup });
+    return postToThread;
   }
 
   /** Starts a thread ahead of the first chunk, because a start takes longer than creating a chunk. */
-  prepare(): void {
-    if (this.#threads.length === 0) this.#start('chunks');
+  prestartThread(): void {
+    if (this.#threads.length === 0) this.#startThread('chunks');
   }
 
   /** Creates a chunk. It waits first if all threads are busy. */
@@ -106,7 +106,7 @@ export class PipelineThreads {
   }
 
   /**
-   * Encodes a chunk and encrypts it for staging, from where another worker passes it to {@link sealPacked}.
+   * Encodes a chunk and encrypts it for staging, from where another worker passes it to {@link encryptPackedChunk}.
    * It waits first if all threads are busy.
    */
   async packChunk(job: Omit<PackJob, 'kind'>): Promise<Uint8Array<ArrayBuffer>> {
@@ -117,7 +117,7 @@ export class PipelineThreads {
    * Creates a store chunk from a packed one, and takes ownership of its bytes. @throws PipelineError
    * `staging.does-not-open`
    */
-  async sealPacked(job: Omit<SealPackedJob, 'kind'>): Promise<MadeChunk> {
+  async encryptPackedChunk(job: Omit<SealPackedJob, 'kind'>): Promise<MadeChunk> {
     return (await this.#submit({ kind: 'seal-packed', ...job }, transferList(job.bytes))) as MadeChunk;
   }
 
@@ -146,14 +146,14 @@ export class PipelineThreads {
   startDigest(): DigestedStream {
     if (this.#failure !== undefined) throw this.#failure;
     const stream = this.#nextId++;
-    const thread = this.#threads.length < this.most ? this.#start('chunks') : this.#threads.at(-1)!;
+    const thread = this.#threads.length < this.most ? this.#startThread('chunks') : this.#threads.at(-1)!;
     return {
       lag: DIGEST_LAG,
       update: async (bytes) => {
         const job = { kind: 'digest', stream, bytes } as const;
-        return ((await this.#give(thread, job, [bytes.buffer])) as Digested).bytes;
+        return ((await this.#sendJobToThread(thread, job, [bytes.buffer])) as Digested).bytes;
       },
-      finish: async () => (await this.#give(thread, { kind: 'end-digest', stream })) as StreamDigest,
+      finish: async () => (await this.#sendJobToThread(thread, { kind: 'end-digest', stream })) as StreamDigest,
     };
   }
 
@@ -178,10 +178,10 @@ export class PipelineThreads {
       thread = this.#pickThread();
       if (thread === undefined) await new Promise<void>((resolve) => this.#queue.push(resolve));
     }
-    return this.#give(thread, job, transfer);
+    return this.#sendJobToThread(thread, job, transfer);
   }
 
-  async #give(thread: Thread, job: ThreadJob, transfer: ArrayBuffer[] = []): Promise<JobResult> {
+  async #sendJobToThread(thread: Thread, job: ThreadJob, transfer: ArrayBuffer[] = []): Promise<JobResult> {
     if (this.#failure !== undefined) throw this.#failure;
     const id = this.#nextId++;
     const answered = new Promise<JobResult>((resolve, reject) => {
@@ -202,11 +202,11 @@ export class PipelineThreads {
     const [first, ...others] = this.#threads;
     const least = others.reduce((a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b), first);
     if (least !== undefined && least.jobs < this.#enough) return least;
-    if (this.#threads.length < this.most) return this.#start('chunks');
+    if (this.#threads.length < this.most) return this.#startThread('chunks');
     return least !== undefined && least.jobs < JOBS_PER_THREAD ? least : undefined;
   }
 
-  #start(
+  #startThread(
     kind: ThreadKind,
     onMessage: (message: FromThread) => void = () => undefined,
     onFailure: (error: Error) => void = () => undefined,
@@ -223,10 +223,10 @@ export class PipelineThreads {
     };
     worker.on('message', (message: FromThread) => {
       if (message.kind === 'scanned') thread.scans = false;
-      if (message.kind === 'done') this.#settle(message.id)?.resolve(message.result);
+      if (message.kind === 'done') this.#takePendingJob(message.id)?.resolve(message.result);
       else if (message.kind !== 'failed') onMessage(message);
-      else if (message.id === undefined) fail(fromPortable(message.error));
-      else this.#settle(message.id)?.reject(fromPortable(message.error));
+      else if (message.id === undefined) fail(deserializeError(message.error));
+      else this.#takePendingJob(message.id)?.reject(deserializeError(message.error));
     });
     worker.on('error', fail);
     worker.on('exit', () => {
@@ -235,7 +235,7 @@ export class PipelineThreads {
     return thread;
   }
 
-  #settle(id: number): Waiting | undefined {
+  #takePendingJob(id: number): Waiting | undefined {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
     return waiting;

@@ -1,9 +1,9 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '@etcd-kloset/kloset';
-import { fromPortable, toPortable } from './portable-error.ts';
+import { deserializeError, serializeError } from './portable-error.ts';
 
 /** Simulates sending an error from a worker thread. */
-const moved = (error: unknown): Error => fromPortable(structuredClone(toPortable(error)));
+const moved = (error: unknown): Error => deserializeError(structuredClone(serializeError(error)));
 
 describe('an error sent from a worker thread', () => {
   it('stays a KlosetStoreError with all its fields', () => {

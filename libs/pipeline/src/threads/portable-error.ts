@@ -15,7 +15,7 @@ export interface PortableError {
   readonly context: Readonly<Record<string, string | number | boolean | undefined>>;
 }
 
-export function toPortable(error: unknown): PortableError {
+export function serializeError(error: unknown): PortableError {
   const plain = error instanceof Error ? error : new Error(JSON.stringify(error));
   const ours = isKlosetError(plain) ? plain : undefined;
   const { code } = plain as { code?: unknown };
@@ -34,7 +34,7 @@ export function toPortable(error: unknown): PortableError {
  * Rebuilds an error. Store errors, the most common in threads, keep their class. Our other errors keep only
  * their code.
  */
-export function fromPortable({ kind, message, stack, code, ...options }: PortableError): Error {
+export function deserializeError({ kind, message, stack, code, ...options }: PortableError): Error {
   const error =
     kind === 'store'
       ? new KlosetStoreError(code as StoreErrorCode, message, options)

@@ -1,5 +1,5 @@
 import { configurationFrom } from '../config/load-configuration.ts';
-import { apiKeys, hashApiKey, newApiKey } from './api-keys.ts';
+import { createApiKeyAuthenticator, hashApiKey, newApiKey } from './api-keys.ts';
 
 describe('a new API key', () => {
   it('has a recognizable prefix, is unique, and has a hash that the configuration accepts', () => {
@@ -23,7 +23,7 @@ describe('a new API key', () => {
 describe('API keys', () => {
   const ci = newApiKey('ci');
   const admin = newApiKey('admin');
-  const keys = apiKeys([
+  const keys = createApiKeyAuthenticator([
     { name: 'ci', role: 'operator', hash: ci.hash, clusters: { team: 'a' }, secretsFolder: 'a' },
     { name: 'admin', role: 'admin', hash: admin.hash, clusters: undefined },
   ]);
@@ -48,6 +48,6 @@ describe('API keys', () => {
   });
 
   it('reject everything if none are configured', () => {
-    expect(apiKeys([]).authenticate(ci.token)).toBeUndefined();
+    expect(createApiKeyAuthenticator([]).authenticate(ci.token)).toBeUndefined();
   });
 });

@@ -15,7 +15,7 @@ export interface ApiKeys {
 /** Longer tokens are rejected without being hashed. */
 const LONGEST_TOKEN = 256;
 
-export function apiKeys(configs: readonly ApiKeyConfig[]): ApiKeys {
+export function createApiKeyAuthenticator(configs: readonly ApiKeyConfig[]): ApiKeys {
   const known = configs.map(({ hash, clusters, ...key }) => ({
     hash: Buffer.from(hash),
     principal: { ...key, clusters } satisfies Principal,
@@ -67,4 +67,4 @@ export function hashApiKey(token: string): string {
   return `sha256:${hash('sha256', token, 'hex')}`;
 }
 
-export { isPlainRelative } from '../config/file-paths.ts';
+export { isCanonicalRelativePath } from '../config/file-paths.ts';

@@ -13,14 +13,14 @@ type Grant = Omit<Principal, 'name' | 'clusters'> & { readonly clusters?: Princi
 export function combineGroups(name: string, groups: readonly Grant[]): Principal {
   const { clusters } = groups[0]!;
   const combined = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
-  const granting = (role: Role): Grant | undefined =>
+  const findGroupWithRole = (role: Role): Grant | undefined =>
     combined.find((group) => listRoles(group).includes(role));
-  const reader = granting('reader');
+  const reader = findGroupWithRole('reader');
   return {
     name,
     role: combined.flatMap(listRoles),
     clusters,
-    secretsFolder: granting('admin')?.secretsFolder,
+    secretsFolder: findGroupWithRole('admin')?.secretsFolder,
     keyPrefixes: reader?.keyPrefixes,
     showSecrets: reader?.showSecrets,
   };

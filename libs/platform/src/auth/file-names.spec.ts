@@ -1,8 +1,8 @@
 import { storeCheck } from '../service/register-checks.ts';
-import { createFileNames } from './file-names.ts';
+import { createSecretPathRedactor } from './file-names.ts';
 import { configurationFrom } from '../config/load-configuration.ts';
 
-const names = createFileNames(
+const names = createSecretPathRedactor(
   configurationFrom({
     secrets: { folder: '/secrets' },
     stores: {

@@ -18,11 +18,11 @@ export interface FileNames {
 
 type Named = Pick<Configuration, 'api' | 'clusters' | 'definitions' | 'secrets' | 'stores' | 'webhooks'>;
 
-export function createFileNames(config: Named): FileNames {
+export function createSecretPathRedactor(config: Named): FileNames {
   // A reload replaces all sections that can change at once.
   const current = rebuildOnChange(
     () => config.clusters,
-    () => buildFileNames(config),
+    () => buildSecretPathRedactor(config),
   );
   return {
     hide: (value) => current().hide(value),
@@ -30,7 +30,7 @@ export function createFileNames(config: Named): FileNames {
   };
 }
 
-function buildFileNames(config: Named): FileNames {
+function buildSecretPathRedactor(config: Named): FileNames {
   const settings = new Map(
     listSecretFiles(config).flatMap(([key, file]) => (file === undefined ? [] : [[file, key]])),
   );
@@ -46,15 +46,15 @@ function buildFileNames(config: Named): FileNames {
     ].join('|'),
     'g',
   );
-  const clean = (text: string): string =>
+  const redactPaths = (text: string): string =>
     text.includes('/')
       ? text.replace(names, (_, file) => `[${settings.get(String(file)) ?? 'a file in secrets.folder'}]`)
       : text;
-  const hide = <Value>(value: Value): Value => mapStrings(value, clean) as Value;
+  const redactDeep = <Value>(value: Value): Value => mapStrings(value, redactPaths) as Value;
   return {
-    hide,
+    hide: redactDeep,
     hideFrom: (principal, value) =>
-      principal !== undefined && hasRole(principal, 'admin') ? value : hide(value),
+      principal !== undefined && hasRole(principal, 'admin') ? value : redactDeep(value),
   };
 }
 
@@ -67,7 +67,7 @@ function listSecretFiles({
 }: Named): (readonly [string, string | undefined])[] {
   return [
     ...Object.values(clusters).flatMap(({ name, tls, auth, attach = [] }) => [
-      ...filesIn(`clusters.${name}`, {
+      ...listSectionFiles(`clusters.${name}`, {
         'tls.caFile': tls?.caFile,
         'tls.certFile': tls?.certFile,
         'tls.keyFile': tls?.keyFile,
@@ -78,9 +78,9 @@ function listSecretFiles({
     ]),
     ...Object.values(stores).flatMap(
       ({ name, url, writerKeyFile, keeperKeyFile, identityFile, passphraseFile, s3 }) => [
-        ...filesIn(`stores.${name}`, { writerKeyFile, keeperKeyFile, identityFile, passphraseFile }),
+        ...listSectionFiles(`stores.${name}`, { writerKeyFile, keeperKeyFile, identityFile, passphraseFile }),
         ...(s3?.from === 'files'
-          ? filesIn(`stores.${name}.s3`, {
+          ? listSectionFiles(`stores.${name}.s3`, {
               accessKeyIdFile: s3.accessKeyId,
               secretAccessKeyFile: s3.secretAccessKey,
               sessionTokenFile: s3.sessionToken,
@@ -93,14 +93,14 @@ function listSecretFiles({
       ],
     ),
     ...webhooks.flatMap((webhook) =>
-      filesIn(`webhooks.${webhook.name}`, { ...listWebhookFiles(webhook), caFile: webhook.caFile }),
+      listSectionFiles(`webhooks.${webhook.name}`, { ...listWebhookFiles(webhook), caFile: webhook.caFile }),
     ),
-    ...filesIn('definitions', { ...definitions }),
-    ...filesIn('api.openid', { clientSecretFile: api.openid?.clientSecretFile }),
+    ...listSectionFiles('definitions', { ...definitions }),
+    ...listSectionFiles('api.openid', { clientSecretFile: api.openid?.clientSecretFile }),
   ];
 }
 
-function filesIn(
+function listSectionFiles(
   section: string,
   files: Readonly<Record<string, string | undefined>>,
 ): (readonly [string, string | undefined])[] {

@@ -29,7 +29,7 @@ export function assembleConfiguration(
   given: FileConfiguration,
   { file, folder, redis, unknownVariables, tolerated }: AssembleOptions,
 ): Configuration {
-  const absolute = (each: string): string => path.resolve(folder, each);
+  const toAbsolutePath = (each: string): string => path.resolve(folder, each);
   const { workers, definitions, controller } = given;
   return {
     ...given,
@@ -41,52 +41,52 @@ export function assembleConfiguration(
       ...redis,
       prefix: given.redis.prefix,
       allowNoPersistence: given.redis.allowNoPersistence,
-      tls: mapIfDefined(given.redis.tls, (tls) => resolveTlsPaths(tls, absolute)),
+      tls: mapIfDefined(given.redis.tls, (tls) => resolveTlsPaths(tls, toAbsolutePath)),
     },
-    stores: mapEntries(given.stores, (name, store) => toStoreConfig(name, store, absolute)),
-    clusters: mapEntries(given.clusters, (name, cluster) => toClusterDefinition(name, cluster, absolute)),
-    limits: resolveLimits(given.limits, Object.keys(given.stores).length, absolute),
+    stores: mapEntries(given.stores, (name, store) => toStoreConfig(name, store, toAbsolutePath)),
+    clusters: mapEntries(given.clusters, (name, cluster) => toClusterDefinition(name, cluster, toAbsolutePath)),
+    limits: resolveLimits(given.limits, Object.keys(given.stores).length, toAbsolutePath),
     workers: {
       ...workers,
       chunk: { concurrency: workers.chunk.concurrency ?? availableParallelism() },
       drill: {
         ...workers.drill,
-        etcd: mapIfDefined(workers.drill.etcd, absolute),
-        etcdutl: mapIfDefined(workers.drill.etcdutl, absolute),
+        etcd: mapIfDefined(workers.drill.etcd, toAbsolutePath),
+        etcdutl: mapIfDefined(workers.drill.etcdutl, toAbsolutePath),
       },
     },
     api: {
       ...given.api,
       openid: mapIfDefined(given.api.openid, (openid) => ({
         ...openid,
-        clientSecretFile: mapIfDefined(openid.clientSecretFile, absolute),
+        clientSecretFile: mapIfDefined(openid.clientSecretFile, toAbsolutePath),
       })),
     },
     webhooks: given.webhooks.map((webhook) => ({
       ...webhook,
-      urlFile: mapIfDefined(webhook.urlFile, absolute),
-      secretFile: mapIfDefined(webhook.secretFile, absolute),
-      routingKeyFile: mapIfDefined(webhook.routingKeyFile, absolute),
-      headersFile: mapIfDefined(webhook.headersFile, absolute),
+      urlFile: mapIfDefined(webhook.urlFile, toAbsolutePath),
+      secretFile: mapIfDefined(webhook.secretFile, toAbsolutePath),
+      routingKeyFile: mapIfDefined(webhook.routingKeyFile, toAbsolutePath),
+      headersFile: mapIfDefined(webhook.headersFile, toAbsolutePath),
       email: mapIfDefined(webhook.email, (email) => ({
         ...email,
-        passwordFile: mapIfDefined(email.passwordFile, absolute),
+        passwordFile: mapIfDefined(email.passwordFile, toAbsolutePath),
       })),
-      caFile: mapIfDefined(webhook.caFile, absolute),
+      caFile: mapIfDefined(webhook.caFile, toAbsolutePath),
     })),
-    secrets: { folder: absolute(given.secrets.folder) },
+    secrets: { folder: toAbsolutePath(given.secrets.folder) },
     definitions: {
-      signingKeyFile: mapIfDefined(definitions.signingKeyFile, absolute),
-      publicKeyFile: mapIfDefined(definitions.publicKeyFile, absolute),
-      credentialsKeyFile: mapIfDefined(definitions.credentialsKeyFile, absolute),
+      signingKeyFile: mapIfDefined(definitions.signingKeyFile, toAbsolutePath),
+      publicKeyFile: mapIfDefined(definitions.publicKeyFile, toAbsolutePath),
+      credentialsKeyFile: mapIfDefined(definitions.credentialsKeyFile, toAbsolutePath),
     },
     controller: {
       ...controller,
-      apiKeyFile: mapIfDefined(controller.apiKeyFile, absolute),
-      kubeconfigFile: mapIfDefined(controller.kubeconfigFile, absolute),
+      apiKeyFile: mapIfDefined(controller.apiKeyFile, toAbsolutePath),
+      kubeconfigFile: mapIfDefined(controller.kubeconfigFile, toAbsolutePath),
       clusters: mapIfDefined(controller.clusters, (clusters) =>
         mapEntries(clusters, (_, { kubeconfigFile }) => ({
-          kubeconfigFile: mapIfDefined(kubeconfigFile, absolute),
+          kubeconfigFile: mapIfDefined(kubeconfigFile, toAbsolutePath),
         })),
       ),
     },
@@ -113,9 +113,9 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
     passphraseFile: mapIfDefined(passphraseFile, absolute),
     s3: mapIfDefined(s3, (each) => toS3Credentials(each, absolute)),
     replicateTo: replicateTo ?? [],
-    retention: mapIfDefined(retention, toSafeRules),
+    retention: mapIfDefined(retention, toRulesOrKeepAll),
     massDeletion: store.massDeletion,
-    retentionFor: retentionFor.map(({ labels, ...rules }) => ({ labels, rules: toSafeRules(rules) })),
+    retentionFor: retentionFor.map(({ labels, ...rules }) => ({ labels, rules: toRulesOrKeepAll(rules) })),
     maintenance,
   };
 }
@@ -123,7 +123,7 @@ function toStoreConfig(name: string, store: StoreInFile, absolute: Absolute): St
 /**
  * A policy that would keep nothing is replaced with one that keeps everything. See `Configuration.tolerated`.
  */
-function toSafeRules(given: RetentionInFile): RetentionRules {
+function toRulesOrKeepAll(given: RetentionInFile): RetentionRules {
   const rules = toRetentionRules(given);
   return keepsNothing(rules) ? { last: -1 } : rules;
 }
@@ -211,7 +211,7 @@ function toClusterDefinition(
     requireProof: cluster.requireProof,
     fullEverySeconds: mapIfDefined(fullEvery, (ms) => Math.round(ms / 1000)),
     attach: cluster.attach?.map(absolute),
-    retention: mapIfDefined(cluster.retention, toSafeRules),
+    retention: mapIfDefined(cluster.retention, toRulesOrKeepAll),
     origin: 'configuration',
   };
 }

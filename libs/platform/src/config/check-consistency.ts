@@ -1,11 +1,11 @@
 import path from 'node:path';
-import { suggest } from '@etcd-kloset/errors';
+import { suggestClosestName } from '@etcd-kloset/errors';
 import { keepsNothing } from '@etcd-kloset/kloset';
 import { isFrozenClass } from '@etcd-kloset/storage';
 import { detectStoreKind } from './schema/stores-schema.ts';
 import { toRetentionRules } from './assemble.ts';
 import { NEEDS_PROOF } from './cluster-definition.ts';
-import { isBelow } from './file-paths.ts';
+import { isInsideFolder } from './file-paths.ts';
 import { type Finding } from './problems/issue-sentences.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type RetentionInFile } from './schema/retention-schema.ts';
@@ -36,25 +36,25 @@ export function checkConsistency(
     ...checkStores(sound),
     ...checkStoreCredentials(sound),
     ...checkReplication(sound, storeNames),
-    ...checkReadable(sound),
+    ...checkSourcesNotInColdStorage(sound),
     ...checkClusterStores(clusters, storeNames),
     ...checkClusters(sound),
     ...checkLimits(sound, storeNames.length),
     ...checkWorkers(sound, storeNames),
-    ...checkOps(sound, storeNames),
-    ...checkNames(sound),
+    ...checkRequiredStores(sound, storeNames),
+    ...checkDuplicateNames(sound),
     ...checkWebhooks(sound),
-    ...checkReaders(sound),
+    ...checkReaderRestrictions(sound),
     ...checkOpenId(sound),
-    ...checkSecrets(sound, folder),
-    ...checkRules(sound),
+    ...checkSecretsOutsideSharedFolder(sound, folder),
+    ...checkControllerRules(sound),
   ];
 }
 
 function checkRedis({ redis }: ValidSections): Finding[] {
   if (redis === undefined) return [];
   const { tls, url, urlFile } = redis;
-  const found = checkCertificate(['redis', 'tls'], tls);
+  const found = checkCertificateKeyPair(['redis', 'tls'], tls);
   if (url !== undefined && urlFile !== undefined)
     found.push({ path: ['redis', 'urlFile'], message: 'conflicts with redis.url: give only one of them.' });
   // A URL from urlFile is checked when the file is read.
@@ -66,7 +66,7 @@ function checkRedis({ redis }: ValidSections): Finding[] {
   return found;
 }
 
-function checkCertificate(
+function checkCertificateKeyPair(
   path: Finding['path'],
   tls: { readonly certFile?: string | undefined; readonly keyFile?: string | undefined } | undefined,
 ): Finding[] {
@@ -95,15 +95,15 @@ const S3_KEYS = ['accessKeyId', 'secretAccessKey'] as const;
 
 function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
   return Object.entries(stores).flatMap(([name, { url, s3, sftp, azblob }]) => {
-    const at = (...keys: string[]) => ['stores', name, ...keys];
+    const settingPath = (...keys: string[]) => ['stores', name, ...keys];
     const found: Finding[] = [];
     for (const [kind, section] of Object.entries({ s3, sftp, azblob })) {
       if (section !== undefined && detectStoreKind(url) !== kind)
-        found.push({ path: at(kind), message: `applies only to a store whose URL begins with ${kind}://.` });
+        found.push({ path: settingPath(kind), message: `applies only to a store whose URL begins with ${kind}://.` });
     }
     if (azblob !== undefined && Object.keys(azblob).length !== 1) {
       found.push({
-        path: at('azblob'),
+        path: settingPath('azblob'),
         message: 'needs one of accountKeyFile, sasTokenFile and connectionStringFile.',
       });
     }
@@ -112,12 +112,12 @@ function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
     const variables = S3_KEYS.filter((key) => s3[`${key}Env`] !== undefined).length;
     if (!(files === 2 && variables === 0) && !(files === 0 && variables === 2)) {
       found.push({
-        path: at('s3'),
+        path: settingPath('s3'),
         message: 'needs accessKeyIdFile and secretAccessKeyFile, or accessKeyIdEnv and secretAccessKeyEnv.',
       });
     } else if ((files === 2 ? s3.sessionTokenEnv : s3.sessionTokenFile) !== undefined) {
       found.push({
-        path: at('s3'),
+        path: settingPath('s3'),
         message:
           'mixes files and environment variables: give the keys and the session token in the same way.',
       });
@@ -132,7 +132,7 @@ function checkReplication({ stores = {} }: ValidSections, names: readonly string
       const path = ['stores', name, 'replicateTo', index];
       if (target === name) return [{ path, message: 'is the store itself.' }];
       if (replicateTo.indexOf(target) < index) return [{ path, message: 'is listed twice.' }];
-      return names.includes(target) ? [] : [{ path, message: noSuchStore(names, target) }];
+      return names.includes(target) ? [] : [{ path, message: describeUnknownStore(names, target) }];
     }),
   );
 }
@@ -141,7 +141,7 @@ function checkReplication({ stores = {} }: ValidSections, names: readonly string
  * Replication reads a snapshot's chunks right after the backup, so a source cannot write them to cold
  * storage.
  */
-function checkReadable({ stores = {} }: ValidSections): Finding[] {
+function checkSourcesNotInColdStorage({ stores = {} }: ValidSections): Finding[] {
   return Object.entries(stores).flatMap(([name, { url, replicateTo }]) => {
     const { protocol, searchParams } = new URL(URL.canParse(url) ? url : 'file:///');
     const chunkClass = searchParams.get('chunk-class');
@@ -166,23 +166,23 @@ function checkClusterStores(clusters: Written, stores: readonly string[]): Findi
       typeof cluster === 'object' && cluster !== null && 'store' in cluster ? cluster.store : undefined;
     return typeof store !== 'string' || stores.includes(store)
       ? []
-      : [{ path: ['clusters', name, 'store'], message: noSuchStore(stores, store) }];
+      : [{ path: ['clusters', name, 'store'], message: describeUnknownStore(stores, store) }];
   });
 }
 
 function checkClusters({ clusters = {} }: ValidSections): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
-    const at = (...keys: string[]) => ['clusters', name, ...keys];
+    const settingPath = (...keys: string[]) => ['clusters', name, ...keys];
     const { tls, auth, proof, requireProof, fullEvery } = cluster;
-    const found = checkCertificate(at('tls'), tls);
+    const found = checkCertificateKeyPair(settingPath('tls'), tls);
     if (auth !== undefined && (auth.passwordFile === undefined) === (auth.passwordEnv === undefined)) {
-      found.push({ path: at('auth'), message: 'needs one of passwordFile and passwordEnv.' });
+      found.push({ path: settingPath('auth'), message: 'needs one of passwordFile and passwordEnv.' });
     }
     if (requireProof && proof === 'none') {
-      found.push({ path: at('requireProof'), message: 'cannot be combined with proof: none.' });
+      found.push({ path: settingPath('requireProof'), message: 'cannot be combined with proof: none.' });
     }
     if (fullEvery !== undefined && proof !== 'all')
-      found.push({ path: at('fullEvery'), message: NEEDS_PROOF });
+      found.push({ path: settingPath('fullEvery'), message: NEEDS_PROOF });
     return found;
   });
 }
@@ -220,16 +220,16 @@ function checkLimits({ limits }: ValidSections, count: number): Finding[] {
   if (limits === undefined) return [];
   const { stagingBytes: total, stagingBytesPerStore: perStore, stagingBytesPerBackup: perBackup } = limits;
   const found: Finding[] = [];
-  const larger = (key: string, than: string): Finding => ({
+  const exceedsLimitFinding = (key: string, than: string): Finding => ({
     path: ['limits', key],
     message: `is more than ${than}: the limit per backup must not exceed the limit per store, and neither may exceed the total.`,
   });
   if (perStore !== undefined && perStore > total)
-    found.push(larger('stagingBytesPerStore', 'limits.stagingBytes'));
+    found.push(exceedsLimitFinding('stagingBytesPerStore', 'limits.stagingBytes'));
   if (perBackup !== undefined && perBackup > total)
-    found.push(larger('stagingBytesPerBackup', 'limits.stagingBytes'));
+    found.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytes'));
   else if (perBackup !== undefined && perStore !== undefined && perBackup > perStore) {
-    found.push(larger('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
+    found.push(exceedsLimitFinding('stagingBytesPerBackup', 'limits.stagingBytesPerStore'));
   }
   const share = Math.floor(total / Math.max(1, count));
   const least = perBackup ?? LEAST_SHARE;
@@ -265,7 +265,7 @@ function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Fi
     (workers[kind].stores ?? []).flatMap((store, index) =>
       stores.includes(store)
         ? []
-        : [{ path: ['workers', kind, 'stores', index], message: noSuchStore(stores, store) }],
+        : [{ path: ['workers', kind, 'stores', index], message: describeUnknownStore(stores, store) }],
     ),
   );
 }
@@ -274,7 +274,7 @@ function checkWorkers({ workers }: ValidSections, stores: readonly string[]): Fi
  * Checks the cluster names in controller rules. Store names are left to the API, because the controller may
  * have its own file.
  */
-function checkRules({ controller }: ValidSections): Finding[] {
+function checkControllerRules({ controller }: ValidSections): Finding[] {
   const known = Object.keys(controller?.clusters ?? {});
   return (controller?.rules ?? []).flatMap(({ clusters = [] }, rule) =>
     clusters.flatMap((cluster, index) =>
@@ -290,15 +290,15 @@ function checkRules({ controller }: ValidSections): Finding[] {
   );
 }
 
-function checkOps({ ops }: ValidSections, stores: readonly string[]): Finding[] {
+function checkRequiredStores({ ops }: ValidSections, stores: readonly string[]): Finding[] {
   return (ops?.requiredStores ?? []).flatMap((store, index) =>
     stores.includes(store)
       ? []
-      : [{ path: ['ops', 'requiredStores', index], message: noSuchStore(stores, store) }],
+      : [{ path: ['ops', 'requiredStores', index], message: describeUnknownStore(stores, store) }],
   );
 }
 
-function checkNames({ api, webhooks = [] }: ValidSections): Finding[] {
+function checkDuplicateNames({ api, webhooks = [] }: ValidSections): Finding[] {
   const keys = api?.keys ?? [];
   return [
     ...findDuplicateIndexes(keys.map(({ name }) => name)).map((index) => ({
@@ -329,7 +329,7 @@ function checkWebhooks({ webhooks = [] }: ValidSections): Finding[] {
 /**
  * Reader restrictions are rejected where they would not hold, because operators can download whole snapshots.
  */
-function checkReaders({ api }: ValidSections): Finding[] {
+function checkReaderRestrictions({ api }: ValidSections): Finding[] {
   const lists = [
     [['api', 'keys'], api?.keys],
     [['api', 'openid', 'groups'], api?.openid?.groups],
@@ -337,16 +337,16 @@ function checkReaders({ api }: ValidSections): Finding[] {
   return lists.flatMap(([path, all = []]) =>
     all.flatMap((entry, index) => {
       const roles = listRoles(entry);
-      const finding = (name: string, message: string): Finding[] => [
+      const createFinding = (name: string, message: string): Finding[] => [
         { path: [...path, index, name], message },
       ];
       if (!roles.includes('reader'))
         return (['keyPrefixes', 'showSecrets'] as const).flatMap((name) =>
-          entry[name] === undefined ? [] : finding(name, 'is for the role reader only.'),
+          entry[name] === undefined ? [] : createFinding(name, 'is for the role reader only.'),
         );
       const canDownload = roles.includes('operator') || roles.includes('admin');
       return canDownload && entry.keyPrefixes !== undefined
-        ? finding('keyPrefixes', 'cannot limit an operator or an admin, who can download whole snapshots.')
+        ? createFinding('keyPrefixes', 'cannot limit an operator or an admin, who can download whole snapshots.')
         : [];
     }),
   );
@@ -367,7 +367,7 @@ function findDuplicateIndexes(names: readonly string[]): number[] {
  * No service secret may be inside `secrets.folder`. Anyone who registers a cluster could name it as a
  * password and send it to their own server.
  */
-function checkSecrets(
+function checkSecretsOutsideSharedFolder(
   { api, definitions, redis, secrets, stores = {}, webhooks = [] }: ValidSections,
   folder: string,
 ): Finding[] {
@@ -399,7 +399,7 @@ function checkSecrets(
     ),
   ];
   return files.flatMap(([at, file]) =>
-    file !== undefined && isBelow(path.resolve(folder, file), root)
+    file !== undefined && isInsideFolder(path.resolve(folder, file), root)
       ? [
           {
             path: at,
@@ -417,10 +417,10 @@ function listCredentialFiles(kind: 's3' | 'sftp' | 'azblob', section: object): [
   );
 }
 
-function noSuchStore(names: readonly string[], given: string): string {
+function describeUnknownStore(names: readonly string[], given: string): string {
   if (names.length === 0)
     return 'names a store, but no stores are configured: add the store to the stores section.';
-  const meant = suggest(given, names);
+  const meant = suggestClosestName(given, names);
   return meant === undefined
     ? `is not a configured store; the stores are ${names.join(', ')}.`
     : `is not a configured store. Did you mean ${meant}?`;

@@ -9,18 +9,18 @@ export type Credentials = Readonly<Partial<Record<CredentialField, string>>>;
 /** Total size of a cluster's attachments. They must also fit into one configuration object when compressed. */
 export const MAX_ATTACHMENT_BYTES = 1024 * 1024;
 
-const credential = (longest: number, description: string) =>
+const credentialSchema = (longest: number, description: string) =>
   z.string().min(1).max(longest).nullable().optional().meta({ description, writeOnly: true });
 
 export const credentialsSchema = z
   .strictObject({
-    ca: credential(256 * 1024, 'The CA certificates that verify the members, in PEM form.'),
-    cert: credential(32 * 1024, 'The client certificate, in PEM form.'),
-    key: credential(
+    ca: credentialSchema(256 * 1024, 'The CA certificates that verify the members, in PEM form.'),
+    cert: credentialSchema(32 * 1024, 'The client certificate, in PEM form.'),
+    key: credentialSchema(
       32 * 1024,
       'The private key of the client certificate, in PEM form, without a passphrase.',
     ),
-    password: credential(1024, 'The password of `auth.user`.'),
+    password: credentialSchema(1024, 'The password of `auth.user`.'),
   })
   .meta({
     id: 'ClusterCredentials',

@@ -4,7 +4,7 @@ import path from 'node:path';
  * Whether a path is relative and canonical: without `.`, `..`, empty segments, backslashes or control
  * characters.
  */
-export function isPlainRelative(file: string): boolean {
+export function isCanonicalRelativePath(file: string): boolean {
   return (
     !path.isAbsolute(file) &&
     !/[\p{Cc}\\]/u.test(file) &&
@@ -13,7 +13,7 @@ export function isPlainRelative(file: string): boolean {
 }
 
 /** Whether a file is somewhere in a folder, both absolute. Links are not followed. */
-export function isBelow(file: string, folder: string): boolean {
+export function isInsideFolder(file: string, folder: string): boolean {
   const relative = path.relative(folder, file);
   return (
     relative !== '' &&

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { invalidConfiguration } from '../errors.ts';
+import { invalidConfigurationError } from '../errors.ts';
 import { type Configuration } from './configuration.ts';
 
 type Listener = (before: Reloadable, after: Reloadable) => void;
@@ -46,7 +46,7 @@ export class LiveConfiguration {
         path: `clusters.${name}.store`,
         message: 'is a new store, which needs a restart.',
       }));
-    if (problems.length > 0) throw invalidConfiguration(next.file, problems);
+    if (problems.length > 0) throw invalidConfigurationError(next.file, problems);
 
     const before = this.#current;
     const { openid } = before.api;

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { decodeText, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
-import { invalidConfiguration, PlatformError, type Problem } from '../errors.ts';
+import { invalidConfigurationError, PlatformError, type Problem } from '../errors.ts';
 import { assembleConfiguration } from './assemble.ts';
 import { checkConsistency, checkRetention, type ValidSections } from './check-consistency.ts';
 import { type Configuration, type RedisConfig } from './configuration.ts';
@@ -14,9 +14,9 @@ import {
   fileSchema,
   sections,
 } from './schema/file-schema.ts';
-import { listSettings, unknownVariables, withOverrides } from './source/settings.ts';
+import { listEnvironmentSettings, findUnknownVariables, withEnvironmentOverrides } from './source/settings.ts';
 import { type Environment, readSecretSync, createVariableLookup } from './source/variables.ts';
-import { type Source, yamlSource } from './source/yaml-source.ts';
+import { type Source, parseYamlSource } from './source/yaml-source.ts';
 
 const LARGEST_BYTES = 4 * 2 ** 20;
 const DEFAULT_REDIS = 'redis://127.0.0.1:6379';
@@ -38,10 +38,10 @@ export function loadConfiguration(
   if (found === undefined) return configurationFrom({}, { environment });
   const full = path.resolve(found);
   const text = readConfigurationText(full);
-  const source = yamlSource(text, createVariableLookup(environment));
+  const source = parseYamlSource(text, createVariableLookup(environment));
   if (source.unreadable.length > 0)
-    throw invalidConfiguration(full, [...source.unreadable, ...source.variables]);
-  const config = build(source.value ?? {}, { environment, folder: path.dirname(full), file: full, source });
+    throw invalidConfigurationError(full, [...source.unreadable, ...source.variables]);
+  const config = validateAndAssemble(source.value ?? {}, { environment, folder: path.dirname(full), file: full, source });
   return { ...config, isFileEmpty: text.trim() === '' && statSync(full).isFile() };
 }
 
@@ -56,7 +56,7 @@ export function configurationFrom(
   input: ConfigurationInput,
   { environment = {}, folder = process.cwd() }: ConfigurationFromOptions = {},
 ): Configuration {
-  return build(input, { environment, folder, file: undefined, source: undefined });
+  return validateAndAssemble(input, { environment, folder, file: undefined, source: undefined });
 }
 
 interface BuildOptions {
@@ -66,15 +66,15 @@ interface BuildOptions {
   readonly source: Source | undefined;
 }
 
-function build(input: unknown, { environment, folder, file, source }: BuildOptions): Configuration {
+function validateAndAssemble(input: unknown, { environment, folder, file, source }: BuildOptions): Configuration {
   const schema = configurationJsonSchema();
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
-    throw invalidConfiguration(file, [
+    throw invalidConfigurationError(file, [
       { path: '', line: 1, column: 1, message: 'This is not a map of keys and values.' },
     ]);
   }
-  const settings = listSettings(schema);
-  const { value, setBy } = withOverrides(withoutEmptySections(input), settings, environment);
+  const settings = listEnvironmentSettings(schema);
+  const { value, setBy } = withEnvironmentOverrides(withoutEmptySections(input), settings, environment);
   const parsed = fileSchema.safeParse(value);
   const sound = parseValidSections(value);
   const retention = checkRetention(sound);
@@ -105,10 +105,10 @@ function build(input: unknown, { environment, folder, file, source }: BuildOptio
       .filter((problem) => !missing.some(({ path: at }) => at === problem.path)),
   ];
   if (!parsed.success || 'message' in redis || problems.length > 0)
-    throw invalidConfiguration(file, [...problems, ...tolerated]);
+    throw invalidConfigurationError(file, [...problems, ...tolerated]);
   return assembleConfiguration(parsed.data, {
     ...{ file, folder, redis },
-    unknownVariables: unknownVariables(settings, Object.keys(environment)),
+    unknownVariables: findUnknownVariables(settings, Object.keys(environment)),
     tolerated,
   });
 }
@@ -122,7 +122,7 @@ function readConfigurationText(file: string): string {
     .split('\ufffd', 1)[0]!
     .split(/\r\n?|\n/);
   const place = { line: before.length, column: before.at(-1)!.length + 1 };
-  throw invalidConfiguration(file, [
+  throw invalidConfigurationError(file, [
     { path: '', ...place, message: 'This character is not in UTF-8: save the file as UTF-8.' },
   ]);
 }

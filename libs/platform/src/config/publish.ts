@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts';
-import { VARIABLE_ALIASES, listSettings } from './source/settings.ts';
+import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/settings.ts';
 
 const docs = path.resolve(import.meta.dirname, '../../../../docs');
 
@@ -17,16 +17,16 @@ const VALUES_SCHEMA = path.resolve(docs, '../charts/etcd-kloset/values.schema.js
 const TABLES = /(<!-- keys: .*? -->\n).*?(<!-- end of keys -->)/s;
 
 /** The page with its tables regenerated. */
-export function withTables(page: string): string {
+export function regenerateKeyTables(page: string): string {
   if (!TABLES.test(page)) throw new Error('docs/reference/configuration.md has no place for the tables');
-  return page.replace(TABLES, (_, before: string, after: string) => `${before}\n${keyTables()}\n\n${after}`);
+  return page.replace(TABLES, (_, before: string, after: string) => `${before}\n${formatKeyTables()}\n\n${after}`);
 }
 
 /**
  * Embeds the configuration's schema into the chart's values schema, so that Helm rejects mistakes before
  * applying anything.
  */
-export function withConfiguration(valuesSchema: string): string {
+export function embedConfigurationSchema(valuesSchema: string): string {
   const schema = JSON.parse(valuesSchema) as { definitions: Record<string, unknown> };
   schema.definitions['configuration'] = { ...configurationJsonSchema(), $schema: undefined };
   // Helm uses Go regular expressions, which do not support \u.
@@ -39,9 +39,9 @@ function schemaDocument(): string {
 }
 
 /** The tables of docs/reference/configuration.md: a heading and a table for each section. */
-function keyTables(): string {
+function formatKeyTables(): string {
   const variables = new Map(
-    listSettings(configurationJsonSchema()).map(({ path, variable }) => [
+    listEnvironmentSettings(configurationJsonSchema()).map(({ path, variable }) => [
       path.join('.'),
       [VARIABLE_ALIASES[variable], variable].find((name) => name !== undefined)!,
     ]),
@@ -119,12 +119,12 @@ function variableCell(variable: string | undefined): string {
 if (import.meta.main) {
   const schema = path.join(docs, 'etcd-kloset.schema.json');
   const page = path.join(docs, 'reference/configuration.md');
-  await write(schema, schemaDocument());
-  await write(page, withTables(readFileSync(page, 'utf8')));
-  await write(VALUES_SCHEMA, withConfiguration(readFileSync(VALUES_SCHEMA, 'utf8')));
+  await writeFormattedFile(schema, schemaDocument());
+  await writeFormattedFile(page, regenerateKeyTables(readFileSync(page, 'utf8')));
+  await writeFormattedFile(VALUES_SCHEMA, embedConfigurationSchema(readFileSync(VALUES_SCHEMA, 'utf8')));
 }
 
-async function write(file: string, text: string): Promise<void> {
+async function writeFormattedFile(file: string, text: string): Promise<void> {
   const { format, resolveConfig } = await import('prettier');
   writeFileSync(file, await format(text, { ...(await resolveConfig(file)), filepath: file }));
 }

@@ -1,7 +1,7 @@
 import { compareWithReleased } from '@etcd-kloset/testing';
 import { configurationJsonSchema } from './json-schema.ts';
 import { listKeyRows } from './publish.ts';
-import { VARIABLE_ALIASES, listSettings } from './source/settings.ts';
+import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/settings.ts';
 
 /** Keys that were released as required and are optional today. Files that give them keep working. */
 const MADE_OPTIONAL = ['webhooks[].url', 'webhooks[].secretFile'];
@@ -16,7 +16,7 @@ it('every released setting still exists, in the file and as a variable', () => {
     ),
   );
   keys.push(...MADE_OPTIONAL.filter((key) => keys.includes(key)).map((key) => `${key} (required)`));
-  const variables = listSettings(schema).map(({ path, variable }) => `${variable}: ${path.join('.')}`);
+  const variables = listEnvironmentSettings(schema).map(({ path, variable }) => `${variable}: ${path.join('.')}`);
   const others = Object.entries(VARIABLE_ALIASES).map(([variable, other]) => `${other}: as ${variable}`);
   expect(compareWithReleased('configuration', [...keys, ...variables, ...others])).toEqual({
     gone: [],

@@ -15,8 +15,8 @@ export function findScheduleWarning(
   if (schedule === undefined || objectiveSeconds === undefined) return undefined;
   const gapSeconds = longestIntervalSeconds(schedule, now);
   if (gapSeconds <= objectiveSeconds) return undefined;
-  const minutes = (seconds: number): number => Math.round(seconds / 60);
-  return `The schedule leaves up to ${minutes(gapSeconds)} minutes between backups, so it will miss the RPO of ${minutes(objectiveSeconds)} minutes.`;
+  const toMinutes = (seconds: number): number => Math.round(seconds / 60);
+  return `The schedule leaves up to ${toMinutes(gapSeconds)} minutes between backups, so it will miss the RPO of ${toMinutes(objectiveSeconds)} minutes.`;
 }
 
 /** A backup needs time, so a very frequent schedule does not imply an RPO of only two intervals. */

@@ -4,8 +4,8 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { parse } from 'yaml';
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts';
 import { loadConfiguration } from './load-configuration.ts';
-import { listKeyRows, withConfiguration, withTables } from './publish.ts';
-import { listSettings } from './source/settings.ts';
+import { listKeyRows, embedConfigurationSchema, regenerateKeyTables } from './publish.ts';
+import { listEnvironmentSettings } from './source/settings.ts';
 
 const docs = path.resolve(import.meta.dirname, '../../../../docs');
 const read = (name: string): string => readFileSync(path.join(docs, name), 'utf8');
@@ -27,7 +27,7 @@ describe('the published schema', () => {
 
   it("is in that of the chart's values (else: npx node libs/platform/src/config/publish.ts)", () => {
     const values = read('../charts/etcd-kloset/values.schema.json');
-    expect(JSON.parse(values)).toEqual(JSON.parse(withConfiguration(values)));
+    expect(JSON.parse(values)).toEqual(JSON.parse(embedConfigurationSchema(values)));
   });
 
   it('describes every key', () => {
@@ -42,11 +42,11 @@ describe('the published schema', () => {
 
   it('is what docs/reference/configuration.md lists (else: npx node libs/platform/src/config/publish.ts)', () => {
     const page = read('reference/configuration.md');
-    expect(unaligned(page)).toBe(unaligned(withTables(page)));
+    expect(unaligned(page)).toBe(unaligned(regenerateKeyTables(page)));
   });
 
   it('has a variable of its own for every key that can be set by one', () => {
-    const names = listSettings(configurationJsonSchema()).map(({ variable }) => variable);
+    const names = listEnvironmentSettings(configurationJsonSchema()).map(({ variable }) => variable);
     expect(new Set(names).size).toBe(names.length);
     expect(names).toContain('ETCD_KLOSET_LIMITS_STAGING_BYTES_PER_BACKUP');
   });

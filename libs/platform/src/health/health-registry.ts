@@ -36,9 +36,9 @@ export function createHealthRegistry(): HealthRegistry {
   const liveness = new Map<string, Registered>();
   return {
     readiness: (name, check, { critical, ...options }) =>
-      register(readiness, name, { critical, ...createCheck(name, check, options) }),
+      register(readiness, name, { critical, ...createCachedCheck(name, check, options) }),
     liveness: (name, check, options = {}) =>
-      register(liveness, name, { critical: true, ...createCheck(name, check, options) }),
+      register(liveness, name, { critical: true, ...createCachedCheck(name, check, options) }),
     ready: () => buildReport(readiness),
     live: () => buildReport(liveness),
   };
@@ -89,7 +89,7 @@ const TIMEOUT_MS = 3000;
 const FRESH_MS = 2000;
 
 /** Wraps a check so that concurrent callers share one run and its result is cached briefly. */
-function createCheck(
+function createCachedCheck(
   name: string,
   check: HealthCheck,
   { timeoutMs = TIMEOUT_MS, freshMs = FRESH_MS }: CheckOptions,

@@ -32,7 +32,7 @@ interface OpsAnswer {
  * secrets.
  */
 export async function startOpsServer({ listen, ...options }: OpsServerOptions): Promise<OpsServer> {
-  const server = createServer((request, response) => void serve(request, response, options));
+  const server = createServer((request, response) => void handleRequest(request, response, options));
   server.listen(listen.port, listen.host);
   try {
     await once(server, 'listening');
@@ -49,7 +49,7 @@ export async function startOpsServer({ listen, ...options }: OpsServerOptions): 
 }
 
 /** The response for a path, or undefined for an unknown path. */
-async function opsAnswer(
+async function buildOpsResponse(
   path: string,
   { service, health, telemetry }: Pick<OpsServerOptions, 'service' | 'health' | 'telemetry'>,
 ): Promise<OpsAnswer | undefined> {
@@ -69,14 +69,14 @@ async function opsAnswer(
   };
 }
 
-async function serve(
+async function handleRequest(
   { method, url = '/' }: IncomingMessage,
   response: ServerResponse,
   options: Omit<OpsServerOptions, 'listen'>,
 ): Promise<void> {
   try {
     const answer =
-      method === 'GET' || method === 'HEAD' ? await opsAnswer(url.replace(/\?.*$/s, ''), options) : undefined;
+      method === 'GET' || method === 'HEAD' ? await buildOpsResponse(url.replace(/\?.*$/s, ''), options) : undefined;
     if (answer === undefined) response.writeHead(404).end();
     else
       response

@@ -52,7 +52,7 @@ export function createLogger({ service, level = 'info', destination }: LoggerOpt
     },
     escapeControlCharacters(
       destination ??
-        (process.stdout.isTTY ? terminalFormat(process.stdout) : pino.destination({ dest: 1, sync: true })),
+        (process.stdout.isTTY ? createTerminalLogStream(process.stdout) : pino.destination({ dest: 1, sync: true })),
     ),
   );
   return wrapPino(lines, {});
@@ -64,15 +64,15 @@ function escapeControlCharacters(destination: DestinationStream): DestinationStr
 }
 
 function wrapPino(lines: pino.Logger, own: LogFields): Logger {
-  const write = (level: LogLevel) => (message: string, fields?: LogFields) => {
+  const createLevelWriter = (level: LogLevel) => (message: string, fields?: LogFields) => {
     if (!lines.isLevelEnabled(level)) return;
     lines[level](lineFields({ ...contextFields.getStore(), ...own, ...fields }), withoutSecrets(message));
   };
   return {
-    debug: write('debug'),
-    info: write('info'),
-    warn: write('warn'),
-    error: write('error'),
+    debug: createLevelWriter('debug'),
+    info: createLevelWriter('info'),
+    warn: createLevelWriter('warn'),
+    error: createLevelWriter('error'),
     with: (fields) => wrapPino(lines, { ...own, ...fields }),
   };
 }
@@ -108,7 +108,7 @@ function errorFields(error: unknown): Record<string, unknown> {
 }
 
 /** Formats JSON log lines for a terminal: time, level, message and fields. */
-export function terminalFormat(out: { write(text: string): unknown }): DestinationStream {
+export function createTerminalLogStream(out: { write(text: string): unknown }): DestinationStream {
   return { write: (line) => void out.write(printable(formatTerminalLine(line))) };
 }
 
@@ -134,8 +134,8 @@ function formatTerminalError(error: unknown): string {
 }
 
 /** Adapts our logger for Nest. Nest's startup messages are logged at debug level. */
-export function nestLogger(log: Logger): LoggerService {
-  const write =
+export function createNestLogger(log: Logger): LoggerService {
+  const createLevelWriter =
     (level: 'debug' | 'warn' | 'error') =>
     (message: unknown, ...more: unknown[]) => {
       const context = more.findLast((each) => typeof each === 'string');
@@ -147,12 +147,12 @@ export function nestLogger(log: Logger): LoggerService {
       });
     };
   return {
-    log: write('debug'),
-    error: write('error'),
-    warn: write('warn'),
-    debug: write('debug'),
-    verbose: write('debug'),
-    fatal: write('error'),
+    log: createLevelWriter('debug'),
+    error: createLevelWriter('error'),
+    warn: createLevelWriter('warn'),
+    debug: createLevelWriter('debug'),
+    verbose: createLevelWriter('debug'),
+    fatal: createLevelWriter('error'),
   };
 }
 

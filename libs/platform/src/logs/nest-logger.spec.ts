@@ -1,9 +1,9 @@
-import { createLogger, nestLogger } from './logger.ts';
+import { createLogger, createNestLogger } from './logger.ts';
 
 describe('the Nest logger adapter', () => {
   const lines: Record<string, unknown>[] = [];
   const destination = { write: (line: string) => lines.push(JSON.parse(line) as Record<string, unknown>) };
-  const nest = nestLogger(createLogger({ service: 'api', level: 'debug', destination }));
+  const nest = createNestLogger(createLogger({ service: 'api', level: 'debug', destination }));
   beforeEach(() => (lines.length = 0));
 
   it('logs routine messages at debug level', () => {

@@ -1,11 +1,11 @@
 import { KlosetError } from '@etcd-kloset/errors';
-import { createLogger, terminalFormat } from './logger.ts';
+import { createLogger, createTerminalLogStream } from './logger.ts';
 
 it('the terminal format shows time, level, message and fields, with the error below', () => {
   let text = '';
   const log = createLogger({
     service: 'api',
-    destination: terminalFormat({ write: (line) => (text += line) }),
+    destination: createTerminalLogStream({ write: (line) => (text += line) }),
   });
   log.info('Started.', { port: 8080, of: { a: 1 } });
   log.warn('It failed.', {
@@ -20,7 +20,7 @@ it('the terminal format escapes control characters and line breaks', () => {
   let text = '';
   const log = createLogger({
     service: 'api',
-    destination: terminalFormat({ write: (line) => (text += line) }),
+    destination: createTerminalLogStream({ write: (line) => (text += line) }),
   });
   log.warn('It failed.', { member: 'a\u009b2J\nb', error: new KlosetError('etcd.failed', 'said \u001b[2J') });
   expect(text.slice(9)).toBe(

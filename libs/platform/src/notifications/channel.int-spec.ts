@@ -10,7 +10,7 @@ import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { configurationFrom } from '../config/load-configuration.ts';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
 import { findChannel, type NotificationChannel } from './channel.ts';
-import { resolvedProblems } from './problems.ts';
+import { listResolvedProblems } from './problems.ts';
 
 const folder = temporaryFolder();
 
@@ -114,7 +114,7 @@ describe('a notification over HTTP', () => {
     const channel = open({ format: 'pagerduty', url, routingKeyFile: file('routing', 'R0UT1NG\n') });
     const passed = makeEvent('drill.passed', { ...CLUSTER, snapshot: 's', recoveryMs: 1 });
     await channel.send(failed());
-    await channel.send(passed, resolvedProblems(passed));
+    await channel.send(passed, listResolvedProblems(passed));
     await channel.sendTest('ada');
     const [trigger, resolve, test, endOfTest] = bodies() as { dedup_key: string }[];
     expect(trigger).toMatchObject({

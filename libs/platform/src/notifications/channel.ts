@@ -9,7 +9,7 @@ import { type Configuration, type WebhookConfig } from '../config/configuration.
 import { PlatformError } from '../errors.ts';
 import { describeEvent, truncate } from './notification.ts';
 import { pagerDutyResolve, pagerDutyTrigger, slackMessage, teamsMessage } from './payloads.ts';
-import { raisedProblem } from './problems.ts';
+import { findRaisedProblem } from './problems.ts';
 import { sendEmail } from './send-email.ts';
 import { readWebhookSecrets, type WebhookSecrets } from './webhook-secrets.ts';
 
@@ -37,7 +37,7 @@ export class NotificationChannel {
       this.#post(secrets, 'application/json', JSON.stringify(body), { signal, readFailure });
     switch (webhook.format) {
       case 'cloudevents': {
-        const target = { ...this.#target(secrets), secrets: secrets.signingSecrets };
+        const target = { ...this.#buildWebhookTarget(secrets), secrets: secrets.signingSecrets };
         await deliver(target, event, { ...(signal && { signal }), limits: { wholeMs: webhook.timeout } });
         return;
       }
@@ -48,7 +48,7 @@ export class NotificationChannel {
       case 'email':
         return sendEmail(webhook, secrets, event, notification, signal);
       case 'pagerduty': {
-        const problem = resolved.length > 0 ? undefined : raisedProblem(event);
+        const problem = resolved.length > 0 ? undefined : findRaisedProblem(event);
         const bodies = problem
           ? [pagerDutyTrigger(event, problem, notification)]
           : resolved.map((key) => pagerDutyResolve(event, key));
@@ -77,10 +77,10 @@ export class NotificationChannel {
     const { name: webhook, format } = this.#webhook;
     const event = makeEvent('webhook.test', { webhook, requestedBy }, this.#installation.events);
     await this.send(event, [], signal);
-    if (format === 'pagerduty') await this.send(event, [raisedProblem(event)!.key], signal);
+    if (format === 'pagerduty') await this.send(event, [findRaisedProblem(event)!.key], signal);
   }
 
-  #target({ url, headers, ca }: WebhookSecrets) {
+  #buildWebhookTarget({ url, headers, ca }: WebhookSecrets) {
     const { name, allowPrivate } = this.#webhook;
     return { name, allowPrivate, url, headers, ...(ca !== undefined && { ca }) };
   }
@@ -93,7 +93,7 @@ export class NotificationChannel {
   ): Promise<void> {
     const headers = { 'content-type': `${type}; charset=utf-8` };
     const limits = { wholeMs: this.#webhook.timeout };
-    await postToWebhook(this.#target(secrets), { body: Buffer.from(text), headers }, { ...options, limits });
+    await postToWebhook(this.#buildWebhookTarget(secrets), { body: Buffer.from(text), headers }, { ...options, limits });
   }
 }
 

@@ -1,6 +1,6 @@
 import { printable } from '@etcd-kloset/errors';
 import { type CloudEvent, summarizeEvent } from '@etcd-kloset/jobs/internal';
-import { raisedProblem } from './problems.ts';
+import { findRaisedProblem } from './problems.ts';
 
 /** An event as people read it. All texts are plain text. */
 export interface Notification {
@@ -22,7 +22,7 @@ export function describeEvent(
   publicUrl: string | undefined,
 ): Notification {
   const summary = summarizeEvent(event.type, event.data);
-  const status = isResolution ? 'resolved' : (raisedProblem(event)?.severity ?? 'info');
+  const status = isResolution ? 'resolved' : (findRaisedProblem(event)?.severity ?? 'info');
   return {
     title: `[${status.toUpperCase()}] ${summary}`,
     summary,

@@ -8,7 +8,7 @@ const PAGERDUTY_SUMMARY_LENGTH = 1024;
 
 /** A message for an incoming webhook of Slack. `plain_text` keeps names from becoming markup, links or mentions. */
 export function slackMessage({ title, details, link }: Notification): object {
-  const section = (text: string): object => ({
+  const plainTextSection = (text: string): object => ({
     type: 'section',
     text: { type: 'plain_text', text: escapeForSlack(text), emoji: false },
   });
@@ -19,8 +19,8 @@ export function slackMessage({ title, details, link }: Notification): object {
     mrkdwn: false,
     unfurl_links: false,
     blocks: [
-      section(title),
-      ...(details === '' ? [] : [section(details)]),
+      plainTextSection(title),
+      ...(details === '' ? [] : [plainTextSection(details)]),
       ...(footer ? [{ type: 'context', elements: [footer] }] : []),
     ],
   };

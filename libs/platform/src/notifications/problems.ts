@@ -65,14 +65,14 @@ const RULES: { readonly [Type in EventType]?: Rule<EventData<Type>> } = {
 };
 
 /** The problem that an event reports, if any. */
-export function raisedProblem(event: CloudEvent): Problem | undefined {
+export function findRaisedProblem(event: CloudEvent): Problem | undefined {
   const { raises } = ruleFor(event);
   const severity = typeof raises === 'function' ? raises(event.data) : raises;
   return severity && { key: problemKey(event.type, event), severity };
 }
 
 /** The keys of the problems that an event resolves if they are open. */
-export function resolvedProblems(event: CloudEvent): string[] {
+export function listResolvedProblems(event: CloudEvent): string[] {
   const { resolves = [] } = ruleFor(event);
   const types = typeof resolves === 'function' ? resolves(event.data) : resolves;
   return types.map((type) => problemKey(type, event));

@@ -23,15 +23,15 @@ const PAGERDUTY_URL = 'https://events.pagerduty.com/v2/enqueue';
  * @throws PlatformError `secret.unreadable`, which is retryable: the file may be mounted later
  */
 export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
-  const invalid = (file: string, problem: string, advice: string): PlatformError =>
+  const invalidFileError = (file: string, problem: string, advice: string): PlatformError =>
     new PlatformError('secret.unreadable', `The file ${file} of the webhook ${webhook.name} ${problem}.`, {
       advice,
       retryable: true,
     });
   const read = (file: string | undefined): string | undefined => {
     if (file === undefined) return undefined;
-    const text = readRetryable(file, `the webhook ${webhook.name}`);
-    if (text.trim() === '') throw invalid(file, 'is empty', 'Write the secret into it.');
+    const text = readSecretWithRetryableError(file, `the webhook ${webhook.name}`);
+    if (text.trim() === '') throw invalidFileError(file, 'is empty', 'Write the secret into it.');
     return text;
   };
   const readLines = (file: string | undefined): string[] =>
@@ -40,11 +40,11 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
   const url = read(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
   const problem = webhookUrlProblem(url, webhook.format);
   if (problem !== undefined)
-    throw invalid(webhook.urlFile!, `contains a value that ${problem}`, 'Write only the URL into it.');
+    throw invalidFileError(webhook.urlFile!, `contains a value that ${problem}`, 'Write only the URL into it.');
   const headers = readLines(webhook.headersFile).map((line) => {
     const header = parseHeader(line);
     if (header !== undefined) return header;
-    throw invalid(
+    throw invalidFileError(
       webhook.headersFile!,
       'has a line that is not an HTTP header',
       'Write one "Name: value" on each line.',
@@ -60,7 +60,7 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
   };
 }
 
-function readRetryable(file: string, namedBy: string): string {
+function readSecretWithRetryableError(file: string, namedBy: string): string {
   try {
     return readSecretSync(file, namedBy);
   } catch (error) {

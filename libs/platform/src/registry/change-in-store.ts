@@ -13,8 +13,8 @@ import {
   type DefinitionEnvelope,
   isRewrittenByBackup,
   readLabels,
-  openDefinition,
-  sealDefinition,
+  verifyAndReadDefinition,
+  buildSignedEnvelope,
   readSignedVersion,
 } from './definition-envelope.ts';
 import { type PreparedDefinition } from './prepare-definition.ts';
@@ -35,7 +35,7 @@ export interface Written {
  *
  * @throws PlatformError `cluster.exists`, `cluster.conflict`, `cluster.unknown`, `definitions.no-key`
  */
-export async function changeInStore(
+export async function writeDefinitionChange(
   { config, store, ring }: OpenedStore,
   name: string,
   change: Written | 'removed',
@@ -58,19 +58,19 @@ export async function changeInStore(
     const prepared =
       change === 'removed' ? undefined : await change.prepare(version > 0 ? found?.definition : undefined);
     let sealed: DefinitionEnvelope | undefined;
-    const seal = (number: number): unknown => {
+    const signForVersion = (number: number): unknown => {
       if (change === 'removed' || prepared === undefined) return undefined;
       const { author } = change;
       const isSigning = keys.signing !== undefined && author.isSigned !== false;
       const signing = isSigning ? { key: keys.signing, number } : undefined;
-      sealed = sealDefinition(ring, name, prepared.input, author, signing, prepared.fallback);
+      sealed = buildSignedEnvelope(ring, name, prepared.input, author, signing, prepared.fallback);
       return { ...sealed, payload: prepared.payload };
     };
     try {
       const written = await writeDefinition(
         cluster,
         name,
-        change === 'removed' ? 'removed' : seal,
+        change === 'removed' ? 'removed' : signForVersion,
         now,
         found?.number ?? 0,
       );
@@ -90,7 +90,7 @@ async function isAuthenticDefinition(
   keys: DefinitionKeys,
 ): Promise<boolean> {
   const { ring } = cluster;
-  if (!keys.isRequired) return openDefinition(ring, name, sealed) !== undefined;
+  if (!keys.isRequired) return verifyAndReadDefinition(ring, name, sealed) !== undefined;
   const signedFor = readSignedVersion(ring, name, sealed, keys.known);
   if (signedFor === undefined || signedFor === version) return signedFor !== undefined;
   return isRewrittenByBackup(cluster, { version, sealed }, signedFor, keys);

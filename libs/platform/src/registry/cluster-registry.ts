@@ -64,7 +64,7 @@ export interface ClusterRegistry {
    *
    * @throws the store's error
    */
-  confirm(name: string): Promise<RegisteredCluster | undefined>;
+  getFromStore(name: string): Promise<RegisteredCluster | undefined>;
   /**
    * Reads from the store what was saved with exactly this version of a cluster, and decrypts the credentials.
    *

@@ -4,10 +4,10 @@ import { type Cluster, isSameMac, type KeyRing, computeMac, readDefinition } fro
 import * as z from 'zod';
 import { type Labels } from '../auth/authorize.ts';
 import { labelsSchema, storedDefinitionSchema } from '../config/definition-schema.ts';
-import { isPlainRelative } from '../config/file-paths.ts';
+import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { type Author } from './cluster-registry.ts';
 import { type DefinitionKeys } from './definition-keys.ts';
-import { buildFallback } from './fallback-definition.ts';
+import { buildDefinitionForOlderReleases } from './fallback-definition.ts';
 import { type RegistryEntry } from './registry-cache.ts';
 
 /**
@@ -27,7 +27,7 @@ const envelopeSchema = z.object({
   /**
    * The subfolder of `secrets.folder` to which the definition's files are limited. Older releases ignore it.
    */
-  secretsFolder: z.string().refine(isPlainRelative).optional(),
+  secretsFolder: z.string().refine(isCanonicalRelativePath).optional(),
   /** The API's signature and the version number that it covers. Older releases ignore it. */
   api: z.object({ number: z.number().int().positive(), signature: z.string() }).optional(),
 });
@@ -69,7 +69,7 @@ interface Signing {
   readonly number: number;
 }
 
-export function sealDefinition(
+export function buildSignedEnvelope(
   ring: KeyRing,
   name: string,
   definition: unknown,
@@ -77,9 +77,9 @@ export function sealDefinition(
   signing?: Signing,
   fallback?: unknown,
 ): DefinitionEnvelope {
-  const seal = (value: unknown): Envelope =>
-    sealText(ring, name, JSON.stringify(value), secretsFolder, signing);
-  return fallback === undefined ? seal(definition) : { ...seal(fallback), full: seal(definition) };
+  const signValue = (value: unknown): Envelope =>
+    buildEnvelope(ring, name, JSON.stringify(value), secretsFolder, signing);
+  return fallback === undefined ? signValue(definition) : { ...signValue(fallback), full: signValue(definition) };
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */
@@ -91,16 +91,16 @@ export function signAgain(
 ): DefinitionEnvelope {
   const envelope = readEnvelope(sealed);
   if (envelope === undefined) throw new TypeError('this is no definition');
-  const signed = sealText(ring, name, envelope.text, envelope.secretsFolder, signing);
+  const signed = buildEnvelope(ring, name, envelope.text, envelope.secretsFolder, signing);
   // The stored fallback is not what the administrator reviewed, so it is built again.
-  const { data: definition } = storedDefinitionSchema.safeParse(parseText(envelope.text));
-  const fallback = definition && buildFallback(definition, envelope.secretsFolder);
+  const { data: definition } = storedDefinitionSchema.safeParse(tryParseJson(envelope.text));
+  const fallback = definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
   return fallback === undefined
     ? signed
-    : { ...sealDefinition(ring, name, fallback, envelope, signing), full: signed };
+    : { ...buildSignedEnvelope(ring, name, fallback, envelope, signing), full: signed };
 }
 
-function sealText(
+function buildEnvelope(
   ring: KeyRing,
   name: string,
   text: string,
@@ -137,7 +137,7 @@ function signAsApi(
  * @returns undefined if the MAC or the format is invalid
  * @throws KlosetStoreError `key.epoch` if it needs a newer key; `key.wrong-cluster`
  */
-export function openDefinition(ring: KeyRing, name: string, sealed: unknown): unknown {
+export function verifyAndReadDefinition(ring: KeyRing, name: string, sealed: unknown): unknown {
   const envelope = readEnvelope(sealed);
   if (envelope === undefined) return undefined;
   const { epoch, text } = envelope;
@@ -151,7 +151,7 @@ export function openDefinition(ring: KeyRing, name: string, sealed: unknown): un
     text,
   );
   if (given === undefined || !isSameMac(given, expected)) return undefined;
-  return parseText(text);
+  return tryParseJson(text);
 }
 
 /** The version number that the API signed, or undefined if none of these keys verifies the signature. */
@@ -169,14 +169,14 @@ export function readSignedVersion(
 }
 
 /** The contents of a definition, without any verification. */
-export function peekDefinition(sealed: unknown): unknown {
+export function readUnverifiedDefinition(sealed: unknown): unknown {
   const envelope = readEnvelope(sealed);
-  return envelope === undefined ? undefined : parseText(envelope.text);
+  return envelope === undefined ? undefined : tryParseJson(envelope.text);
 }
 
 /** The labels that it gives its cluster. */
 export function readLabels(sealed: unknown): Labels | undefined {
-  return z.object({ labels: labelsSchema }).safeParse(peekDefinition(sealed)).data?.labels;
+  return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(sealed)).data?.labels;
 }
 
 /** The secrets folder of the definition's author. */
@@ -184,7 +184,7 @@ export function readSecretsFolder(sealed: unknown): string | undefined {
   return readEnvelope(sealed)?.secretsFolder;
 }
 
-function parseText(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { definitionKeys, newDefinitionKeys } from './definition-keys.ts';
+import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
 
 const [one, other] = [newDefinitionKeys(), newDefinitionKeys()];
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -7,14 +7,14 @@ const ofRsa = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 
 describe('the keys for definitions', () => {
   it('require signatures if one or two public keys are configured', () => {
-    expect(definitionKeys(undefined, undefined)).toEqual({
+    expect(parseDefinitionKeys(undefined, undefined)).toEqual({
       signing: undefined,
       known: [],
       isRequired: false,
     });
-    expect(definitionKeys(one.signingKey, undefined)).toMatchObject({ isRequired: false });
-    expect(definitionKeys(undefined, one.publicKey)).toMatchObject({ signing: undefined, isRequired: true });
-    const both = definitionKeys(one.signingKey, `${other.publicKey}\n# the new one\n${one.publicKey}`);
+    expect(parseDefinitionKeys(one.signingKey, undefined)).toMatchObject({ isRequired: false });
+    expect(parseDefinitionKeys(undefined, one.publicKey)).toMatchObject({ signing: undefined, isRequired: true });
+    const both = parseDefinitionKeys(one.signingKey, `${other.publicKey}\n# the new one\n${one.publicKey}`);
     expect(both.known).toHaveLength(2);
   });
 
@@ -25,7 +25,7 @@ describe('the keys for definitions', () => {
     ['is missing in its file', undefined, ''],
     ['does not go with the other', one.signingKey, other.publicKey],
   ])('are refused when one %s', (_, signing, known) => {
-    expect(() => definitionKeys(signing, known)).toThrow(
+    expect(() => parseDefinitionKeys(signing, known)).toThrow(
       expect.objectContaining({ code: 'definitions.bad-key' }) as Error,
     );
   });

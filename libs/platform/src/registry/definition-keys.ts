@@ -26,7 +26,7 @@ export const NO_DEFINITION_KEYS: DefinitionKeys = { signing: undefined, known: [
  * @param known one or more public keys in PEM form, two during a rotation
  * @throws PlatformError `definitions.bad-key`
  */
-export function definitionKeys(signing: string | undefined, known: string | undefined): DefinitionKeys {
+export function parseDefinitionKeys(signing: string | undefined, known: string | undefined): DefinitionKeys {
   const own = signing === undefined ? undefined : parseSigningKey(signing);
   if (known === undefined) {
     return { signing: own, known: own === undefined ? [] : [createPublicKey(own)], isRequired: false };
@@ -34,9 +34,9 @@ export function definitionKeys(signing: string | undefined, known: string | unde
   const keys = (known.match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []).map((pem) =>
     requireEd25519(() => createPublicKey(pem)),
   );
-  if (keys.length === 0) throw badKey('The file of definitions.publicKeyFile holds no public key.');
+  if (keys.length === 0) throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
   if (own !== undefined && !keys.some((key) => key.equals(createPublicKey(own)))) {
-    throw badKey(
+    throw badKeyError(
       'definitions.publicKeyFile lacks the public key for definitions.signingKeyFile, so workers would ignore the definitions that it signs.',
     );
   }
@@ -63,14 +63,14 @@ function requireEd25519(read: () => KeyObject): KeyObject {
     key = read();
   } catch {
     // OpenSSL's message would not help the user.
-    throw badKey('A key for definitions of clusters is not in PEM form.');
+    throw badKeyError('A key for definitions of clusters is not in PEM form.');
   }
   if (key.asymmetricKeyType !== 'ed25519')
-    throw badKey('A key for cluster definitions is not an Ed25519 key.');
+    throw badKeyError('A key for cluster definitions is not an Ed25519 key.');
   return key;
 }
 
-function badKey(message: string): PlatformError {
+function badKeyError(message: string): PlatformError {
   return new PlatformError('definitions.bad-key', message, {
     advice:
       'Create a key pair with `etcd-kloset services signing-key`, and name both files in the configuration.',

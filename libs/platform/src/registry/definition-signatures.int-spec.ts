@@ -4,7 +4,7 @@ import { keys } from '@etcd-kloset/jobs/internal';
 import {
   clusterByName,
   configName,
-  credentialRing,
+  createCredentialRing,
   ensureConfig,
   issueWriterCredential,
   type KeyRing,
@@ -13,11 +13,11 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { definitionKeys, newDefinitionKeys } from './definition-keys.ts';
-import { sealDefinition } from './definition-envelope.ts';
-import { definitionInput } from './parse-definition.ts';
+import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
+import { buildSignedEnvelope } from './definition-envelope.ts';
+import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
-import { signDefinition, unsignedDefinitions } from './sign-definitions.ts';
+import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
 import { code, definition, ENDPOINT, namesIn, RegistryPlace } from '../spec-support/registry-place.ts';
 
 type Change = Parameters<typeof writeDefinition>[2];
@@ -45,12 +45,12 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   it('stores a fallback for older releases that connects to the given endpoints only', async () => {
     const limited = definition('prod', { allowedEndpoints: ['*.example.net'] });
     await place.newProcess().save(limited);
-    expect(await place.newProcess().confirm('prod')).toMatchObject({ ...limited, onlyEndpoints: false });
+    expect(await place.newProcess().getFromStore('prod')).toMatchObject({ ...limited, onlyEndpoints: false });
     // Older releases do not read `full`.
     const [entry] = (await createRegistryCache(place.redis).all([])).entries;
     const { full: _, ...outer } = entry!.sealed as { full: unknown };
-    await writeWith(credentialRing(issueWriterCredential(place.main.bundle)), 'prod', { definition: outer });
-    expect(await place.newProcess().confirm('prod')).toMatchObject({
+    await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', { definition: outer });
+    expect(await place.newProcess().getFromStore('prod')).toMatchObject({
       endpoints: [ENDPOINT],
       onlyEndpoints: true,
       allowedEndpoints: undefined,
@@ -64,11 +64,11 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     });
 
     const writeAs = (cluster: string, what: Change): Promise<void> =>
-      writeWith(credentialRing(issueWriterCredential(place.main.bundle, cluster)), cluster, what);
+      writeWith(createCredentialRing(issueWriterCredential(place.main.bundle, cluster)), cluster, what);
 
     it('from a single-cluster key is ignored and reported, and a store-wide key can replace it', async () => {
-      const ring = credentialRing(issueWriterCredential(place.main.bundle, 'prod'));
-      await writeAs('prod', { definition: sealDefinition(ring, 'prod', evil) });
+      const ring = createCredentialRing(issueWriterCredential(place.main.bundle, 'prod'));
+      await writeAs('prod', { definition: buildSignedEnvelope(ring, 'prod', evil) });
       const registry = place.newProcess();
       expect(await registry.rebuild()).toEqual([
         expect.objectContaining({ kind: 'unreadable', store: 'main', cluster: 'prod' }),
@@ -91,9 +91,9 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     it('that was written directly to Redis is ignored', async () => {
       const registry = place.newProcess();
       await registry.save(definition('prod'));
-      const ring = credentialRing(issueWriterCredential(place.other.bundle));
+      const ring = createCredentialRing(issueWriterCredential(place.other.bundle));
       for (const sealed of [
-        sealDefinition(ring, 'prod', evil),
+        buildSignedEnvelope(ring, 'prod', evil),
         { v: 1, epoch: 1, text: JSON.stringify(evil), store: '', cluster: '' },
         evil,
         'x',
@@ -130,14 +130,14 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
 
   describe('with an API signing key, the registry', () => {
     const pair = newDefinitionKeys();
-    const api = definitionKeys(pair.signingKey, pair.publicKey);
-    const worker = definitionKeys(undefined, pair.publicKey);
+    const api = parseDefinitionKeys(pair.signingKey, pair.publicKey);
+    const worker = parseDefinitionKeys(undefined, pair.publicKey);
     const evil = definition('prod', { endpoints: ['evil.example.net:2379'] });
     /** A definition that any store-wide writer or maintenance key could produce. */
     const forge = (): object =>
-      sealDefinition(credentialRing(issueWriterCredential(place.main.bundle)), 'prod', evil);
+      buildSignedEnvelope(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', evil);
     const putIntoStore = (what: Change): Promise<void> =>
-      writeWith(credentialRing(issueWriterCredential(place.main.bundle)), 'prod', what);
+      writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', what);
     const putIntoRedis = (version: number, sealed: unknown): Promise<unknown> =>
       place.redis.client.hset(
         keys.registry(place.redis.prefix),
@@ -150,9 +150,9 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const registry = place.newProcess({ definitionKeys: api });
       const saved = await registry.save(definition('prod'), 'new');
       const reader = place.newProcess({ definitionKeys: worker });
-      expect(await reader.confirm('prod')).toEqual(saved);
+      expect(await reader.getFromStore('prod')).toEqual(saved);
       // A process without the public key still accepts the store MAC.
-      expect(await place.newProcess().confirm('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 1 });
+      expect(await place.newProcess().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 1 });
       const { api: signature } = (await copied()).sealed as { api: object };
       for (const change of [{}, { api: signature }]) {
         await putIntoStore({ definition: { ...forge(), ...change } });
@@ -162,10 +162,10 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
           expect.objectContaining({ message: expect.stringContaining('services sign') as string }),
         ]);
         expect(await later.get('prod')).toBeUndefined();
-        expect(await later.confirm('prod')).toBeUndefined();
+        expect(await later.getFromStore('prod')).toBeUndefined();
       }
       expect((await registry.save(definition('prod'), 'new')).version).toBe(4);
-      expect(await place.newProcess({ definitionKeys: worker }).confirm('prod')).toMatchObject({
+      expect(await place.newProcess({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
         version: 4,
       });
     });
@@ -178,15 +178,15 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       for (const version of [1, 2, 9]) {
         await putIntoRedis(version, old.sealed);
         const reader = place.newProcess({ definitionKeys: worker });
-        expect(await reader.confirm('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
+        expect(await reader.getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
         // Without the API's key, the store still decides which version is newest.
         await putIntoRedis(version, old.sealed);
-        expect(await place.newProcess().confirm('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
+        expect(await place.newProcess().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
       }
       await putIntoStore({ definition: old.sealed });
       await place.redis.client.flushall();
       const reader = place.newProcess({ definitionKeys: worker });
-      expect(await reader.confirm('prod')).toBeUndefined();
+      expect(await reader.getFromStore('prod')).toBeUndefined();
       expect(reader.problems()).toEqual([
         expect.objectContaining({
           message: expect.stringContaining('was replayed over a newer one') as string,
@@ -194,7 +194,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       ]);
       // The replayed definition does not block a new registration.
       expect((await registry.save(definition('prod'), 'new')).version).toBe(4);
-      expect(await place.newProcess({ definitionKeys: worker }).confirm('prod')).toMatchObject({
+      expect(await place.newProcess({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
         version: 4,
       });
     });
@@ -204,7 +204,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       await registry.save(definition('prod'));
       await registry.save(definition('prod', { proof: 'none' }));
       const storage = await openStorage(place.main.at('store'));
-      const ring = credentialRing(issueWriterCredential(place.main.bundle));
+      const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const cluster = clusterByName(await openStore(storage), ring, 'prod');
       const newest = path.join(place.main.at('store'), configName(cluster.id, 2));
       chmodSync(newest, 0o600);
@@ -213,7 +213,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       await storage.close();
       await place.redis.client.flushall();
       const reader = place.newProcess({ definitionKeys: worker });
-      expect(await reader.confirm('prod')).toMatchObject({ version: 3, proof: 'all' });
+      expect(await reader.getFromStore('prod')).toMatchObject({ version: 3, proof: 'all' });
     });
 
     it('enforces the signed secrets folder despite tampering', async () => {
@@ -232,9 +232,9 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const reader = place.newProcess({ definitionKeys: worker });
       expect(await reader.get('prod')).toBeUndefined();
       const storage = await openStorage(place.main.at('store'));
-      const ring = credentialRing(issueWriterCredential(place.main.bundle));
+      const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const store = await openStore(storage);
-      const [found] = await unsignedDefinitions(store, ring, api.known);
+      const [found] = await listUnsignedDefinitions(store, ring, api.known);
       await signDefinition(store, ring, found!, api.signing!, new Date());
       await storage.close();
       expect(await reader.get('prod')).toMatchObject({ version: 2 });
@@ -243,14 +243,14 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
 
     it('signs nothing unreviewed, and writes nothing that workers would ignore', async () => {
       await place.newProcess().save(definition('prod'));
-      const before = definitionKeys(pair.signingKey, undefined);
+      const before = parseDefinitionKeys(pair.signingKey, undefined);
       const registry = place.newProcess({ definitionKeys: before });
-      const found = (await registry.confirm('prod'))!;
+      const found = (await registry.getFromStore('prod'))!;
       expect(found.isSigned).toBe(false);
-      const again = await registry.save(definitionInput(found), found.version, found);
+      const again = await registry.save(toEditableDefinition(found), found.version, found);
       expect(again.isSigned).toBe(false);
       expect(await place.newProcess({ definitionKeys: worker }).get('prod')).toBeUndefined();
-      expect((await registry.save(definitionInput(found), again.version)).isSigned).toBe(true);
+      expect((await registry.save(toEditableDefinition(found), again.version)).isSigned).toBe(true);
       expect(await place.newProcess({ definitionKeys: worker }).get('prod')).toMatchObject({ version: 3 });
       expect(await code(place.newProcess({ definitionKeys: worker }).save(definition('prod')))).toBe(
         'definitions.no-key',

@@ -13,7 +13,7 @@ const PLACEHOLDER = 'stored-credentials-need-a-newer-release';
  *   using those files.
  * @returns undefined when older releases can read the definition itself
  */
-export function buildFallback(
+export function buildDefinitionForOlderReleases(
   definition: StoredDefinitionInput,
   secretsFolder: string | undefined,
   previous?: ClusterDefinition & { readonly secretsFolder?: string | undefined },

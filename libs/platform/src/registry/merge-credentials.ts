@@ -4,7 +4,7 @@ import { CREDENTIAL_FIELDS, type CredentialField, type Credentials } from '../co
 import { type ClusterRequest } from '../config/definition-schema.ts';
 import { type Finding } from '../config/problems/issue-sentences.ts';
 import { PlatformError } from '../errors.ts';
-import { invalidDefinition } from './parse-definition.ts';
+import { invalidDefinitionError } from './parse-definition.ts';
 
 /** The definition that a request replaces. */
 export interface PreviousCredentials {
@@ -47,7 +47,7 @@ export async function mergeCredentials(
   if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
 
   const findings = [...checkCompleteness(definition, credentials), ...checkPem(credentials)];
-  if (findings.length > 0) throw invalidDefinition(findings);
+  if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials };
 }
 

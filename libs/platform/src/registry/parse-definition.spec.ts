@@ -1,5 +1,5 @@
 import { PlatformError } from '../errors.ts';
-import { definitionInput, parseDefinition } from './parse-definition.ts';
+import { toEditableDefinition, parseDefinition } from './parse-definition.ts';
 
 const right = { name: 'prod', store: 'main', endpoints: ['a:2379'] };
 
@@ -46,9 +46,9 @@ describe('a definition', () => {
       attach: ['a/pki.yaml'],
     };
     const parsed = parseDefinition(whole);
-    expect(definitionInput(parsed)).toEqual(whole);
-    expect(parseDefinition(definitionInput(parsed))).toEqual(parsed);
-    expect(parseDefinition(JSON.parse(JSON.stringify(definitionInput(parseDefinition(right)))))).toEqual(
+    expect(toEditableDefinition(parsed)).toEqual(whole);
+    expect(parseDefinition(toEditableDefinition(parsed))).toEqual(parsed);
+    expect(parseDefinition(JSON.parse(JSON.stringify(toEditableDefinition(parseDefinition(right)))))).toEqual(
       parseDefinition(right),
     );
   });

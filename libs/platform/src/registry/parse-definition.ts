@@ -7,7 +7,7 @@ import {
   clusterRequestSchema,
   storedDefinitionSchema,
 } from '../config/definition-schema.ts';
-import { isPlainRelative } from '../config/file-paths.ts';
+import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { PlatformError, formatProblem } from '../errors.ts';
 import { type Finding, toFindings } from '../config/problems/issue-sentences.ts';
 import { type JsonSchema, knownKeys, formatPath } from '../config/json-schema.ts';
@@ -33,7 +33,7 @@ function parseWith(schema: z.ZodType<Parsed>, given: unknown, author: Author): C
   const findings = parsed.success
     ? findRuleViolations(parsed.data, author)
     : toFindings(parsed.error.issues, given, (at) => knownKeys(jsonSchema(), at));
-  if (!parsed.success || findings.length > 0) throw invalidDefinition(findings);
+  if (!parsed.success || findings.length > 0) throw invalidDefinitionError(findings);
   const { data } = parsed;
   return {
     name: data.name,
@@ -67,7 +67,7 @@ function parseWith(schema: z.ZodType<Parsed>, given: unknown, author: Author): C
  * Converts a definition back into a request that can be edited and saved. Saving it keeps the stored
  * credentials.
  */
-export function definitionInput(cluster: ClusterDefinition): ClusterRequest {
+export function toEditableDefinition(cluster: ClusterDefinition): ClusterRequest {
   const { name, store, endpoints, onlyEndpoints, tls, auth, schedule } = cluster;
   const { objectiveSeconds, followSeconds, labels, proof, requireProof, fullEverySeconds, attach } = cluster;
   return {
@@ -120,7 +120,7 @@ function findRuleViolations(
     ...attach.map((file, index): (typeof files)[number] => [['attach', index], file]),
   ];
   for (const [at, file] of files) {
-    if (file !== undefined && !isPlainRelative(file)) {
+    if (file !== undefined && !isCanonicalRelativePath(file)) {
       found.push({
         path: at,
         message: 'is not the name of a file below secrets.folder, relative to it and without "..".',
@@ -149,7 +149,7 @@ function findRuleViolations(
   return found;
 }
 
-export function invalidDefinition(findings: readonly Finding[]): PlatformError {
+export function invalidDefinitionError(findings: readonly Finding[]): PlatformError {
   const problems = findings.map(({ path: at, message }) => ({ path: formatPath(at), message }));
   return new PlatformError(
     'cluster.invalid',

@@ -3,12 +3,12 @@ import { type ClusterRequest, type StoredDefinitionInput } from '../config/defin
 import { PlatformError } from '../errors.ts';
 import { type Author } from './cluster-registry.ts';
 import {
-  peekDefinition,
+  readUnverifiedDefinition,
   readPayload,
   type SecretsPayload,
   readSecretsFolder,
 } from './definition-envelope.ts';
-import { buildFallback } from './fallback-definition.ts';
+import { buildDefinitionForOlderReleases } from './fallback-definition.ts';
 import { mergeCredentials } from './merge-credentials.ts';
 import { parseDefinition, parseRequest } from './parse-definition.ts';
 import { type SecretsCipher } from './secrets-cipher.ts';
@@ -34,7 +34,7 @@ export async function prepareDefinition(
   cipher: SecretsCipher,
 ): Promise<PreparedDefinition> {
   const { credentials: given, attachments: files, ...plain } = request;
-  const previous = parseReplaced(replaced);
+  const previous = tryParsePreviousDefinition(replaced);
   const oldPayload = readPayload(replaced);
   const { definition, credentials } = await mergeCredentials(
     parseRequest(request, author),
@@ -45,19 +45,19 @@ export async function prepareDefinition(
     files === undefined && previous !== undefined
       ? cipher.extractAttachments(previous, oldPayload)
       : cipher.encryptAttachments(definition, files ?? []);
-  const { storedSecrets, payload } = cipher.pack(definition, credentials, attachments);
+  const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
   const input = { ...plain, tls: plain.tls ?? (definition.tls && {}), storedSecrets };
   // Some rules concern the combination with kept attachments.
   parseDefinition(input, author);
-  return { input, payload, fallback: buildFallback(input, author.secretsFolder, previous) };
+  return { input, payload, fallback: buildDefinitionForOlderReleases(input, author.secretsFolder, previous) };
 }
 
 /** A definition that this release cannot parse can still be replaced, but nothing of it is kept. */
-function parseReplaced(sealed: unknown): (ClusterDefinition & Author) | undefined {
+function tryParsePreviousDefinition(sealed: unknown): (ClusterDefinition & Author) | undefined {
   if (sealed === undefined) return undefined;
   const secretsFolder = readSecretsFolder(sealed);
   try {
-    return { ...parseDefinition(peekDefinition(sealed), { secretsFolder }), secretsFolder };
+    return { ...parseDefinition(readUnverifiedDefinition(sealed), { secretsFolder }), secretsFolder };
   } catch (error) {
     if (error instanceof PlatformError) return undefined;
     throw error;

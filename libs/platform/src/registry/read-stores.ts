@@ -22,7 +22,7 @@ const AT_A_TIME = 8;
  * Synchronizes Redis and this process's memory with the definitions in a store. A definition that another
  * process writes meanwhile is kept: it has a higher version, or is read again.
  */
-export async function readIntoRedis(
+export async function syncDefinitionsFromStore(
   opened: OpenedStore,
   copy: RegistryCache,
   known: KnownDefinitions,
@@ -30,8 +30,8 @@ export async function readIntoRedis(
 ): Promise<readonly RegistryProblem[]> {
   const store = opened.config.name;
   const copied = await readCachedEntries(store, copy, warn);
-  const remembered = new Map(known.of(store).map((entry) => [entry.name, entry]));
-  const { entries, problems } = await readStore(opened);
+  const remembered = new Map(known.listForStore(store).map((entry) => [entry.name, entry]));
+  const { entries, problems } = await readStoreDefinitions(opened);
   const found = new Map(entries.map((entry) => [entry.name, entry]));
 
   // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
@@ -55,7 +55,7 @@ export async function readIntoRedis(
   }
   if (copied !== undefined) {
     try {
-      await bringUpToDate(copy, copied, found);
+      await updateRedisCache(copy, copied, found);
       await copy.markRead(store);
     } catch (error) {
       warnAboutRedis(error, store, warn);
@@ -64,7 +64,7 @@ export async function readIntoRedis(
   return problems;
 }
 
-async function bringUpToDate(
+async function updateRedisCache(
   copy: RegistryCache,
   copied: ReadonlyMap<string, CachedEntry>,
   found: ReadonlyMap<string, RegistryEntry>,
@@ -108,7 +108,7 @@ async function rereadClusterEntry(
 }
 
 /** All definitions in a store that its key can read. */
-async function readStore({
+async function readStoreDefinitions({
   config,
   store,
   ring,
@@ -128,7 +128,7 @@ export async function readClusterEntry(
   store: string,
   cluster: Cluster,
 ): Promise<{ entry?: RegistryEntry; problem?: RegistryProblem }> {
-  const unreadable = (name: string | undefined, why: string): RegistryProblem => ({
+  const unreadableProblem = (name: string | undefined, why: string): RegistryProblem => ({
     kind: 'unreadable',
     store,
     cluster: name,
@@ -141,7 +141,7 @@ export async function readClusterEntry(
     const problem =
       newer.length === 0
         ? undefined
-        : unreadable(
+        : unreadableProblem(
             name,
             `configuration ${newer.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
           );
@@ -155,6 +155,6 @@ export async function readClusterEntry(
     };
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
-    return { problem: unreadable(undefined, describeError(error)) };
+    return { problem: unreadableProblem(undefined, describeError(error)) };
   }
 }

@@ -7,7 +7,7 @@ import { type StoreConfig } from '../config/configuration.ts';
 import { configurationFrom } from '../config/load-configuration.ts';
 import { storesOf } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
-import { definitionInput } from './parse-definition.ts';
+import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { code, definition, namesIn, RegistryPlace, untilListed } from '../spec-support/registry-place.ts';
 
@@ -48,7 +48,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(second.version).toBe(2);
       expect(await code(registry.save(definition('prod'), version))).toBe('cluster.conflict');
       expect(await code(registry.save(definition('test'), version))).toBe('cluster.unknown');
-      expect((await registry.save(definitionInput(second))).version).toBe(3);
+      expect((await registry.save(toEditableDefinition(second))).version).toBe(3);
       expect(await registry.get('prod')).toEqual({ ...second, version: 3 });
     });
 
@@ -222,7 +222,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
         'main/prod': JSON.stringify({ version: 9 }),
         'copy/prod': JSON.stringify({ version: 1, sealed: { v: 1, epoch: 1, text, cluster: '' } }),
       });
-      expect(await place.newProcess({ stores }).confirm('prod')).toBeUndefined();
+      expect(await place.newProcess({ stores }).getFromStore('prod')).toBeUndefined();
     });
 
     it('is not backed up into the replication target while its own store is unavailable', async () => {

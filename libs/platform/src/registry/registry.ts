@@ -8,7 +8,7 @@ import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import * as refusals from './refusals.ts';
-import { changeInStore } from './change-in-store.ts';
+import { writeDefinitionChange } from './change-in-store.ts';
 import {
   type Author,
   type ClusterRegistry,
@@ -27,11 +27,11 @@ import {
   type RegistryEntry,
 } from './registry-cache.ts';
 import { KnownDefinitions, OpenedDefinitions } from './verified-definitions.ts';
-import { peekDefinition, readPayload } from './definition-envelope.ts';
+import { readUnverifiedDefinition, readPayload } from './definition-envelope.ts';
 import { parseDefinition, parseRequest } from './parse-definition.ts';
 import { prepareDefinition } from './prepare-definition.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
-import { readIntoRedis, readClusterEntry } from './read-stores.ts';
+import { syncDefinitionsFromStore, readClusterEntry } from './read-stores.ts';
 
 /** An unreadable store is retried after this time. */
 const RETRY_MS = 10_000;
@@ -90,29 +90,29 @@ class Registry implements ClusterRegistry {
   }
 
   async get(name: string): Promise<RegisteredCluster | undefined> {
-    const configured = this.#configured(name);
+    const configured = this.#findConfigured(name);
     if (configured !== undefined) return configured;
-    const { unread, behind } = await this.#refresh(
+    const { unread, behind } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
       (store) => [this.#known.get(store, name)].filter((entry) => entry !== undefined),
     );
-    if (this.#known.named(name).length === 0) await this.#search([...unread, ...behind]);
-    else void this.#readAll(this.#due(behind));
-    const named = this.#known.named(name);
+    if (this.#known.findByName(name).length === 0) await this.#searchStores([...unread, ...behind]);
+    else void this.#syncStores(this.#storesDueForRetry(behind));
+    const named = this.#known.findByName(name);
     for (const entry of named) {
       const cluster = await this.#opened.open(entry);
       if (cluster !== undefined) return cluster;
     }
     // The definition may have been signed in the store since it was cached.
-    return this.#keys.isRequired && named.length > 0 ? this.#fromStores(name) : undefined;
+    return this.#keys.isRequired && named.length > 0 ? this.#readFromKnownStores(name) : undefined;
   }
 
-  async confirm(name: string): Promise<RegisteredCluster | undefined> {
-    const configured = this.#configured(name);
+  async getFromStore(name: string): Promise<RegisteredCluster | undefined> {
+    const configured = this.#findConfigured(name);
     if (configured !== undefined) return configured;
     // This finds out which stores have the cluster.
     await this.get(name);
-    return this.#fromStores(name);
+    return this.#readFromKnownStores(name);
   }
 
   async readSecrets(cluster: RegisteredCluster): Promise<ClusterSecrets> {
@@ -128,8 +128,8 @@ class Registry implements ClusterRegistry {
   }
 
   /** Reads the definition from the stores that are known to have it. */
-  async #fromStores(name: string): Promise<RegisteredCluster | undefined> {
-    for (const before of this.#known.named(name)) {
+  async #readFromKnownStores(name: string): Promise<RegisteredCluster | undefined> {
+    for (const before of this.#known.findByName(name)) {
       const { store } = before;
       const opened = await this.#stores.open(store, 'read');
       const { entry } = await readClusterEntry(store, clusterByName(opened.store, opened.ring, name));
@@ -145,13 +145,13 @@ class Registry implements ClusterRegistry {
   }
 
   async list(): Promise<RegisteredCluster[]> {
-    const { unread, behind } = await this.#refresh(
+    const { unread, behind } = await this.#refreshFromRedis(
       () => this.#cache.all(this.#stores.names),
-      (store) => this.#known.of(store),
+      (store) => this.#known.listForStore(store),
     );
-    await waitBriefly(this.#readAll(this.#due([...unread, ...behind])));
+    await waitBriefly(this.#syncStores(this.#storesDueForRetry([...unread, ...behind])));
     const found = new Map<string, RegisteredCluster>();
-    for (const name of Object.keys(this.#config.clusters)) found.set(name, this.#configured(name)!);
+    for (const name of Object.keys(this.#config.clusters)) found.set(name, this.#findConfigured(name)!);
     for (const entry of this.#known.all()) {
       if (found.has(entry.name)) continue;
       const cluster = await this.#opened.openForDisplay(entry);
@@ -162,7 +162,7 @@ class Registry implements ClusterRegistry {
 
   async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
     // A configured cluster can have settings that a request cannot, such as files outside the secrets folder.
-    if (this.#configured(input.name) !== undefined) throw refusals.definedInFileError(input.name);
+    if (this.#findConfigured(input.name) !== undefined) throw refusals.definedInFileError(input.name);
     const { name, store } = parseRequest(input, author);
     this.#stores.config(store);
     const elsewhere = await this.get(name);
@@ -174,7 +174,7 @@ class Registry implements ClusterRegistry {
     if (elsewhere === undefined) await this.#rejectLookAlike(name);
     const opened = await this.#stores.open(store, 'backup');
     const cipher = new SecretsCipher(opened.ring, this.#credentialsKeyFile);
-    const entry = await changeInStore(
+    const entry = await writeDefinitionChange(
       opened,
       name,
       { author, prepare: (replaced) => prepareDefinition(input, author, replaced, cipher) },
@@ -184,7 +184,7 @@ class Registry implements ClusterRegistry {
     );
     await this.#publish(entry);
     const isSigned = this.#keys.signing !== undefined && author.isSigned !== false;
-    const definition = parseDefinition(peekDefinition(entry.sealed), author);
+    const definition = parseDefinition(readUnverifiedDefinition(entry.sealed), author);
     return { ...definition, version: entry.version, secretsFolder: author.secretsFolder, isSigned };
   }
 
@@ -196,21 +196,21 @@ class Registry implements ClusterRegistry {
   }
 
   async remove(name: string, expected?: number): Promise<void> {
-    if (this.#configured(name) !== undefined) throw refusals.definedInFileError(name);
+    if (this.#findConfigured(name) !== undefined) throw refusals.definedInFileError(name);
     const cluster = await this.get(name);
     // A cluster whose definition is ignored can still be removed.
-    const store = cluster?.store ?? this.#known.named(name)[0]?.store;
+    const store = cluster?.store ?? this.#known.findByName(name)[0]?.store;
     if (store === undefined) throw refusals.unknownClusterError(name);
     const opened = await this.#stores.open(store, 'backup');
-    await this.#publish(await changeInStore(opened, name, 'removed', expected, this.#keys, this.#now()));
+    await this.#publish(await writeDefinitionChange(opened, name, 'removed', expected, this.#keys, this.#now()));
   }
 
   formerLabels(name: string): Labels | undefined {
-    return this.#configured(name) === undefined ? this.#known.formerLabels(name) : undefined;
+    return this.#findConfigured(name) === undefined ? this.#known.formerLabels(name) : undefined;
   }
 
   async rebuild(): Promise<RegistryProblem[]> {
-    await this.#readAll(this.#stores.names);
+    await this.#syncStores(this.#stores.names);
     for (const entry of this.#known.all()) await this.#opened.openForDisplay(entry);
     return this.problems();
   }
@@ -227,7 +227,7 @@ class Registry implements ClusterRegistry {
     return [...[...this.#readProblems.values()].flat(), ...this.#opened.problems(entries), ...twice];
   }
 
-  #configured(name: string): RegisteredCluster | undefined {
+  #findConfigured(name: string): RegisteredCluster | undefined {
     return Object.hasOwn(this.#config.clusters, name)
       ? { ...this.#config.clusters[name]!, version: 0 }
       : undefined;
@@ -238,7 +238,7 @@ class Registry implements ClusterRegistry {
    *
    * @param concerned returns the remembered entries of a store that the query covers
    */
-  async #refresh(
+  async #refreshFromRedis(
     ask: () => Promise<{ entries: CachedEntry[]; unread: string[] }>,
     concerned: (store: string) => readonly RegistryEntry[],
   ): Promise<Missing> {
@@ -291,29 +291,29 @@ class Registry implements ClusterRegistry {
    * Reads stores before a cluster is declared unknown. A store that failed before is waited for only briefly,
    * so that a long outage does not delay every lookup.
    */
-  async #search(stores: readonly string[]): Promise<void> {
-    const due = this.#due(stores);
+  async #searchStores(stores: readonly string[]): Promise<void> {
+    const due = this.#storesDueForRetry(stores);
     const failed = due.filter((store) => this.#failedAt.has(store));
     const others = due.filter((store) => !this.#failedAt.has(store));
-    await Promise.all([this.#readAll(others), waitBriefly(this.#readAll(failed))]);
+    await Promise.all([this.#syncStores(others), waitBriefly(this.#syncStores(failed))]);
   }
 
   /** Never rejects. A store's error is recorded as one of its problems. */
-  async #readAll(stores: readonly string[]): Promise<void> {
+  async #syncStores(stores: readonly string[]): Promise<void> {
     await Promise.all(
       stores.map((store) => {
         const reading =
-          this.#reading.get(store) ?? this.#read(store).finally(() => this.#reading.delete(store));
+          this.#reading.get(store) ?? this.#syncStore(store).finally(() => this.#reading.delete(store));
         this.#reading.set(store, reading);
         return reading;
       }),
     );
   }
 
-  async #read(store: string): Promise<void> {
+  async #syncStore(store: string): Promise<void> {
     try {
       const opened = await this.#stores.open(store, 'read');
-      const problems = await readIntoRedis(opened, this.#cache, this.#known, this.#warn);
+      const problems = await syncDefinitionsFromStore(opened, this.#cache, this.#known, this.#warn);
       this.#readProblems.set(store, problems);
       this.#failedAt.delete(store);
     } catch (error) {
@@ -322,7 +322,7 @@ class Registry implements ClusterRegistry {
     }
   }
 
-  #due(stores: readonly string[]): string[] {
+  #storesDueForRetry(stores: readonly string[]): string[] {
     return stores.filter((store) => performance.now() - (this.#failedAt.get(store) ?? -Infinity) > RETRY_MS);
   }
 }

@@ -5,7 +5,7 @@ import { withoutLineEnding } from '@etcd-kloset/errors';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Credentials } from '../config/credentials-schema.ts';
-import { isBelow } from '../config/file-paths.ts';
+import { isInsideFolder } from '../config/file-paths.ts';
 import { PlatformError } from '../errors.ts';
 import { type RegisteredCluster } from './cluster-registry.ts';
 
@@ -48,14 +48,14 @@ export async function resolveConnection(
   if (definition.storedSecrets?.credentials !== undefined && options.credentials === undefined)
     throw unreadableSecretError(definition.name, 'its stored credentials');
   const { password: _, ...pem } = options.credentials ?? {};
-  const find = async (file: string): Promise<string> =>
+  const resolveSecretPath = async (file: string): Promise<string> =>
     origin === 'configuration' ? file : findSecret(secretsFolder, file, definition);
   return {
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
-    tls: tls === undefined ? undefined : { ...(await resolveTls(tls, find)), ...pem },
-    auth: auth === undefined ? undefined : await resolveAuth(definition, auth, find, options),
+    tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...pem },
+    auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
   };
 }
 
@@ -86,12 +86,12 @@ async function resolveTls(
   { caFile, certFile, keyFile, serverName, insecureSkipVerify }: NonNullable<ClusterDefinition['tls']>,
   find: Find,
 ): Promise<EtcdTls> {
-  const found = async (file: string | undefined): Promise<string | undefined> =>
+  const resolveOptionalFile = async (file: string | undefined): Promise<string | undefined> =>
     file === undefined ? undefined : find(file);
   return {
-    caFile: await found(caFile),
-    certFile: await found(certFile),
-    keyFile: await found(keyFile),
+    caFile: await resolveOptionalFile(caFile),
+    certFile: await resolveOptionalFile(certFile),
+    keyFile: await resolveOptionalFile(keyFile),
     serverName,
     insecureSkipVerify,
   };
@@ -139,7 +139,7 @@ async function findSecret(
   file: string,
   { name: cluster, secretsFolder: own }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
 ): Promise<string> {
-  const outside = (): PlatformError =>
+  const outsideFolderError = (): PlatformError =>
     new PlatformError(
       'secret.outside-folder',
       `The definition of the cluster ${JSON.stringify(cluster)} names a file outside of the folder for ${own === undefined ? '' : 'its '}secrets: ${full}`,
@@ -153,7 +153,7 @@ async function findSecret(
     );
   const full = path.resolve(folder, file);
   const limit = path.resolve(folder, own ?? '');
-  if (path.isAbsolute(file) || !isBelow(full, limit)) throw outside();
+  if (path.isAbsolute(file) || !isInsideFolder(full, limit)) throw outsideFolderError();
   let real: string;
   let root: string;
   let realLimit: string;
@@ -164,7 +164,7 @@ async function findSecret(
   } catch (cause) {
     throw unreadableSecretError(cluster, `the file ${full}`, { cause, retryAfterMs: MOUNTED_MS });
   }
-  if (!isBelow(real, root) || !isBelow(real, realLimit)) throw outside();
+  if (!isInsideFolder(real, root) || !isInsideFolder(real, realLimit)) throw outsideFolderError();
   // Return the unresolved path, so that rotated certificates are picked up.
   return full;
 }

@@ -18,7 +18,7 @@ import { readSecretSync } from '../config/source/variables.ts';
 import { PlatformError } from '../errors.ts';
 import { type SecretsPayload } from './definition-envelope.ts';
 import { describeDestination } from './merge-credentials.ts';
-import { invalidDefinition } from './parse-definition.ts';
+import { invalidDefinitionError } from './parse-definition.ts';
 
 /** An attachment that only the store's owner can decrypt. */
 export interface EncryptedAttachment {
@@ -49,23 +49,23 @@ export class SecretsCipher {
     { name: cluster }: ClusterDefinition,
     files: NonNullable<ClusterRequest['attachments']>,
   ): EncryptedAttachment[] {
-    const refuse = (message: string): Error => invalidDefinition([{ path: ['attachments'], message }]);
+    const invalidAttachmentsError = (message: string): Error => invalidDefinitionError([{ path: ['attachments'], message }]);
     if (new Set(files.map(({ name }) => name)).size < files.length)
-      throw refuse('has two files with the same name.');
+      throw invalidAttachmentsError('has two files with the same name.');
     if (sum(files.map(({ content }) => Buffer.byteLength(content, 'base64'))) > MAX_ATTACHMENT_BYTES)
-      throw refuse(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
+      throw invalidAttachmentsError(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
     const attachments = files.map(({ name, content }) => {
       const bytes = Buffer.from(content, 'base64');
       const encrypted = encryptForOwner(this.#ring, this.#ring.clusterIdOf(cluster), bytes);
       return { name, size: bytes.length, encrypted };
     });
     if (sum(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
-      throw refuse(`has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`);
+      throw invalidAttachmentsError(`has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`);
     return attachments;
   }
 
   /** @returns the summary for the signed definition and the ciphertext to store beside it; neither if there is nothing to store */
-  pack(
+  buildEncryptedPayload(
     definition: ClusterDefinition,
     credentials: Credentials,
     attachments: readonly EncryptedAttachment[],
@@ -83,7 +83,7 @@ export class SecretsCipher {
     };
     if (fields.length > 0) {
       const { epoch } = this.#ring;
-      const key = this.#key(definition, epoch, this.#readExtraSecrets()[0]);
+      const key = this.#encryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
       const sha256 = add(encryptForWriters(key, Buffer.from(JSON.stringify(credentials))));
       const certificateExpiresAt =
         credentials.cert && new X509Certificate(credentials.cert).validToDate.toISOString();
@@ -100,7 +100,7 @@ export class SecretsCipher {
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
-        const plain = decryptForWriters(this.#key(definition, stored.epoch, extraSecret), encrypted);
+        const plain = decryptForWriters(this.#encryptionParams(definition, stored.epoch, extraSecret), encrypted);
         return JSON.parse(Buffer.from(plain).toString()) as Credentials;
       } catch (error) {
         if (!(error instanceof KlosetStoreError) || error.code !== 'seal.does-not-open') throw error;
@@ -121,7 +121,7 @@ export class SecretsCipher {
     }));
   }
 
-  #key(
+  #encryptionParams(
     definition: ClusterDefinition,
     epoch: number,
     extraSecret: string | undefined,

@@ -11,10 +11,10 @@ import {
   writeDefinition,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
-import { openDefinition, readPayload, signAgain, readSignedVersion } from './definition-envelope.ts';
+import { verifyAndReadDefinition, readPayload, signAgain, readSignedVersion } from './definition-envelope.ts';
 
 export { newDefinitionKeys, parseSigningKey } from './definition-keys.ts';
-export { sealDefinition } from './definition-envelope.ts';
+export { buildSignedEnvelope } from './definition-envelope.ts';
 
 /** The fields that an administrator reviews before signing: which credentials are sent where. */
 const reviewedFieldsSchema = z.object({
@@ -43,7 +43,7 @@ export interface UnsignedDefinition {
 }
 
 /** The unsigned definitions in a store, sorted by name. @param keys the trusted public keys */
-export async function unsignedDefinitions(
+export async function listUnsignedDefinitions(
   store: Store,
   ring: KeyRing,
   keys: readonly KeyObject[],
@@ -65,7 +65,7 @@ function toUnsignedDefinition(
 ): UnsignedDefinition | undefined {
   if (sealed === undefined || readSignedVersion(ring, name, sealed, keys) !== undefined) return undefined;
   try {
-    const { data: reach } = reviewedFieldsSchema.safeParse(openDefinition(ring, name, sealed));
+    const { data: reach } = reviewedFieldsSchema.safeParse(verifyAndReadDefinition(ring, name, sealed));
     return reach === undefined ? undefined : { name, number, created, reach, sealed };
   } catch (error) {
     // It needs a newer key epoch, so only a holder of that key can sign it.

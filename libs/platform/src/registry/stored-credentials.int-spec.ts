@@ -3,7 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import {
   addEpoch,
   clusterByName,
-  credentialRing,
+  createCredentialRing,
   decryptForOwner,
   encodeCredential,
   issueMaintenanceCredential,
@@ -19,12 +19,12 @@ import { type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
 import { code, definition, ENDPOINT, RegistryPlace } from '../spec-support/registry-place.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './cluster-registry.ts';
-import { definitionKeys, newDefinitionKeys } from './definition-keys.ts';
-import { type DefinitionEnvelope, readPayload, sealDefinition } from './definition-envelope.ts';
-import { definitionInput } from './parse-definition.ts';
+import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
+import { type DefinitionEnvelope, readPayload, buildSignedEnvelope } from './definition-envelope.ts';
+import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
-import { signDefinition, unsignedDefinitions } from './sign-definitions.ts';
+import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
 
 await describeWith(requireRedis(), 'stored credentials and attachments', (program) => {
   let server: RedisServer;
@@ -62,13 +62,13 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     ...more,
   });
   const read = async (from = registry): Promise<ClusterSecrets> =>
-    from.readSecrets((await from.confirm('prod'))!);
+    from.readSecrets((await from.getFromStore('prod'))!);
   async function openCluster(): Promise<ReturnType<typeof clusterByName>> {
     const storage = await openStorage(place.main.at('store'));
     place.closing.push(() => storage.close());
     return clusterByName(
       await openStore(storage),
-      credentialRing(issueWriterCredential(place.main.bundle)),
+      createCredentialRing(issueWriterCredential(place.main.bundle)),
       'prod',
     );
   }
@@ -87,10 +87,10 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const cluster = await openCluster();
     const payload = readPayload((await readDefinition(cluster))!.definition);
     const keeper = new SecretsCipher(
-      credentialRing(issueMaintenanceCredential(place.main.bundle)),
+      createCredentialRing(issueMaintenanceCredential(place.main.bundle)),
       undefined,
     );
-    const saved = (await registry.confirm('prod'))!;
+    const saved = (await registry.getFromStore('prod'))!;
     expect(() => keeper.decryptCredentials(saved, payload)).toThrow('maintenance key');
     const { encrypted } = (await read()).attachments[0]!;
     expect(() => decryptForOwner(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
@@ -100,7 +100,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('stay when a change omits them, and go when it removes them', async () => {
     const before = await read();
-    await registry.save(definitionInput({ ...(await registry.confirm('prod'))!, objectiveSeconds: 600 }));
+    await registry.save(toEditableDefinition({ ...(await registry.getFromStore('prod'))!, objectiveSeconds: 600 }));
     await registry.save(request({ credentials: { password: 'new' } }));
     expect(await read()).toEqual({ ...before, credentials: { ...credentials, password: 'new' } });
     await registry.save(
@@ -142,7 +142,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const cluster = await openCluster();
     const stored = (await readDefinition(cluster))!.definition as DefinitionEnvelope;
     const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
-    const sealed = { ...sealDefinition(cluster.ring, 'prod', moved), payload: readPayload(stored) };
+    const sealed = { ...buildSignedEnvelope(cluster.ring, 'prod', moved), payload: readPayload(stored) };
     await writeDefinition(cluster, 'prod', { definition: sealed }, new Date());
     expect(await code(read())).toBe('credentials.unreadable');
   });
@@ -189,9 +189,9 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('survive signing with a new definitions key', async () => {
     const { signingKey, publicKey } = newDefinitionKeys();
-    const keys = definitionKeys(signingKey, publicKey);
+    const keys = parseDefinitionKeys(signingKey, publicKey);
     const { store, ring } = await openCluster();
-    const [unsigned] = await unsignedDefinitions(store, ring, keys.known);
+    const [unsigned] = await listUnsignedDefinitions(store, ring, keys.known);
     await signDefinition(store, ring, unsigned!, keys.signing!, new Date());
     expect((await read(place.newProcess({ definitionKeys: keys }))).credentials).toEqual(credentials);
   });

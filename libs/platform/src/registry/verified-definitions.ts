@@ -5,8 +5,8 @@ import { type RegisteredCluster, type RegistryProblem } from './cluster-registry
 import { type DefinitionKeys } from './definition-keys.ts';
 import {
   isRewrittenByBackup,
-  openDefinition,
-  peekDefinition,
+  verifyAndReadDefinition,
+  readUnverifiedDefinition,
   readSecretsFolder,
   readSignedVersion,
 } from './definition-envelope.ts';
@@ -38,12 +38,12 @@ export class KnownDefinitions {
     this.#stores.get(store)?.delete(name);
   }
 
-  of(store: string): readonly RegistryEntry[] {
+  listForStore(store: string): readonly RegistryEntry[] {
     return [...(this.#stores.get(store)?.values() ?? [])];
   }
 
   /** The live definitions with this name, in store order and without replicated copies. */
-  named(name: string): RegistryEntry[] {
+  findByName(name: string): RegistryEntry[] {
     return [...this.#stores.values()].flatMap((entries) => {
       const entry = entries.get(name);
       return entry?.sealed === undefined || this.isCopy(entry) ? [] : [entry];
@@ -52,7 +52,7 @@ export class KnownDefinitions {
 
   /** The last labels of a cluster that was removed and not registered again. */
   formerLabels(name: string): Labels | undefined {
-    if (this.named(name).length > 0) return undefined;
+    if (this.findByName(name).length > 0) return undefined;
     const entries = [...this.#stores.values()].flatMap((each) => each.get(name) ?? []);
     return entries.find(({ labels }) => labels !== undefined)?.labels;
   }
@@ -119,7 +119,7 @@ export class OpenedDefinitions {
       return await this.open(entry);
     } catch (error) {
       if (!isKlosetError(error)) throw error;
-      const result = parseRegistryEntry(entry, peekDefinition(entry.sealed), undefined);
+      const result = parseRegistryEntry(entry, readUnverifiedDefinition(entry.sealed), undefined);
       return 'kind' in result ? undefined : result;
     }
   }
@@ -140,16 +140,16 @@ export class OpenedDefinitions {
     const signedFor = readSignedVersion(ring, name, sealed, this.#keys.known);
     if (!this.#keys.isRequired) return openWithStoreKey(ring, entry, signedFor !== undefined);
     if (signedFor === undefined)
-      return ignoredDefinition(
+      return ignoredDefinitionProblem(
         entry,
         'the API did not sign it. Review and sign it with `etcd-kloset services sign`.',
       );
     if (signedFor !== version && !(await this.#isRewrittenByBackup(entry, signedFor)))
-      return ignoredDefinition(
+      return ignoredDefinitionProblem(
         entry,
         `its older version ${signedFor} was replayed over a newer one. Register the cluster again.`,
       );
-    return parseRegistryEntry(entry, peekDefinition(sealed), true);
+    return parseRegistryEntry(entry, readUnverifiedDefinition(sealed), true);
   }
 
   async #isRewrittenByBackup(entry: RegistryEntry, signedFor: number): Promise<boolean> {
@@ -164,12 +164,12 @@ function openWithStoreKey(
   isSigned: boolean,
 ): RegisteredCluster | RegistryProblem {
   try {
-    const plain = openDefinition(ring, entry.name, entry.sealed);
-    if (plain === undefined) return ignoredDefinition(entry, 'it was not signed with a key of the store.');
+    const plain = verifyAndReadDefinition(ring, entry.name, entry.sealed);
+    if (plain === undefined) return ignoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
     return parseRegistryEntry(entry, plain, isSigned);
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return ignoredDefinition(entry, describeError(error));
+    return ignoredDefinitionProblem(entry, describeError(error));
   }
 }
 
@@ -182,16 +182,16 @@ function parseRegistryEntry(
   const secretsFolder = readSecretsFolder(sealed);
   try {
     const definition = parseDefinition(plain, { secretsFolder });
-    if (definition.name !== name) return ignoredDefinition(entry, 'it belongs to another cluster.');
+    if (definition.name !== name) return ignoredDefinitionProblem(entry, 'it belongs to another cluster.');
     // Use the current store name, because the store may have been renamed in the configuration.
     return { ...definition, store, version, secretsFolder, isSigned };
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return ignoredDefinition(entry, describeError(error));
+    return ignoredDefinitionProblem(entry, describeError(error));
   }
 }
 
-function ignoredDefinition({ store, name }: RegistryEntry, why: string): RegistryProblem {
+function ignoredDefinitionProblem({ store, name }: RegistryEntry, why: string): RegistryProblem {
   return {
     kind: 'unreadable',
     store,
@@ -202,7 +202,7 @@ function ignoredDefinition({ store, name }: RegistryEntry, why: string): Registr
 
 /** The store that a definition was written for, by the name that it had then. */
 function readHomeStore(sealed: unknown): string | undefined {
-  const plain = peekDefinition(sealed);
+  const plain = readUnverifiedDefinition(sealed);
   if (typeof plain !== 'object' || plain === null || !('store' in plain)) return undefined;
   return typeof plain.store === 'string' ? plain.store : undefined;
 }

@@ -1,10 +1,10 @@
 import {
   type Candidate,
-  chooseKept,
+  chooseSnapshotsToKeep,
   type Cluster,
   clusterPrefix,
   type ForgetPlan,
-  parseName,
+  parseObjectName,
   planForget,
   type RetentionRules,
   type SnapshotSummary,
@@ -83,7 +83,7 @@ async function findPendingReplication(
     for await (const { name, modified } of storage.list(`${clusterPrefix(cluster.id)}snapshots/`, {
       signal,
     })) {
-      const { id } = parseName(name);
+      const { id } = parseObjectName(name);
       // Its proof cannot be read without a key.
       there.set(id, { id, time: timeOfId(id), arrived: modified, worth: 1 });
     }
@@ -91,7 +91,7 @@ async function findPendingReplication(
     if (missing.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
     for (const { snapshot } of decisions) there.set(snapshot.id, toCandidate(snapshot));
-    const kept = rules === undefined ? undefined : chooseKept([...there.values()], rules, { every });
+    const kept = rules === undefined ? undefined : chooseSnapshotsToKeep([...there.values()], rules, { every });
     for (const id of missing) if (kept?.has(id) !== false) wanted.add(id);
   }
   return wanted;
@@ -127,14 +127,14 @@ export function selectRetentionRules(
 
 /** A policy that keeps everything that either policy keeps. */
 function mergeRules(one: RetentionRules, other: RetentionRules): RetentionRules {
-  const more = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
+  const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
   return {
-    last: more(one.last, other.last),
-    hourly: more(one.hourly, other.hourly),
-    daily: more(one.daily, other.daily),
-    weekly: more(one.weekly, other.weekly),
-    monthly: more(one.monthly, other.monthly),
-    yearly: more(one.yearly, other.yearly),
+    last: largerKeepCount(one.last, other.last),
+    hourly: largerKeepCount(one.hourly, other.hourly),
+    daily: largerKeepCount(one.daily, other.daily),
+    weekly: largerKeepCount(one.weekly, other.weekly),
+    monthly: largerKeepCount(one.monthly, other.monthly),
+    yearly: largerKeepCount(one.yearly, other.yearly),
     within: toHours(one.within) >= toHours(other.within) ? one.within : other.within,
     timeZone: one.timeZone,
   };

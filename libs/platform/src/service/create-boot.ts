@@ -9,7 +9,7 @@ import { createStorePool, type StorePoolOptions } from '../stores/store-pool.ts'
 import { startTelemetry } from '../telemetry/start-telemetry.ts';
 import { type Boot, createStop, type ServiceName } from './boot.ts';
 import { runsApi, readDefinitionKeys } from './read-definition-keys.ts';
-import { registerChecks } from './register-checks.ts';
+import { registerReadinessChecks } from './register-checks.ts';
 import { errorCode } from '../telemetry/spans.ts';
 import { type Metrics } from '../telemetry/metrics.ts';
 import { readSecretSync } from '../config/source/variables.ts';
@@ -30,7 +30,7 @@ interface CreateBootOptions {
  * Creates the shared infrastructure without waiting for Redis or the stores. It changes no global state,
  * apart from OpenTelemetry if `env` enables it. The caller must close it.
  */
-export async function createBoot({
+export async function createServiceInfrastructure({
   service,
   config: initial,
   env = {},
@@ -67,7 +67,7 @@ export async function createBoot({
   });
   const health = createHealthRegistry();
   const stop = createStop(config.limits.drain);
-  registerChecks({ service, config, health, redis, stores, stop });
+  registerReadinessChecks({ service, config, health, redis, stores, stop });
   return {
     service,
     config,

@@ -1,6 +1,6 @@
 import { type Configuration } from '../config/configuration.ts';
 import { readSecretSync } from '../config/source/variables.ts';
-import { type DefinitionKeys, definitionKeys, NO_DEFINITION_KEYS } from '../registry/definition-keys.ts';
+import { type DefinitionKeys, parseDefinitionKeys, NO_DEFINITION_KEYS } from '../registry/definition-keys.ts';
 import { type ServiceName } from './boot.ts';
 
 /** Whether the service runs the API, and so signs definitions. */
@@ -26,7 +26,7 @@ export function readDefinitionKeys(
   if (!usesDefinitions(service)) return NO_DEFINITION_KEYS;
   const read = (file: string | undefined, key: string): string | undefined =>
     file === undefined ? undefined : readSecretSync(file, `definitions.${key}`);
-  return definitionKeys(
+  return parseDefinitionKeys(
     runsApi(service) ? read(signingKeyFile, 'signingKeyFile') : undefined,
     read(publicKeyFile, 'publicKeyFile'),
   );

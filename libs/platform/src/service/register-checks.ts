@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { KlosetError } from '@etcd-kloset/errors';
 import { type Configuration } from '../config/configuration.ts';
-import { createFileNames, type FileNames } from '../auth/file-names.ts';
+import { createSecretPathRedactor, type FileNames } from '../auth/file-names.ts';
 import { type Boot } from './boot.ts';
 import { type HealthCheck } from '../health/health-registry.ts';
 import { type StorePool } from '../stores/store-pool.ts';
@@ -22,7 +22,7 @@ const REDIS_FRESH_MS = 1000;
  * Registers the readiness checks of every service. Stores are critical only if `ops.requiredStores` names
  * them. Otherwise one unavailable store would take all replicas out of service for all stores.
  */
-export function registerChecks(
+export function registerReadinessChecks(
   boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'stop'>,
 ): void {
   const { config, health, redis, stores, stop } = boot;
@@ -38,7 +38,7 @@ export function registerChecks(
     critical: true,
     freshMs: REDIS_FRESH_MS,
   });
-  const fileNames = createFileNames(config);
+  const fileNames = createSecretPathRedactor(config);
   for (const name of listUsedStores(boot)) {
     health.readiness(`store ${name}`, storeCheck(stores, name, fileNames), {
       critical: config.ops.requiredStores.includes(name),
@@ -55,7 +55,7 @@ function listUsedStores({
   stores,
 }: Pick<Boot, 'service' | 'config' | 'stores'>): readonly string[] {
   const { snapshot, storage, keeper, drill } = config.workers;
-  const served = (only: readonly string[] | undefined): readonly string[] =>
+  const filterServedStores = (only: readonly string[] | undefined): readonly string[] =>
     stores.names.filter((name) => only?.includes(name) ?? true);
   switch (service) {
     case 'api':
@@ -63,28 +63,28 @@ function listUsedStores({
     case 'follower':
       return stores.names;
     case 'snapshot-worker':
-      return served(snapshot.stores);
+      return filterServedStores(snapshot.stores);
     case 'chunk-worker':
       return [];
     case 'drill-worker':
-      return served(drill.stores);
+      return filterServedStores(drill.stores);
     case 'store-keeper':
-      return withTargets(config, served(keeper.stores));
+      return withReplicationTargets(config, filterServedStores(keeper.stores));
     case 'storage-writer':
-      return withSources(
+      return withReplicationSources(
         config,
-        served(storage.stores).filter((name) => storage.kinds?.includes(stores.config(name).kind) ?? true),
+        filterServedStores(storage.stores).filter((name) => storage.kinds?.includes(stores.config(name).kind) ?? true),
       );
   }
 }
 
 /** Adds the replication targets, which retention must list before it removes a snapshot. */
-function withTargets({ stores }: Pick<Configuration, 'stores'>, sources: readonly string[]): string[] {
+function withReplicationTargets({ stores }: Pick<Configuration, 'stores'>, sources: readonly string[]): string[] {
   return [...new Set(sources.flatMap((name) => [name, ...stores[name]!.replicateTo]))];
 }
 
 /** Adds the stores that replicate to these targets. */
-function withSources({ stores }: Pick<Configuration, 'stores'>, targets: readonly string[]): string[] {
+function withReplicationSources({ stores }: Pick<Configuration, 'stores'>, targets: readonly string[]): string[] {
   const sources = Object.values(stores).filter(({ replicateTo }) =>
     replicateTo.some((target) => targets.includes(target)),
   );

@@ -36,8 +36,8 @@ export function reloadOnChange(
     }
   }
 
-  async function check(isRequested: boolean): Promise<void> {
-    const version = await readVersion(config.file);
+  async function reloadIfChanged(isRequested: boolean): Promise<void> {
+    const version = await readFileFingerprint(config.file);
     // A file that is still being written can be valid and lack half of the clusters.
     const isSettled = version === seen;
     seen = version;
@@ -50,14 +50,14 @@ export function reloadOnChange(
   }
 
   const inTurn = createLimiter(1);
-  const polling = setInterval(() => void inTurn(() => check(false)), POLL_MS).unref();
+  const polling = setInterval(() => void inTurn(() => reloadIfChanged(false)), POLL_MS).unref();
   stop.asked.addEventListener('abort', () => clearInterval(polling));
   metrics.reloadFailed.observe(() => [{ value: Number(hasFailed), labels: {} }]);
-  return () => void inTurn(() => check(true));
+  return () => void inTurn(() => reloadIfChanged(true));
 }
 
 /** A text that changes with the file. Undefined without a file, and for a pipe, which can be read only once. */
-async function readVersion(file: string | undefined): Promise<string | undefined> {
+async function readFileFingerprint(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
   const stats = await stat(file).catch(() => undefined);
   if (stats === undefined) return 'missing';

@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { describeError, isKlosetError, printable } from '@etcd-kloset/errors';
 import { loadConfiguration } from '../config/load-configuration.ts';
 import { type Boot, type ServiceName, whenAborted } from './boot.ts';
-import { createBoot } from './create-boot.ts';
+import { createServiceInfrastructure } from './create-boot.ts';
 import { reloadOnChange } from './reload-configuration.ts';
 import {
   type ApplicationFactory,
@@ -13,7 +13,7 @@ import {
   type RunningService,
   startService,
 } from './start-service.ts';
-import { requireContent, logStartup } from './startup-checks.ts';
+import { requireConfigurationContent, logStartup } from './startup-checks.ts';
 import { withoutSecrets } from '../logs/redact.ts';
 
 interface RunOptions {
@@ -37,14 +37,14 @@ export async function runService(
   options: RunOptions = {},
 ): Promise<never> {
   try {
-    return process.exit(await run(service, moduleFactory, options));
+    return process.exit(await bootAndServe(service, moduleFactory, options));
   } catch (error) {
     process.stderr.write(`${service}: ${formatStartupFailure(error)}\n`);
     return process.exit(error instanceof UsageError ? 2 : 1);
   }
 }
 
-async function run(service: ServiceName, moduleFactory: ModuleFactory, options: RunOptions): Promise<number> {
+async function bootAndServe(service: ServiceName, moduleFactory: ModuleFactory, options: RunOptions): Promise<number> {
   const { argv = process.argv.slice(2), env = process.env, createApplication, graceMs } = options;
   const { config: file, help } = parseArguments(argv);
   if (help) {
@@ -53,8 +53,8 @@ async function run(service: ServiceName, moduleFactory: ModuleFactory, options: 
   }
   countBuffersAsHeap();
   const config = loadConfiguration(file, env);
-  requireContent(config, service);
-  const boot = await createBoot({ service, config, env });
+  requireConfigurationContent(config, service);
+  const boot = await createServiceInfrastructure({ service, config, env });
   guardProcess(boot, { graceMs, reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)) });
   const running = await startService(boot, moduleFactory, createApplication);
   if (running.app !== undefined) logStartup(boot);

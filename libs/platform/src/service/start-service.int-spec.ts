@@ -15,7 +15,7 @@ import { configurationFrom } from '../config/load-configuration.ts';
 import { type HealthReport } from '../health/health-registry.ts';
 import { createLogger } from '../logs/logger.ts';
 import { type Boot, type ServiceName } from './boot.ts';
-import { createBoot } from './create-boot.ts';
+import { createServiceInfrastructure } from './create-boot.ts';
 import { type ModuleFactory, type RunningService, startService, combineModules } from './start-service.ts';
 
 const folder = temporaryFolder();
@@ -40,7 +40,7 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
   function boot(given: ConfigurationInput = {}, name: ServiceName = 'embedded'): Promise<Boot> {
     const config = configurationFrom({ redis: { url: redis.url }, ops: { port: 0 }, ...given }, { folder });
     const log = createLogger({ service: name, destination: { write: (line) => lines.push(line) } });
-    return createBoot({ service: name, config, log });
+    return createServiceInfrastructure({ service: name, config, log });
   }
 
   const nothing: ModuleFactory = () => ({ module: Empty });

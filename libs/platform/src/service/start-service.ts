@@ -4,7 +4,7 @@ import { assertRedisPolicy, keys, orRedisError, toRedisError } from '@etcd-klose
 import { isKlosetError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { type OpsServer, startOpsServer } from '../health/ops-server.ts';
-import { nestLogger } from '../logs/logger.ts';
+import { createNestLogger } from '../logs/logger.ts';
 import { type Boot, type ServiceName, whenAborted } from './boot.ts';
 import { PlatformError } from '../errors.ts';
 
@@ -29,12 +29,12 @@ export interface RunningService {
 export async function startService(
   boot: Boot,
   moduleFactory: ModuleFactory,
-  createApplication: ApplicationFactory = createContext,
+  createApplication: ApplicationFactory = createNestContext,
 ): Promise<RunningService> {
   const { service, health, telemetry, log, config } = boot;
   let ops: OpsServer | undefined;
   let app: INestApplicationContext | undefined;
-  const end = async (): Promise<void> => {
+  const shutDown = async (): Promise<void> => {
     boot.stop.ask();
     // The ops server closes after the application, so that probes work during the drain.
     await runAllSteps(
@@ -44,7 +44,7 @@ export async function startService(
     );
   };
   let ending: Promise<void> | undefined;
-  const stop = (): Promise<void> => (ending ??= end());
+  const stop = (): Promise<void> => (ending ??= shutDown());
   try {
     ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
     log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
@@ -72,11 +72,11 @@ async function runAllSteps(...steps: (() => Promise<void> | undefined)[]): Promi
   if (errors.length > 0) throw errors[0];
 }
 
-async function createContext(module: DynamicModule, boot: Boot): Promise<INestApplicationContext> {
+async function createNestContext(module: DynamicModule, boot: Boot): Promise<INestApplicationContext> {
   // Load Nest only after telemetry has started.
   const { NestFactory } = await import('@nestjs/core');
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
-  return NestFactory.createApplicationContext(module, { logger: nestLogger(boot.log), abortOnError: false });
+  return NestFactory.createApplicationContext(module, { logger: createNestLogger(boot.log), abortOnError: false });
 }
 
 /** Combines several services into one module, to run them in one process. */
@@ -98,13 +98,13 @@ const TRY_EACH_MS = 1000;
 async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'>): Promise<boolean> {
   const { log, redis, stop } = boot;
   let reason: unknown;
-  const say = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: reason });
-  const note = (error: unknown): void => {
+  const logWaiting = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: reason });
+  const recordReason = (error: unknown): void => {
     reason = toRedisError(error) ?? error;
   };
-  redis.client.on('error', note);
-  const first = setTimeout(say, TRY_EACH_MS);
-  const each = setInterval(say, SAY_EACH_MS);
+  redis.client.on('error', recordReason);
+  const first = setTimeout(logWaiting, TRY_EACH_MS);
+  const each = setInterval(logWaiting, SAY_EACH_MS);
   try {
     const ended = whenAborted(stop.asked).then(() => 'ended' as const);
     for (;;) {
@@ -116,7 +116,7 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
   } finally {
     clearTimeout(first);
     clearInterval(each);
-    redis.client.off('error', note);
+    redis.client.off('error', recordReason);
   }
 }
 
@@ -153,10 +153,10 @@ export async function requireSameKeys({
   log,
 }: Pick<Boot, 'service' | 'config' | 'stores' | 'log'>): Promise<void> {
   if (!usesReplication(service)) return;
-  const idOf = async (name: string): Promise<string | undefined> => {
+  const readStoreId = async (name: string): Promise<string | undefined> => {
     try {
-      const tooLong = (): Error => new PlatformError('store.hangs', `The store ${name} does not answer.`);
-      return (await withTimeout(stores.openWithoutKey(name), TIMEOUT_MS, tooLong)).id;
+      const storeTimeoutError = (): Error => new PlatformError('store.hangs', `The store ${name} does not answer.`);
+      return (await withTimeout(stores.openWithoutKey(name), TIMEOUT_MS, storeTimeoutError)).id;
     } catch (error) {
       if (!isKlosetError(error)) throw error;
       log.warn('Could not check the keys of a replicated store yet.', { store: name, error });
@@ -167,7 +167,7 @@ export async function requireSameKeys({
     replicateTo.map((target) => [name, target] as const),
   );
   const names = [...new Set(pairs.flat())];
-  const ids = new Map(await Promise.all(names.map(async (name) => [name, await idOf(name)] as const)));
+  const ids = new Map(await Promise.all(names.map(async (name) => [name, await readStoreId(name)] as const)));
   for (const [name, target] of pairs) {
     const [from, to] = [ids.get(name), ids.get(target)];
     if (from !== undefined && to !== undefined && from !== to) throw differentKeysError(name, target);

@@ -3,7 +3,7 @@ import { configurationFrom } from '../config/load-configuration.ts';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
 import { createLogger } from '../logs/logger.ts';
 import { type ServiceName } from './boot.ts';
-import { requireContent, logStartup } from './startup-checks.ts';
+import { requireConfigurationContent, logStartup } from './startup-checks.ts';
 
 interface Line {
   readonly level: string;
@@ -30,13 +30,13 @@ function warningsOf(
 it('an empty configuration file is refused by services that need one, and the others warn', () => {
   const config = { ...configurationFrom({}), file: '/etc/etcd-kloset.yaml', isFileEmpty: true };
   for (const service of ['api', 'snapshot-worker', 'storage-writer', undefined] as const) {
-    expect(() => requireContent(config, service)).toThrow(
+    expect(() => requireConfigurationContent(config, service)).toThrow(
       'The configuration /etc/etcd-kloset.yaml has a mistake:\n  line 1, column 1: The file is empty',
     );
   }
-  expect(() => requireContent(configurationFrom({}), 'api')).not.toThrow();
+  expect(() => requireConfigurationContent(configurationFrom({}), 'api')).not.toThrow();
   for (const service of ['chunk-worker', 'embedded'] as const) {
-    requireContent(config, service);
+    requireConfigurationContent(config, service);
     expect(warningsOf(service, {}, config).map(({ msg }) => msg)).toContainEqual(
       expect.stringContaining('The file is empty'),
     );
@@ -59,13 +59,13 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   const rules = [main!.retention, main!.retentionFor[0]!.rules, config.clusters['own']!.retention];
   expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
   expect(other!.retention).toMatchObject({ daily: 7 });
-  expect(() => requireContent(config, 'store-keeper')).not.toThrow();
+  expect(() => requireConfigurationContent(config, 'store-keeper')).not.toThrow();
   const told = warningsOf('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
   const places = ['stores.main.retention', 'stores.main.retentionFor[0]', 'clusters.own.retention'];
   expect(told.map(({ msg }) => msg)).toEqual(
     places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),
   );
-  expect(() => requireContent(config)).toThrow('The configuration has 3 mistakes:');
+  expect(() => requireConfigurationContent(config)).toThrow('The configuration has 3 mistakes:');
 });
 
 it('clusters whose names look the same are reported', () => {

@@ -1,5 +1,5 @@
 import { type Configuration } from '../config/configuration.ts';
-import { invalidConfiguration, formatProblem } from '../errors.ts';
+import { invalidConfigurationError, formatProblem } from '../errors.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { findScheduleWarning } from '../config/schedule-warning.ts';
 import { type Boot, type ServiceName } from './boot.ts';
@@ -16,17 +16,17 @@ const EMPTY =
  *
  * @throws PlatformError `config.invalid`
  */
-export function requireContent(
+export function requireConfigurationContent(
   { file, isFileEmpty, tolerated }: Pick<Configuration, 'file' | 'isFileEmpty' | 'tolerated'>,
   service?: ServiceName,
 ): void {
-  if (service === undefined && tolerated.length > 0) throw invalidConfiguration(file, tolerated);
+  if (service === undefined && tolerated.length > 0) throw invalidConfigurationError(file, tolerated);
   if (service !== 'chunk-worker' && service !== 'embedded') requireNotEmpty({ file, isFileEmpty });
 }
 
 /** @throws PlatformError `config.invalid` */
 export function requireNotEmpty({ file, isFileEmpty }: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
-  if (isFileEmpty) throw invalidConfiguration(file, [{ path: '', line: 1, column: 1, message: EMPTY }]);
+  if (isFileEmpty) throw invalidConfigurationError(file, [{ path: '', line: 1, column: 1, message: EMPTY }]);
 }
 
 /** Logs the likely mistakes in the parts of a configuration that can be reloaded. */
@@ -64,7 +64,7 @@ export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'con
     log.warn('No store is configured: nothing can be backed up.', { advice });
   if (service === 'api' && config.api.keys.length === 0)
     log.warn('No API key is configured: every request is refused.', { advice });
-  if (runsApi(service)) warnAboutWideKeys(config, log);
+  if (runsApi(service)) warnAboutUnrestrictedAdminKeys(config, log);
   if (usesDefinitions(service)) warnAboutUnsignedDefinitions(config, log);
 }
 
@@ -72,7 +72,7 @@ export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'con
  * Registering a cluster can send any file in the secrets folder as a password, so a team's admin key needs
  * its own subfolder.
  */
-function warnAboutWideKeys({ api }: Configuration, log: Boot['log']): void {
+function warnAboutUnrestrictedAdminKeys({ api }: Configuration, log: Boot['log']): void {
   const wide = api.keys.filter(
     ({ role, clusters, secretsFolder }) =>
       listRoles({ role }).includes('admin') && clusters !== undefined && secretsFolder === undefined,

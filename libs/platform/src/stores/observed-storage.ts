@@ -27,7 +27,7 @@ type ReportRequest = (operation: StoreOperation, ms: number, error?: unknown, by
  * the store.
  */
 export function observedStorage(storage: Storage, report: ReportRequest): Storage {
-  async function timed<T>(
+  async function timeRequest<T>(
     operation: StoreOperation,
     options: RequestOptions,
     request: () => Promise<T>,
@@ -73,13 +73,13 @@ export function observedStorage(storage: Storage, report: ReportRequest): Storag
 
   return wrapStorage(
     () => storage,
-    (operation, options, send) => timed(operation, options, () => send(storage, options)),
+    (operation, options, send) => timeRequest(operation, options, () => send(storage, options)),
     {
       list,
       close: () => storage.close(),
       put(name, parts, options = {}) {
         const bytes = [parts].flat().reduce((sum, part) => sum + part.byteLength, 0);
-        return timed('put', options, () => storage.put(name, parts, options), bytes);
+        return timeRequest('put', options, () => storage.put(name, parts, options), bytes);
       },
     },
   );

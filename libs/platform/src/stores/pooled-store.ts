@@ -70,8 +70,8 @@ export class PooledStore {
     });
   }
 
-  can(need: StoreNeed): boolean {
-    return this.#keys.can(need);
+  hasKeyFor(need: StoreNeed): boolean {
+    return this.#keys.hasKeyFor(need);
   }
 
   async keyWithoutStore(): Promise<KeyRing> {
@@ -80,7 +80,7 @@ export class PooledStore {
 
   async open(need: StoreNeed): Promise<OpenedStore> {
     const store = await this.openWithoutKey();
-    const ring = await this.#withTimeout(this.#keys.ring(store, need));
+    const ring = await this.#withTimeout(this.#keys.openKeyRing(store, need));
     await store.restoreRootFiles?.();
     const { config } = this;
     // A restore may fall back to older versions of objects that were overwritten or deleted.
@@ -126,7 +126,7 @@ export class PooledStore {
     const elsewhere = describeEndpointOverride(storage);
     if (elsewhere !== undefined) this.#warn(elsewhere);
     this.#id ??= store.id;
-    if (store.id !== this.#id) throw this.#changed(store.id);
+    if (store.id !== this.#id) throw this.#storeReplacedError(store.id);
     return store;
   }
 
@@ -147,7 +147,7 @@ export class PooledStore {
     return withTimeout(work, this.#giveUpAfterMs * 2, (ms) => storeHangsError(this.config.name, ms));
   }
 
-  #changed(found: string): PlatformError {
+  #storeReplacedError(found: string): PlatformError {
     const { name, id } = this.config;
     const instead = id === undefined ? 'start the services again' : `set stores.${name}.id to its id`;
     return new PlatformError(

@@ -37,7 +37,7 @@ export function reopeningStorage(
   /** The requests in flight, which `close` waits for. */
   const underWay = new Set<Promise<unknown>>();
 
-  async function current(): Promise<Storage> {
+  async function getOrOpenStorage(): Promise<Storage> {
     if (isClosed) throw new StorageError('storage.closed', `The store ${url} is closed.`);
     const mine = (opening ??= open());
     try {
@@ -48,25 +48,25 @@ export function reopeningStorage(
     }
   }
 
-  function note(storage: Storage, error: unknown): void {
+  function discardIfConnectionLost(storage: Storage, error: unknown): void {
     if (isClosed || opened !== storage || !isStorageError(error) || !LOST.includes(error.code)) return;
     opening = opened = undefined;
     // Close it in the background, because closing waits for its requests.
     storage.close().catch(onCloseFailed);
   }
 
-  async function use<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
-    const storage = await current();
+  async function runRequest<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
+    const storage = await getOrOpenStorage();
     try {
       return await request(storage);
     } catch (error) {
-      note(storage, error);
+      discardIfConnectionLost(storage, error);
       throw error;
     }
   }
 
-  async function tracked<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
-    const used = use(request);
+  async function runTrackedRequest<T>(request: (storage: Storage) => Promise<T>): Promise<T> {
+    const used = runRequest(request);
     underWay.add(used);
     try {
       return await used;
@@ -76,18 +76,18 @@ export function reopeningStorage(
   }
 
   async function* list(prefix: string, options?: ListOptions): AsyncGenerator<ObjectInfo> {
-    const storage = await current();
+    const storage = await getOrOpenStorage();
     try {
       yield* storage.list(prefix, options);
     } catch (error) {
-      note(storage, error);
+      discardIfConnectionLost(storage, error);
       throw error;
     }
   }
 
   return wrapStorage(
     () => opened ?? { url, capabilities: UNKNOWN },
-    (_operation, options, send) => tracked((storage) => send(storage, options)),
+    (_operation, options, send) => runTrackedRequest((storage) => send(storage, options)),
     {
       list,
       async close() {

@@ -92,7 +92,7 @@ export function createStorePool(options: StorePoolOptions): StorePool {
   return {
     names: [...pooled.keys()],
     config: (name) => find(name).config,
-    can: (name, need) => find(name).can(need),
+    can: (name, need) => find(name).hasKeyFor(need),
     open: async (name, need) => find(name).open(need),
     keyOf: async (name) => find(name).keyWithoutStore(),
     openWithoutKey: async (name) => find(name).openWithoutKey(),

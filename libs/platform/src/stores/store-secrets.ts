@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import {
-  credentialRing,
+  createCredentialRing,
   type KeyRing,
   KEYS_PREFIX,
   KlosetStoreError,
@@ -43,7 +43,7 @@ export class StoreKeys {
   }
 
   /** Checks the files on every call, so that removing an owner key takes effect immediately. */
-  can(need: StoreNeed): boolean {
+  hasKeyFor(need: StoreNeed): boolean {
     const role = this.#roleFor(need);
     if (role === undefined) return false;
     // Services can share a configuration without sharing all of its files.
@@ -51,11 +51,11 @@ export class StoreKeys {
   }
 
   /** @throws PlatformError `store.no-key`, KlosetStoreError `key.*` */
-  async ring(store: Store, need: StoreNeed): Promise<KeyRing> {
+  async openKeyRing(store: Store, need: StoreNeed): Promise<KeyRing> {
     const role = this.#roleFor(need);
-    if (need === 'decrypt' && !this.can(need)) throw this.#needsOwner();
-    if (need === 'keep' && !this.can(need)) throw this.#needsKeeper();
-    if (role === undefined) throw this.#noKey();
+    if (need === 'decrypt' && !this.hasKeyFor(need)) throw this.#needsOwnerKeyError();
+    if (need === 'keep' && !this.hasKeyFor(need)) throw this.#needsMaintenanceKeyError();
+    if (role === undefined) throw this.#noKeyError();
     const ofStore = role === 'owner' ? await this.#namesOfKeyFiles(store) : '';
     const stamp = `${await fingerprintFiles(this.#filesOf(role))} ${ofStore}`;
     const kept = this.#kept.get(role);
@@ -88,21 +88,21 @@ export class StoreKeys {
     const role = this.#roleFor('read');
     if (role === undefined || role === 'owner') return undefined;
     const [file] = this.#filesOf(role);
-    return (await this.#kept.get(role)?.ring) ?? credentialRing((await readCredentialFile(file!)).credential);
+    return (await this.#kept.get(role)?.ring) ?? createCredentialRing((await readCredentialFile(file!)).credential);
   }
 
   /** The least privileged configured key that suffices. */
   #roleFor(need: StoreNeed): Role | undefined {
     const { writerKeyFile, keeperKeyFile, identityFile, passphraseFile } = this.#config;
-    const isThere = (file: string | undefined): boolean => file !== undefined && existsSync(file);
+    const fileExists = (file: string | undefined): boolean => file !== undefined && existsSync(file);
     const owner = identityFile !== undefined || passphraseFile !== undefined ? 'owner' : undefined;
     if (need === 'decrypt') return owner;
-    const hasOwner = isThere(identityFile) || isThere(passphraseFile);
+    const hasOwner = fileExists(identityFile) || fileExists(passphraseFile);
     if (need === 'keep')
-      return keeperKeyFile !== undefined && (isThere(keeperKeyFile) || !hasOwner) ? 'keeper' : owner;
+      return keeperKeyFile !== undefined && (fileExists(keeperKeyFile) || !hasOwner) ? 'keeper' : owner;
     // All services share one configuration, but the store keeper and the drill worker do not get the writer key.
-    if (need === 'read' && !isThere(writerKeyFile)) {
-      if (isThere(keeperKeyFile)) return 'keeper';
+    if (need === 'read' && !fileExists(writerKeyFile)) {
+      if (fileExists(keeperKeyFile)) return 'keeper';
       if (hasOwner) return 'owner';
     }
     return writerKeyFile !== undefined ? 'writer' : owner;
@@ -117,7 +117,7 @@ export class StoreKeys {
   async #read(store: Store, role: Role): Promise<KeyRing> {
     const { identityFile, passphraseFile } = this.#config;
     if (role !== 'owner') return openCredentialFile(store, this.#filesOf(role)[0]!, role, this.#onWarning);
-    await this.#requireMeant(store);
+    await this.#requireExpectedStore(store);
     const secrets = await readOwnerSecrets(
       { identityFiles: toFileList(identityFile), passphraseFiles: toFileList(passphraseFile) },
       this.#onWarning,
@@ -129,7 +129,7 @@ export class StoreKeys {
    * An owner key opens any store that was created for its public key, including an attacker's. So the store's
    * id must match another key or the configuration.
    */
-  async #requireMeant(store: Store): Promise<void> {
+  async #requireExpectedStore(store: Store): Promise<void> {
     const { name, id, writerKeyFile, keeperKeyFile } = this.#config;
     const other = await this.ringWithoutStore().catch(() => undefined);
     if (other !== undefined)
@@ -141,7 +141,7 @@ export class StoreKeys {
     }
   }
 
-  #needsOwner(): KlosetStoreError {
+  #needsOwnerKeyError(): KlosetStoreError {
     const { name } = this.#config;
     const files = this.#filesOf('owner');
     if (files.length > 0) {
@@ -165,7 +165,7 @@ export class StoreKeys {
     );
   }
 
-  #needsKeeper(): KlosetStoreError {
+  #needsMaintenanceKeyError(): KlosetStoreError {
     const { name } = this.#config;
     return new KlosetStoreError(
       'key.needs-keeper',
@@ -177,7 +177,7 @@ export class StoreKeys {
     );
   }
 
-  #noKey(): PlatformError {
+  #noKeyError(): PlatformError {
     const { name } = this.#config;
     return new PlatformError('store.no-key', `The store ${name} is configured without a key.`, {
       advice: `Make a writer key with \`etcd-kloset keys writer\`, and name it in stores.${name}.writerKeyFile.`,

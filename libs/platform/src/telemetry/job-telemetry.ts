@@ -31,7 +31,7 @@ export const CHUNKS_IN_TRACE = 32;
  * @param sequence the job's number, from 0
  */
 export function traceFanOutJob<T>(sequence: number, put: () => T): T {
-  return sequence < CHUNKS_IN_TRACE ? put() : context.with(withLink(context.active()), put);
+  return sequence < CHUNKS_IN_TRACE ? put() : context.with(withLinkedFlag(context.active()), put);
 }
 
 const LINKED = createContextKey('etcd-kloset.linked');
@@ -40,11 +40,11 @@ function isLinked(at: Context): boolean {
   return at.getValue(LINKED) === true;
 }
 
-function withLink(at: Context): Context {
+function withLinkedFlag(at: Context): Context {
   return at.setValue(LINKED, true);
 }
 
-function withoutLink(at: Context): Context {
+function withoutLinkedFlag(at: Context): Context {
   return at.deleteValue(LINKED);
 }
 
@@ -70,7 +70,7 @@ const SUBJECTS = new Set([
  * Runs a job with its queue, id and subject added to log lines and to its span. A failure is logged in full
  * before BullMQ reduces it to one line.
  */
-export async function withinJob<T>(log: Logger, job: AnyJob, work: () => Promise<T>): Promise<T> {
+export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Promise<T>): Promise<T> {
   const subjects = extractSubjects(job.data);
   const span = trace.getActiveSpan();
   for (const [name, value] of Object.entries(subjects)) span?.setAttribute(`kloset.${name}`, value);
@@ -120,7 +120,7 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
     tracer: {
       startSpan(name, options, parent) {
         if (options?.kind === JobSpanKind.CONSUMER) {
-          return new RecordedJobSpan(startProcessing(tracer, name, parent));
+          return new RecordedJobSpan(startProcessingSpan(tracer, name, parent));
         }
         const isPut = options?.kind === JobSpanKind.PRODUCER;
         if (!isPut || isLinked(parent ?? contextManager.active())) return NO_JOB_SPAN;
@@ -139,20 +139,20 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
       // Ignore the worker's current context, which is unrelated to its next job.
       fromMetadata(_active: Context, metadata: string) {
         const sender = contextManager.fromMetadata(ROOT_CONTEXT, metadata);
-        return LINK in (JSON.parse(metadata) as object) ? withLink(sender) : sender;
+        return LINK in (JSON.parse(metadata) as object) ? withLinkedFlag(sender) : sender;
       },
     },
   };
 }
 
-function startProcessing(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
+function startProcessingSpan(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
   const kind = SpanKind.CONSUMER;
   const from = trace.getSpanContext(sender);
   if (from === undefined || !isLinked(sender)) return tracer.startSpan(name, { kind }, sender);
   return tracer.startSpan(name, { kind, links: [{ context: from }] }, ROOT_CONTEXT);
 }
 
-function fail(span: Span, message: string): void {
+function markSpanFailed(span: Span, message: string): void {
   span.setStatus({ code: SpanStatusCode.ERROR, message: withoutSecrets(message) });
 }
 
@@ -162,18 +162,18 @@ type Attributes = Parameters<JobSpan['setAttributes']>[0];
 class RecordedJobSpan extends BullMQOTelSpan {
   /** Jobs that this job adds join its trace, even if that trace is linked to another. */
   override setSpanOnContext(at: Context): Context {
-    return super.setSpanOnContext(withoutLink(at));
+    return super.setSpanOnContext(withoutLinkedFlag(at));
   }
 
   override addEvent(name: string, attributes: Attributes = {}): void {
     const reason = attributes['bullmq.job.failed.reason'];
-    if (typeof reason === 'string') fail(this.span, reason);
+    if (typeof reason === 'string') markSpanFailed(this.span, reason);
     this.span.addEvent(name);
   }
 
   override recordException(exception: Parameters<BullMQOTelSpan['recordException']>[0]): void {
     const message = typeof exception === 'string' ? exception : (exception.message ?? 'failed');
-    fail(this.span, message);
+    markSpanFailed(this.span, message);
   }
 }
 

@@ -189,21 +189,21 @@ const RESOLUTION_MS = 10;
 export function observeProcess(metrics: Metrics): () => void {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
-  const alone = (value: number) => [{ value, labels: {} }];
+  const unlabelledSample = (value: number) => [{ value, labels: {} }];
   const started = Date.now() / 1000 - process.uptime();
   const ends = [
     metrics.processCpu.observe(() => {
       const { user, system } = process.cpuUsage();
-      return alone((user + system) / 1e6);
+      return unlabelledSample((user + system) / 1e6);
     }),
-    metrics.processMemory.observe(() => alone(process.memoryUsage.rss())),
-    metrics.processStart.observe(() => alone(started)),
-    metrics.heapUsed.observe(() => alone(process.memoryUsage().heapUsed)),
-    metrics.externalMemory.observe(() => alone(process.memoryUsage().external)),
+    metrics.processMemory.observe(() => unlabelledSample(process.memoryUsage.rss())),
+    metrics.processStart.observe(() => unlabelledSample(started)),
+    metrics.heapUsed.observe(() => unlabelledSample(process.memoryUsage().heapUsed)),
+    metrics.externalMemory.observe(() => unlabelledSample(process.memoryUsage().external)),
     metrics.eventLoopDelay.observe(() => {
       const worst = delay.max / 1e9;
       delay.reset();
-      return alone(Math.max(0, worst - RESOLUTION_MS / 1000));
+      return unlabelledSample(Math.max(0, worst - RESOLUTION_MS / 1000));
     }),
   ];
   return () => {

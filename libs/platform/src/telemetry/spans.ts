@@ -59,7 +59,7 @@ export function activeTraceparent(): string | undefined {
  *
  * @param routeOf returns the route's pattern, never the path, which contains names
  */
-export function tracedRequests(
+export function createTracingMiddleware(
   tracer: Tracer,
   routeOf: (request: IncomingMessage) => string | undefined,
 ): (request: IncomingMessage, response: ServerResponse, next: () => void) => void {

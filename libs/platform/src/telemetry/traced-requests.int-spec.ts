@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { recordSpans } from './spec-support/recorded-spans.ts';
-import { tracedRequests } from './spans.ts';
+import { createTracingMiddleware } from './spans.ts';
 
 const TRACE = 'a'.repeat(32);
 const SPAN = 'b'.repeat(16);
@@ -15,7 +15,7 @@ describe('a request', () => {
 
   beforeEach(async () => {
     recorded = recordSpans();
-    const traced = tracedRequests(recorded.tracer, ({ url }) =>
+    const traced = createTracingMiddleware(recorded.tracer, ({ url }) =>
       url === '/odd' ? undefined : '/v1/clusters/{cluster}',
     );
     server = createServer((request, response) =>

@@ -3,7 +3,7 @@ import { WaitingChildrenError } from 'bullmq';
 import { createLogger } from '../logs/logger.ts';
 import { inSpan } from './spans.ts';
 import { recordSpans } from './spec-support/recorded-spans.ts';
-import { withinJob } from './job-telemetry.ts';
+import { withJobContext } from './job-telemetry.ts';
 
 const chunk = { backup: 'b', attempt: 'a', sequence: 3 };
 const job = {
@@ -27,7 +27,7 @@ describe('the work of a job', () => {
   afterEach(() => recorded.end());
 
   const process = (work: () => Promise<unknown>): Promise<unknown> =>
-    inSpan(recorded.tracer, 'process chunks', {}, () => withinJob(log, job, work));
+    inSpan(recorded.tracer, 'process chunks', {}, () => withJobContext(log, job, work));
 
   it('is logged and traced with its subject', async () => {
     await process(() => {
@@ -68,7 +68,7 @@ describe('the work of a job', () => {
   });
 
   it('does not count as failed when it continues later', async () => {
-    await expect(withinJob(log, job, () => Promise.reject(new WaitingChildrenError()))).rejects.toThrow();
+    await expect(withJobContext(log, job, () => Promise.reject(new WaitingChildrenError()))).rejects.toThrow();
     expect(lines).toEqual([]);
   });
 });

@@ -35,7 +35,7 @@ export function keepRunning(
   const { signal } = controller;
   let woken = false;
   let pausing = new AbortController();
-  const rounds = async (): Promise<void> => {
+  const runLoop = async (): Promise<void> => {
     let said: string | undefined;
     while (!signal.aborted) {
       let pause = everyMs;
@@ -57,7 +57,7 @@ export function keepRunning(
       pausing = new AbortController();
     }
   };
-  const running = rounds();
+  const running = runLoop();
   return {
     wake() {
       woken = true;
@@ -84,7 +84,7 @@ const CHECK_INTERVAL_MS = 1000;
  *
  * @param signal the job's own signal, for a lost lock or a shutdown
  */
-export async function whileAllowed<Result>(
+export async function runWithCancellationCheck<Result>(
   check: () => Promise<void>,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<Result>,
@@ -93,7 +93,7 @@ export async function whileAllowed<Result>(
   await check();
   const stop = new AbortController();
   let looking = false;
-  const look = async (): Promise<void> => {
+  const pollForCancellation = async (): Promise<void> => {
     // While Redis is unavailable, only one check waits for it.
     if (looking) return;
     looking = true;
@@ -105,7 +105,7 @@ export async function whileAllowed<Result>(
       looking = false;
     }
   };
-  const timer = setInterval(() => void look(), CHECK_INTERVAL_MS);
+  const timer = setInterval(() => void pollForCancellation(), CHECK_INTERVAL_MS);
   const allowed = AbortSignal.any([signal, stop.signal]);
   try {
     return await work(allowed);

@@ -12,7 +12,7 @@ import { type Job, type Worker } from 'bullmq';
 import { type Boot, type ServiceName } from '../service/boot.ts';
 import { runService } from '../service/run-service.ts';
 import { type ModuleFactory } from '../service/start-service.ts';
-import { withinJob } from '../telemetry/job-telemetry.ts';
+import { withJobContext } from '../telemetry/job-telemetry.ts';
 
 /**
  * Base class for a Nest provider that processes BullMQ jobs for as long as the application runs.
@@ -44,7 +44,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
     const { asked } = this.boot.stop;
     if (asked.aborted) return;
     this.#workers = this.start();
-    for (const worker of this.#workers) watchWorker(this.boot, worker);
+    for (const worker of this.#workers) monitorWorker(this.boot, worker);
     // Nest shuts modules down one after the other. The signal lets all of them drain at the same time.
     asked.addEventListener('abort', () => void this.#drain());
   }
@@ -65,7 +65,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
  *
  * @returns a function that removes the liveness check
  */
-export function watchWorker({ health, metrics, stop }: Boot, worker: Worker): () => void {
+export function monitorWorker({ health, metrics, stop }: Boot, worker: Worker): () => void {
   const { name: queue } = worker;
   worker.on('active', (job: Job) => {
     // Retries and steps after child jobs did not wait for a free worker.
@@ -100,7 +100,7 @@ export function startQueueWorker<Name extends QueueName, Result>(
   return openWorker<Name, Result>(
     redis,
     queue,
-    (job, token, signal) => withinJob(log, job, () => process(job, token, signal)),
+    (job, token, signal) => withJobContext(log, job, () => process(job, token, signal)),
     {
       concurrency,
       telemetry: telemetry.bullmq,

@@ -18,7 +18,7 @@ export interface StoreQueues<Name extends QueueName> {
 }
 
 /** @param nameOf the name of a store's queue */
-export function storeQueues<Name extends QueueName>(
+export function openPerStoreQueues<Name extends QueueName>(
   { log, redis, stores, telemetry }: Pick<Boot, 'log' | 'redis' | 'stores' | 'telemetry'>,
   nameOf: (place: { readonly kind: ReturnType<StorePool['config']>['kind']; readonly store: string }) => Name,
 ): StoreQueues<Name> {
@@ -66,7 +66,7 @@ export function openCopyQueues({
   stores,
   telemetry,
 }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores' | 'telemetry'>): CopyQueues {
-  const queues = storeQueues({ log, redis, stores, telemetry }, copiesQueue);
+  const queues = openPerStoreQueues({ log, redis, stores, telemetry }, copiesQueue);
   return {
     announce: async ({ store: from, cluster, folder, snapshot }) => {
       for (const to of config.stores[from]?.replicateTo ?? []) {

@@ -1,4 +1,4 @@
-import { whileAllowed } from './background-loop.ts';
+import { runWithCancellationCheck } from './background-loop.ts';
 
 const never = new AbortController().signal;
 
@@ -10,7 +10,7 @@ const untilAborted = (signal: AbortSignal): Promise<never> =>
 describe('cancellable work', () => {
   it('is not begun when it is not allowed', async () => {
     let begun = false;
-    const work = whileAllowed(
+    const work = runWithCancellationCheck(
       () => Promise.reject(new Error('cancelled')),
       never,
       () => Promise.resolve((begun = true)),
@@ -23,14 +23,14 @@ describe('cancellable work', () => {
     let looks = 0;
     const check = (): Promise<void> =>
       ++looks === 1 ? Promise.resolve() : Promise.reject(new Error('cancelled'));
-    await expect(whileAllowed(check, never, untilAborted)).rejects.toThrow('cancelled');
+    await expect(runWithCancellationCheck(check, never, untilAborted)).rejects.toThrow('cancelled');
     expect(looks).toBe(2);
   });
 
   it('fails with that reason, even if a client wrapped it', async () => {
     let looks = 0;
     const cancelled = new Error('cancelled');
-    const work = whileAllowed(
+    const work = runWithCancellationCheck(
       () => (++looks === 1 ? Promise.resolve() : Promise.reject(cancelled)),
       never,
       (signal) =>
@@ -50,14 +50,14 @@ describe('cancellable work', () => {
         ? Promise.resolve()
         : Promise.reject(new Error('connect ECONNREFUSED 127.0.0.1:6379'));
     };
-    expect(await whileAllowed(check, never, () => promise)).toBe('done');
+    expect(await runWithCancellationCheck(check, never, () => promise)).toBe('done');
   });
 
   it('is aborted by the signal of its job', async () => {
     const stop = new AbortController();
-    const work = whileAllowed(() => Promise.resolve(), stop.signal, untilAborted);
+    const work = runWithCancellationCheck(() => Promise.resolve(), stop.signal, untilAborted);
     setImmediate(() => stop.abort(new Error('the lock is lost')));
     await expect(work).rejects.toThrow('the lock is lost');
-    await expect(whileAllowed(() => Promise.resolve(), stop.signal, untilAborted)).rejects.toThrow('lock');
+    await expect(runWithCancellationCheck(() => Promise.resolve(), stop.signal, untilAborted)).rejects.toThrow('lock');
   });
 });

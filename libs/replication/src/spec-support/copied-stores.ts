@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { Store } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
-import { createStoreLike } from '../key-files.ts';
+import { createStoreWithCopiedKeys } from '../key-files.ts';
 
 /** A source store for one cluster, and an empty target store with the same keys. */
 export interface CopiedStores {
@@ -18,7 +18,7 @@ export async function makeCopiedStores(): Promise<CopiedStores> {
   const test = await makeTestStore();
   const folder = await mkdtemp(path.join(tmpdir(), 'pipeline-copy-'));
   const storage = await openStorage(folder);
-  const { store } = await createStoreLike(storage, test.cluster.store, () => undefined);
+  const { store } = await createStoreWithCopiedKeys(storage, test.cluster.store, () => undefined);
   return {
     test,
     from: test.cluster.store,

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { decodeBlocksPayload, decryptForOwner, rowMismatchError } from '@etcd-kloset/kloset';
 import {
-  chunkOpener,
+  createChunkOpener,
   isSafeName,
   MAX_ATTACHED_BYTES,
   type OpenedSnapshot,
@@ -38,10 +38,10 @@ export async function readAttachments(
   const { cluster, summary, loss } = snapshot;
   const threads = new PipelineThreads(1);
   try {
-    const open = chunkOpener(snapshot, threads);
+    const open = createChunkOpener(snapshot, threads);
     const files: AttachedFile[] = [];
     let read = 0;
-    const count = (bytes: number): void => {
+    const chargeSizeLimit = (bytes: number): void => {
       read += bytes;
       if (read > MAX_ATTACHED_BYTES)
         throw badAttachmentError(
@@ -59,7 +59,7 @@ export async function readAttachments(
         const [block, ...more] = decodeBlocksPayload(index, values);
         if (block === undefined || more.length > 0 || block.number !== parts.length)
           throw rowMismatchError(digest, 0);
-        count(block.bytes.length);
+        chargeSizeLimit(block.bytes.length);
         parts.push(block.bytes);
       }
       const bytes = Buffer.concat(parts);
@@ -69,7 +69,7 @@ export async function readAttachments(
         );
       }
       const plain = encrypted === true ? decryptForOwner(cluster.ring, cluster.id, bytes, name) : bytes;
-      count(plain.length - bytes.length);
+      chargeSizeLimit(plain.length - bytes.length);
       files.push({ name, mode: mode & 0o777, bytes: plain, wholePath, linkTo });
     }
     return files;

@@ -42,7 +42,7 @@ export async function writeAttachments(files: readonly AttachedFile[], folder: s
     await makeFolder(root, root, made);
     // The target folder itself may be a symbolic link.
     const real = await realpath(root);
-    for (const file of files) await writeBelow(real, root, file.name.split('/'), file, made);
+    for (const file of files) await writeNestedFile(real, root, file.name.split('/'), file, made);
   } catch (error) {
     await removeCreated(made);
     throw writeError(root, error);
@@ -56,7 +56,7 @@ interface CreatedPath {
 }
 
 /** @param shown the folder's path as the user gave it */
-async function writeBelow(
+async function writeNestedFile(
   folder: string,
   shown: string,
   [name, ...below]: readonly string[],
@@ -67,7 +67,7 @@ async function writeBelow(
     const [place, at] = [path.join(held, name!), path.join(shown, name!)];
     if (below.length === 0) return writeFile(place, at, file, made);
     await makeFolder(place, at, made);
-    return writeBelow(place, at, below, file, made);
+    return writeNestedFile(place, at, below, file, made);
   });
 }
 

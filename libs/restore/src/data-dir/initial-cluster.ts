@@ -60,9 +60,9 @@ export function newClusterToken(snapshotId: string): string {
 
 /** Returns the id, in hexadecimal, that etcd gives to a new cluster with these members and this token. */
 export function computeClusterId(members: InitialCluster, token: string): string {
-  const firstBytes = (data: string | Buffer): Buffer => hash('sha1', data, 'buffer').subarray(0, 8);
-  const ids = [...members.values()].map((urls) => firstBytes(urls.toSorted().join('') + token));
-  return firstBytes(Buffer.concat(ids.sort((a, b) => a.compare(b))))
+  const sha1Prefix = (data: string | Buffer): Buffer => hash('sha1', data, 'buffer').subarray(0, 8);
+  const ids = [...members.values()].map((urls) => sha1Prefix(urls.toSorted().join('') + token));
+  return sha1Prefix(Buffer.concat(ids.sort((a, b) => a.compare(b))))
     .readBigUInt64BE()
     .toString(16);
 }

@@ -3,9 +3,9 @@ import {
   singleMemberWarnings,
   checkDataDirOptions,
   type DataDirOptions,
-  planNotices,
+  collectDataDirNotices,
   requireCompatibleTool,
-  restoreChoices,
+  resolveRestoreOptions,
 } from './plan-data-dir.ts';
 import { type RestoreTool } from './restore-tool.ts';
 
@@ -31,7 +31,7 @@ function noticesOf(
   options: Omit<DataDirOptions, 'dataDir'> = {},
   tool = toolOf('3.5.16'),
 ): { readonly warnings: string; readonly notes: string } {
-  const { warnings, notes } = planNotices(summary, options, restoreChoices({ summary }, options), tool);
+  const { warnings, notes } = collectDataDirNotices(summary, options, resolveRestoreOptions({ summary }, options), tool);
   return { warnings: warnings.join('\n'), notes: notes.join('\n') };
 }
 

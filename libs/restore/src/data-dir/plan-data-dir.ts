@@ -1,4 +1,4 @@
-import { isKubernetes, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
 import {
   badMemberError,
   type InitialCluster,
@@ -82,12 +82,12 @@ export async function planDataDir(
   { summary }: Pick<OpenedSnapshot, 'summary'>,
   options: DataDirOptions,
 ): Promise<DataDirPlan> {
-  const choices = restoreChoices({ summary }, options);
+  const choices = resolveRestoreOptions({ summary }, options);
   const { bumpRevision } = choices;
   const { dataDir, walDir, tool } = await findFoldersAndTool(options);
   requireCompatibleTool(summary, options.clusterVersion, tool);
-  if (bumpRevision > 0 && !tool.canBumpRevision) throw cannotBumpError(tool, isKubernetes(summary));
-  return { dataDir, walDir, tool, ...choices, ...planNotices(summary, options, choices, tool) };
+  if (bumpRevision > 0 && !tool.canBumpRevision) throw cannotBumpError(tool, isKubernetesSnapshot(summary));
+  return { dataDir, walDir, tool, ...choices, ...collectDataDirNotices(summary, options, choices, tool) };
 }
 
 /** What `etcdutl` needs to make a data directory from a file. */
@@ -170,14 +170,14 @@ export type RestoreChoices = Pick<
 >;
 
 /** @throws PipelineError `restore.bad-member`, `restore.bad-bump` */
-export function restoreChoices(
+export function resolveRestoreOptions(
   { summary }: Pick<OpenedSnapshot, 'summary'>,
   options: Omit<DataDirOptions, 'dataDir'>,
 ): RestoreChoices {
   return {
     ...resolveMember(options),
     initialClusterToken: options.initialClusterToken ?? newClusterToken(summary.id),
-    bumpRevision: resolveBump(options, isKubernetes(summary), summary.revision),
+    bumpRevision: resolveBump(options, isKubernetesSnapshot(summary), summary.revision),
   };
 }
 
@@ -248,7 +248,7 @@ function badBumpError(message: string): PipelineError {
 type Summary = OpenedSnapshot['summary'];
 
 /** Collects the warnings and notes that the user should see before the data directory is created. */
-export function planNotices(
+export function collectDataDirNotices(
   summary: Summary,
   options: Omit<DataDirOptions, 'dataDir'>,
   choices: RestoreChoices,
@@ -297,12 +297,12 @@ function opaqueBumpWarnings(
 
 function bumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
   const isExplicit = options.bumpRevision !== undefined || options.markCompacted !== undefined;
-  if (isKubernetes(summary) && bump === 0) {
+  if (isKubernetesSnapshot(summary) && bump === 0) {
     return [
       'the revision is not bumped, as requested: restart every client of the API server, or it will keep using its stale cache',
     ];
   }
-  if (!isKubernetes(summary) || isExplicit) return [];
+  if (!isKubernetesSnapshot(summary) || isExplicit) return [];
   return [
     `this is a Kubernetes cluster: its revision goes up by ${bump.toLocaleString('en')} and all earlier revisions are marked compacted, ` +
       'so that controllers and kubelets list everything again (--bump-revision 0 disables this)',

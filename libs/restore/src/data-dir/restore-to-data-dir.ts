@@ -3,7 +3,7 @@ import { type Observer, type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { withOpenFolder, removeTree } from '../folders.ts';
 import { type RestoredTo, restoreToFile } from '../restore-to-file.ts';
 import {
-  installStaged,
+  moveStagedIntoTarget,
   findLeftoverFolders,
   createStagingFolder,
   createWorkFolder,
@@ -65,15 +65,15 @@ export async function restoreFileToDataDir(
 ): Promise<void> {
   const { dataDir, walDir, tool } = plan;
   const folders: string[] = [];
-  const keep = async (folder: Promise<string>): Promise<string> => {
+  const trackForCleanup = async (folder: Promise<string>): Promise<string> => {
     folders.push(await folder);
     return folders.at(-1)!;
   };
   try {
     observer.note?.(`${tool.program} ${tool.version} is creating the data directory`);
     const apart = walDir?.within === undefined ? walDir : undefined;
-    const stage = await keep(createStagingFolder(dataDir));
-    const logStage = apart === undefined ? stage : await keep(createStagingFolder(apart));
+    const stage = await trackForCleanup(createStagingFolder(dataDir));
+    const logStage = apart === undefined ? stage : await trackForCleanup(createStagingFolder(apart));
     await withOpenFolder(stage, (place) =>
       withOpenFolder(logStage, async (logPlace) => {
         const staged = path.join(place, 'data');
@@ -86,9 +86,9 @@ export async function restoreFileToDataDir(
         await runTool(tool.path, args, observer.signal);
         // Install the log first, because an etcd that finds a database without one would start a new log.
         const takeLogBack =
-          apart === undefined || log === undefined ? undefined : await installStaged(apart, log);
+          apart === undefined || log === undefined ? undefined : await moveStagedIntoTarget(apart, log);
         try {
-          await installStaged(dataDir, staged, apart?.path);
+          await moveStagedIntoTarget(dataDir, staged, apart?.path);
         } catch (error) {
           await takeLogBack?.();
           throw error;
@@ -107,18 +107,18 @@ export function restoreArguments(
   dataDir: string,
   walDir?: string,
 ): string[] {
-  const flag = (name: string, value: string | undefined): string[] =>
+  const optionalFlag = (name: string, value: string | undefined): string[] =>
     value === undefined ? [] : [`--${name}=${value}`];
   return [
     'snapshot',
     'restore',
     snapshotFile,
     `--data-dir=${dataDir}`,
-    ...flag('wal-dir', walDir),
-    ...flag('name', choices.name),
-    ...flag('initial-cluster', choices.initialCluster && formatInitialCluster(choices.initialCluster)),
-    ...flag('initial-cluster-token', choices.initialClusterToken),
-    ...flag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
+    ...optionalFlag('wal-dir', walDir),
+    ...optionalFlag('name', choices.name),
+    ...optionalFlag('initial-cluster', choices.initialCluster && formatInitialCluster(choices.initialCluster)),
+    ...optionalFlag('initial-cluster-token', choices.initialClusterToken),
+    ...optionalFlag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
     ...(choices.bumpRevision > 0 ? [`--bump-revision=${choices.bumpRevision}`, '--mark-compacted'] : []),
   ];
 }

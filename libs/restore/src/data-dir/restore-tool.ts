@@ -29,21 +29,21 @@ export async function findRestoreTool(given: string | undefined, signal?: AbortS
   if (given !== undefined) {
     const found = await findProgram(given);
     if (found === undefined) throw noToolError(`there is no program ${given}`);
-    return identify(found, signal);
+    return detectToolVersion(found, signal);
   }
   const etcdutl = await findOnPath('etcdutl');
-  if (etcdutl !== undefined) return identify(etcdutl, signal);
+  if (etcdutl !== undefined) return detectToolVersion(etcdutl, signal);
   const etcdctl = await findOnPath('etcdctl');
   if (etcdctl === undefined) throw noToolError('there is no etcdutl on PATH');
   try {
-    return await identify(etcdctl, signal);
+    return await detectToolVersion(etcdctl, signal);
   } catch (error) {
     if (!(error instanceof PipelineError)) throw error;
     throw noToolError('there is no etcdutl on PATH, and the etcdctl there cannot restore', error);
   }
 }
 
-async function identify(file: string, signal: AbortSignal | undefined): Promise<RestoreTool> {
+async function detectToolVersion(file: string, signal: AbortSignal | undefined): Promise<RestoreTool> {
   const { stdout } = await runTool(file, ['version'], signal);
   const match = /^(etcdutl|etcdctl) version: (\S+)$/m.exec(stdout);
   if (match === null) throw noToolError(`${file} does not identify itself as etcdutl`);
@@ -63,19 +63,19 @@ async function identify(file: string, signal: AbortSignal | undefined): Promise<
 export async function findProgram(given: string): Promise<string | undefined> {
   if (!given.includes('/')) return findOnPath(given);
   const file = path.resolve(given);
-  return (await isProgram(file)) ? file : undefined;
+  return (await isExecutableFile(file)) ? file : undefined;
 }
 
 async function findOnPath(name: string): Promise<string | undefined> {
   for (const folder of (process.env['PATH'] ?? '').split(path.delimiter)) {
     if (folder === '') continue;
     const file = path.join(folder, name);
-    if (await isProgram(file)) return file;
+    if (await isExecutableFile(file)) return file;
   }
   return undefined;
 }
 
-async function isProgram(file: string): Promise<boolean> {
+async function isExecutableFile(file: string): Promise<boolean> {
   try {
     await access(file, constants.X_OK);
     return (await stat(file)).isFile();

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { decodeBucketsPayload, type PlainBucket } from '@etcd-kloset/kloset';
-import { chunkOpener, type OpenedSnapshot, mainThreadWork } from '@etcd-kloset/pipeline';
+import { createChunkOpener, type OpenedSnapshot, mainThreadWork } from '@etcd-kloset/pipeline';
 
 /**
  * The state besides keys that a restore reinstates. It is read from etcd's small buckets
@@ -24,15 +24,15 @@ export async function storedState(snapshot: OpenedSnapshot): Promise<StoredState
   }
   const isAnyThere = summary.buckets.some(({ name, rows }) => BUCKETS.includes(name) && rows > 0);
   const buckets = isAnyThere ? await readSmallBuckets(snapshot) : [];
-  const rowsOf = (name: string): PlainBucket['rows'] =>
+  const bucketRows = (name: string): PlainBucket['rows'] =>
     buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
-  const valueOf = (bucket: string, key: string): Uint8Array | undefined =>
-    rowsOf(bucket).find((row) => decodeUtf8(row.key) === key)?.value;
-  const clusterVersion = valueOf('cluster', 'clusterVersion');
+  const findBucketValue = (bucket: string, key: string): Uint8Array | undefined =>
+    bucketRows(bucket).find((row) => decodeUtf8(row.key) === key)?.value;
+  const clusterVersion = findBucketValue('cluster', 'clusterVersion');
   return {
     // etcd stores each alarm as the key of its row.
-    alarms: rowsOf('alarm').map(({ key }) => parseAlarm(key)),
-    authEnabled: snapshot.below === undefined && valueOf('auth', 'authEnabled')?.[0] === 1,
+    alarms: bucketRows('alarm').map(({ key }) => parseAlarm(key)),
+    authEnabled: snapshot.below === undefined && findBucketValue('auth', 'authEnabled')?.[0] === 1,
     clusterVersion: clusterVersion && decodeUtf8(clusterVersion),
   };
 }
@@ -61,7 +61,7 @@ export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, n
 }
 
 async function readSmallBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
-  const open = chunkOpener(snapshot, mainThreadWork);
+  const open = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
     const { index, values } = await open(digest);
@@ -190,7 +190,7 @@ export function parseAlarm(message: Uint8Array): StoredAlarm {
 function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
   const fields = new Map<bigint, bigint>();
   let at = 0;
-  const varint = (): bigint => {
+  const readVarint = (): bigint => {
     let value = 0n;
     for (let shift = 0n; shift < 70n && at < message.length; shift += 7n) {
       const byte = message[at++]!;
@@ -200,10 +200,10 @@ function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
     return value;
   };
   while (at < message.length) {
-    const tag = varint();
+    const tag = readVarint();
     // Another wire type must come from a newer etcd. Return the fields read so far.
     if ((tag & 7n) !== 0n) break;
-    fields.set(tag >> 3n, varint());
+    fields.set(tag >> 3n, readVarint());
   }
   return fields;
 }

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { mountSmallDisk } from '@etcd-kloset/testing';
 import {
-  installStaged,
+  moveStagedIntoTarget,
   resolveTargetFolder,
   findLeftoverFolders,
   resolveWalFolder,
@@ -49,7 +49,7 @@ describe('the target folder of a restore', () => {
     await mkdir(at('disk', 'etcd-kloset-before-x'));
     expect(await find('new')).toEqual({ path: at('new'), exists: false, owner: undefined });
     expect((await find('disk')).exists).toBe(true);
-    await installStaged(await find('disk'), await staged(await find('disk')));
+    await moveStagedIntoTarget(await find('disk'), await staged(await find('disk')));
     expect(await readFile(at('disk', 'member', 'snap', 'db'), 'utf8')).toBe('new');
     expect(await readdir(at('disk'))).toEqual(expect.arrayContaining(['lost+found', 'etcd-kloset-before-x']));
   });
@@ -74,7 +74,7 @@ describe('installing staged data', () => {
     const to = await find('data');
     const folder = await staged(to);
     await writeFile(at('data', 'precious'), 'x');
-    await expect(installStaged(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
+    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
     expect(await readdir(at('data'))).not.toContain('member');
     expect(await readFile(at('data', 'precious'), 'utf8')).toBe('x');
   });
@@ -83,14 +83,14 @@ describe('installing staged data', () => {
     const to = await find('data');
     const folder = await staged(to);
     await mkdir(at('data', 'member'), { recursive: true });
-    await expect(installStaged(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
+    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
     expect(await readdir(at('data', 'member'))).toEqual([]);
   });
 
   it('can be undone', async () => {
     await mkdir(at('data'));
     const to = await find('data');
-    const takeBack = await installStaged(to, await staged(to));
+    const takeBack = await moveStagedIntoTarget(to, await staged(to));
     await takeBack();
     expect(await readdir(at('data'))).not.toContain('member');
   });
@@ -99,7 +99,7 @@ describe('installing staged data', () => {
   (isRoot ? it : it.skip)('gives all files the owner of the folder', async () => {
     await mkdir(at('data'));
     const to = { path: at('data'), exists: true, owner: { uid: 12345, gid: 54321 } };
-    await installStaged(to, await staged(to));
+    await moveStagedIntoTarget(to, await staged(to));
     const { uid, gid } = await stat(at('data', 'member', 'snap', 'db'));
     expect([uid, gid]).toEqual([12345, 54321]);
   });
@@ -116,7 +116,7 @@ describe('installing staged data', () => {
       process.seteuid!(12345);
       try {
         const to = await find('data');
-        await installStaged(to, await staged(to));
+        await moveStagedIntoTarget(to, await staged(to));
         expect((await stat(at('data', 'member', 'snap', 'db'))).uid).toBe(12345);
       } finally {
         process.seteuid!(0);

@@ -211,7 +211,7 @@ export async function findLeftoverFolders(folders: readonly (TargetFolder | unde
  * @throws PipelineError `restore.data-dir-not-empty`, `restore.data-dir-failed`; nothing has been moved in
  * that case
  */
-export async function installStaged(
+export async function moveStagedIntoTarget(
   to: TargetFolder,
   staged: string,
   beside?: string,

@@ -48,13 +48,13 @@ export async function buildHandover(
   isOnHost: (file: string) => Promise<boolean>,
   nodes: readonly string[] = [],
 ): Promise<Handover | undefined> {
-  if (member === 'talos') return talosHandover(snapshot, nodes);
+  if (member === 'talos') return talosProcedure(snapshot, nodes);
   switch (member.kind) {
     case 'k3s':
     case 'rke2':
-      return rancherHandover(member, snapshot);
+      return rancherProcedure(member, snapshot);
     case 'openshift':
-      return openshiftHandover(snapshot, await hasOlderScripts(isOnHost));
+      return openshiftProcedure(snapshot, await hasOlderScripts(isOnHost));
     case 'kubeadm':
     case 'systemd':
       return undefined;
@@ -69,7 +69,7 @@ const OTHERS = 'every other server';
  * data. A server with neither data nor a `server:` line, typically the first of a cluster, would start a
  * separate cluster (k3s, pkg/etcd/etcd.go, Start).
  */
-function rancherHandover(member: HandedMember, { id, time }: HandedSnapshot): Handover {
+function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): Handover {
   const isK3s = member.kind === 'k3s';
   const program = isK3s ? 'k3s' : 'rke2';
   const service = isK3s ? 'k3s' : 'rke2-server';
@@ -81,7 +81,7 @@ function rancherHandover(member: HandedMember, { id, time }: HandedSnapshot): Ha
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
   const dataDir = path.posix.dirname(server);
   const own = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
-  const reset = (...more: readonly string[]): HandoverStep => ({
+  const clusterResetStep = (...more: readonly string[]): HandoverStep => ({
     title: more.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
     on: 'first',
     where: HERE,
@@ -153,10 +153,10 @@ function rancherHandover(member: HandedMember, { id, time }: HandedSnapshot): Ha
     commands: [
       ...stop,
       // Without --etcd-s3=false, a server that stores snapshots in S3 would look for the path there.
-      reset(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
+      clusterResetStep(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
       ...rejoin,
     ],
-    withoutBackup: [...stop, reset(), ...rejoin],
+    withoutBackup: [...stop, clusterResetStep(), ...rejoin],
     source: isK3s ? 'K3s documentation: k3s etcd-snapshot' : 'RKE2 documentation: Backup and Restore',
   };
 }
@@ -203,7 +203,7 @@ async function hasOlderScripts(isOnHost: (file: string) => Promise<boolean>): Pr
  *
  * @param isOlder whether the release is 4.17 or earlier
  */
-function openshiftHandover({ id, time }: HandedSnapshot, isOlder: boolean): Handover {
+function openshiftProcedure({ id, time }: HandedSnapshot, isOlder: boolean): Handover {
   // Use the timestamp format of cluster-backup.sh: 2026-01-02_030405.
   const stamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
   const folder = `/home/core/etcd-kloset-${id}`;
@@ -237,7 +237,7 @@ function openshiftHandover({ id, time }: HandedSnapshot, isOlder: boolean): Hand
   };
 }
 
-function runScript(folder: string): HandoverStep {
+function restoreScriptStep(folder: string): HandoverStep {
   return {
     title: 'Restore the snapshot',
     on: 'first',
@@ -256,7 +256,7 @@ function openshiftCommands(folder: string): HandoverStep[] {
       command: `sudo -E ${SCRIPTS}/disable-etcd.sh`,
       why: 'Members that keep running would conflict with the restored one. Open a session to each host first, because the API becomes unavailable.',
     },
-    runScript(folder),
+    restoreScriptStep(folder),
     {
       title: 'Allow the operator to continue with one member',
       on: 'elsewhere',
@@ -303,7 +303,7 @@ function olderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
       command: `sudo mv /var/lib/etcd /var/lib/etcd-before-${id}`,
       why: 'A host can join as a new member only without its old data. Never do this on the recovery host.',
     },
-    runScript(folder),
+    restoreScriptStep(folder),
     {
       title: 'Restart the kubelet',
       on: 'all',
@@ -320,7 +320,7 @@ const WORKSTATION = 'where talosctl works';
  * Talos has no shell, so the snapshot is uploaded from a workstation to a node that is waiting to be
  * bootstrapped.
  */
-function talosHandover({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
+function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
   const [one = 'ONE_NODE'] = nodes;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}.db`;
   return {
@@ -354,21 +354,21 @@ function talosHandover({ id, time }: HandedSnapshot, nodes: readonly string[]): 
 }
 
 function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
-  const onEach = (command: (node: string) => string): string =>
+  const commandForEachNode = (command: (node: string) => string): string =>
     (nodes.length === 0 ? ['NODE'] : nodes).map(command).join('\n');
   return [
     {
       title: 'Copy the database of each node',
       on: 'elsewhere',
       where: WORKSTATION,
-      command: onEach((node) => `talosctl -n ${node} read /var/lib/etcd/member/snap/db > ${node}.db`),
+      command: commandForEachNode((node) => `talosctl -n ${node} read /var/lib/etcd/member/snap/db > ${node}.db`),
       why: 'Do this for each control-plane node. The next step wipes its data, so this will be the only copy.',
     },
     {
       title: "Wipe etcd's data on the nodes",
       on: 'elsewhere',
       where: WORKSTATION,
-      command: onEach(
+      command: commandForEachNode(
         (node) => `talosctl -n ${node} reset --graceful=false --reboot --system-labels-to-wipe=EPHEMERAL`,
       ),
       why: 'Do this for each control-plane node after its copy is complete. The node keeps its configuration.',
@@ -377,7 +377,7 @@ function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
       title: 'Wait until the nodes are ready',
       on: 'elsewhere',
       where: WORKSTATION,
-      command: onEach((node) => `talosctl -n ${node} service etcd`),
+      command: commandForEachNode((node) => `talosctl -n ${node} service etcd`),
       why: "Continue when each node reports 'Preparing'.",
     },
   ];

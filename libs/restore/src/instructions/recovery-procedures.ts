@@ -124,13 +124,13 @@ function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription
   const inStore = storeDescriptionArguments(store);
   const ofCluster = [...inStore, '--cluster', cluster];
   const then = restorePointArguments(choices);
-  const program = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
+  const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   return {
-    snapshots: program('snapshots', ...ofCluster),
-    recover: (...more: readonly string[]) => program('recover', reference, ...more, ...ofCluster, ...then),
-    goOnFromMember: program('recover', '--from-member', ...ofCluster),
-    follow: program('recover', ...inStore, '--recovery-plan', 'etcd-recovery-plan.txt'),
-    restore: (...more: readonly string[]) => program('restore', reference, ...ofCluster, ...then, ...more),
+    snapshots: formatCommand('snapshots', ...ofCluster),
+    recover: (...more: readonly string[]) => formatCommand('recover', reference, ...more, ...ofCluster, ...then),
+    goOnFromMember: formatCommand('recover', '--from-member', ...ofCluster),
+    follow: formatCommand('recover', ...inStore, '--recovery-plan', 'etcd-recovery-plan.txt'),
+    restore: (...more: readonly string[]) => formatCommand('restore', reference, ...ofCluster, ...then, ...more),
   };
 }
 

@@ -6,7 +6,7 @@ import {
   type ThawParameters,
   type Warmth,
 } from '@etcd-kloset/storage';
-import { boundStorage } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods } from '@etcd-kloset/pipeline/testing';
 
 /** Like S3, this storage supports listing older versions, but it has none. */
 const NO_VERSIONS: ObjectVersions = {
@@ -33,7 +33,7 @@ export function coldStorage(real: Storage, classOf: (name: string) => string | u
   const states: ColdStorage['states'] = new Map();
   const asked: { name: string; wish: ThawParameters }[] = [];
   const test: ColdStorage = {
-    storage: { ...boundStorage(real), cold: coldPart(), versions: NO_VERSIONS },
+    storage: { ...bindStorageMethods(real), cold: coldPart(), versions: NO_VERSIONS },
     asked,
     faster: undefined,
     looks: 2,

@@ -39,7 +39,7 @@ export function estimateThaw(
 ): ThawEstimate {
   const frozen = plan.cold.filter(({ state }) => state === 'frozen');
   const { bytes } = totalAmount(frozen);
-  const times = frozen.map(({ storageClass }) => usualTime(storageClass, wish.tier, bytes));
+  const times = frozen.map(({ storageClass }) => typicalRetrievalTime(storageClass, wish.tier, bytes));
   const refusedBy = new Set(
     frozen.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
   );
@@ -59,7 +59,7 @@ export function estimateThaw(
 /** Selects the frozen chunks, and the thawed ones that would expire before the restore can finish. */
 export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()): ColdChunk[] {
   const waits = plan.cold.map(({ state, storageClass }) => {
-    const time = state === 'thawed' ? undefined : usualTime(storageClass, tier);
+    const time = state === 'thawed' ? undefined : typicalRetrievalTime(storageClass, tier);
     return time === undefined || time === 'none' ? 0 : time.mostMs;
   });
   const waitMs = waits.reduce((most, wait) => Math.max(most, wait), 0);
@@ -75,7 +75,7 @@ export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()
 export function chunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
   if (tier === 'bulk') return [];
   return cold.filter(
-    ({ state, storageClass }) => state === 'thawing' && usualTime(storageClass, tier) !== 'none',
+    ({ state, storageClass }) => state === 'thawing' && typicalRetrievalTime(storageClass, tier) !== 'none',
   );
 }
 
@@ -164,7 +164,7 @@ export const THAW_TIERS = ['expedited', 'standard', 'bulk'] as const satisfies r
  * @param bytes the total size of everything that is thawed together
  * @returns `none` if the class does not support the tier, or undefined if the class is unknown
  */
-function usualTime(
+function typicalRetrievalTime(
   storageClass: string | undefined,
   tier: ThawTier,
   bytes = 0,

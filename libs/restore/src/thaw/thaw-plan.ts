@@ -2,7 +2,7 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import {
   chunkName,
   type Cluster,
-  listBounded,
+  listWithinMemoryLimit,
   applyReplacementsToNeeds,
   type PlainRecord,
   readPlainRecord,
@@ -126,7 +126,7 @@ export async function planThaw(
     wanted === 'all' || (wanted.size > 0 && (cold !== undefined || [...wanted.values()].includes(undefined)));
   const listed = new Map<string, ObjectInfo>();
   if (isListed) {
-    for await (const info of listBounded(storage, chunkName(id, ''), { signal })) listed.set(info.name, info);
+    for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal })) listed.set(info.name, info);
   }
   const named = new Map(
     wanted === 'all'
@@ -209,15 +209,15 @@ async function findOriginalVersion(
 function summarizeColdChunks(
   cold: readonly ColdChunk[],
 ): Pick<ThawPlan, 'cold' | 'frozen' | 'thawing' | 'thawed'> {
-  const inState = (wanted: ColdChunk['state']): readonly ColdChunk[] =>
+  const filterByState = (wanted: ColdChunk['state']): readonly ColdChunk[] =>
     cold.filter(({ state }) => state === wanted);
-  const ends = inState('thawed').flatMap(({ until }) => (until === undefined ? [] : [until.getTime()]));
+  const ends = filterByState('thawed').flatMap(({ until }) => (until === undefined ? [] : [until.getTime()]));
   return {
     cold: [...cold].sort((a, b) => (a.name < b.name ? -1 : 1)),
-    frozen: totalAmount(inState('frozen')),
-    thawing: totalAmount(inState('thawing')),
+    frozen: totalAmount(filterByState('frozen')),
+    thawing: totalAmount(filterByState('thawing')),
     thawed: {
-      ...totalAmount(inState('thawed')),
+      ...totalAmount(filterByState('thawed')),
       until: ends.length === 0 ? undefined : new Date(ends.reduce((first, end) => Math.min(first, end))),
     },
   };

@@ -11,7 +11,7 @@ import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/pipelin
 import { coldStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
 import { AWS_LIST, chunksToRequest, estimateThaw, defaultPriceList, parsePriceList } from './estimate.ts';
 import { chunksToRead, isReady, planThaw, type ThawPlan } from './thaw-plan.ts';
-import { thaw, waitThawed } from './thaw.ts';
+import { thaw, waitUntilThawed } from './thaw.ts';
 
 const HOUR = 3_600_000;
 const WISH = { tier: 'standard', days: 3 } as const;
@@ -220,7 +220,7 @@ describe('thawing', () => {
     cold.states.delete(names[4]!);
     cold.states.set(names[2]!, { until: new Date(Date.now() + HOUR) });
     const told: number[] = [];
-    await waitThawed(cold.storage, found, WISH, {
+    await waitUntilThawed(cold.storage, found, WISH, {
       firstPauseMs: 1,
       longestPauseMs: 2,
       progress: ({ objects, of, expected }) => {
@@ -249,10 +249,10 @@ describe('thawing', () => {
       },
     });
     const quick = { firstPauseMs: 1, longestPauseMs: 2 };
-    await waitThawed(failing('storage.unreachable', 9), found, WISH, quick);
+    await waitUntilThawed(failing('storage.unreachable', 9), found, WISH, quick);
     expect(isReady(await plan())).toBe(true);
     looks = 0;
-    await expect(waitThawed(failing('storage.denied', 1), found, WISH, quick)).rejects.toMatchObject({
+    await expect(waitUntilThawed(failing('storage.denied', 1), found, WISH, quick)).rejects.toMatchObject({
       code: 'storage.denied',
     });
   });
@@ -260,7 +260,7 @@ describe('thawing', () => {
   it('stops waiting when the signal is aborted', async () => {
     const found = await plan();
     const controller = new AbortController();
-    const waiting = waitThawed(cold.storage, found, WISH, {
+    const waiting = waitUntilThawed(cold.storage, found, WISH, {
       signal: controller.signal,
       firstPauseMs: 60_000,
       progress: () => {

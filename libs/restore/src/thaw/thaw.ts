@@ -72,12 +72,12 @@ async function requestThaw(
  * @throws PipelineError `thaw.absent`, `thaw.no-such-tier`
  */
 export function requireThawable(plan: ThawPlan, wish: ThawParameters): void {
-  requirePresent(plan);
-  requireTier(plan, wish);
+  requireNoMissingChunks(plan);
+  requireSupportedTier(plan, wish);
 }
 
 /** Avoids paying for the retrieval of a snapshot that cannot be restored. */
-function requirePresent({ absent }: ThawPlan): void {
+function requireNoMissingChunks({ absent }: ThawPlan): void {
   if (absent.length === 0) return;
   const more = absent.length > 3 ? ', …' : '';
   throw new PipelineError(
@@ -90,7 +90,7 @@ function requirePresent({ absent }: ThawPlan): void {
   );
 }
 
-function requireTier(plan: ThawPlan, wish: ThawParameters): void {
+function requireSupportedTier(plan: ThawPlan, wish: ThawParameters): void {
   const { refusedBy } = estimateThaw(plan, wish, undefined);
   if (refusedBy.length === 0) return;
   throw new PipelineError(
@@ -116,7 +116,7 @@ interface WaitThawedOptions {
  *
  * @throws StorageError; PipelineError `thaw.absent`; the signal's reason
  */
-export async function waitThawed(
+export async function waitUntilThawed(
   { cold }: Pick<Storage, 'cold'>,
   plan: ThawPlan,
   wish: ThawParameters,
@@ -133,12 +133,12 @@ export async function waitThawed(
   };
   reportProgress();
   for (let pause = firstPauseMs; ; pause = Math.min(longestPauseMs, pause * 1.5)) {
-    if (await ignoringOutages(round)) return;
+    if (await ignoringOutages(pollOnce)) return;
     await pauseFor(pause, signal);
   }
 
   /** @returns whether all chunks are readable and will stay so */
-  async function round(): Promise<boolean> {
+  async function pollOnce(): Promise<boolean> {
     const looked = new Map(waiting.map((chunk) => [chunk.name, chunk]));
     await refreshStates(cold!, waiting, signal, (now) => {
       looked.set(now.name, now);

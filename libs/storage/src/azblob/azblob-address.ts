@@ -74,19 +74,19 @@ export function parseAzblobAddress(text: string): AzblobAddress {
   if (!/^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/.test(url.hostname))
     throw badAddress(`${JSON.stringify(url.hostname)} is not a valid container name`);
   const parameters = readParameters(url, PARAMETERS, badAddress);
-  const given = (name: Parameter): string | undefined => parameters.get(name)?.[0];
-  const endpoint = parseEndpoint(given('endpoint'));
-  const account = given('account') ?? accountFromEndpoint(endpoint);
-  if (account !== undefined && !isAccount(account))
+  const getParameter = (name: Parameter): string | undefined => parameters.get(name)?.[0];
+  const endpoint = parseEndpoint(getParameter('endpoint'));
+  const account = getParameter('account') ?? accountFromEndpoint(endpoint);
+  if (account !== undefined && !isValidAccountName(account))
     throw badAddress(`${JSON.stringify(account)} is not a valid storage account name`);
   return {
     container: url.hostname,
     prefix: parsePrefix(url, text),
     account,
     endpoint,
-    secretFile: parseSecretFile(given),
-    chunkClass: parseChunkClass(given('chunk-class')),
-    lock: parseLockTerms(given('lock'), badAddress),
+    secretFile: parseSecretFile(getParameter),
+    chunkClass: parseChunkClass(getParameter('chunk-class')),
+    lock: parseLockTerms(getParameter('lock'), badAddress),
   };
 }
 
@@ -108,7 +108,7 @@ export function canonicalUrl({
 }
 
 /** Azure's rule for account names. The emulator's account follows it too. */
-function isAccount(text: string): boolean {
+function isValidAccountName(text: string): boolean {
   return /^[a-z0-9]{3,24}$/.test(text);
 }
 

@@ -1,7 +1,7 @@
 import { createHash, getFips } from 'node:crypto';
 import { AnonymousCredential, ContainerClient, newPipeline } from '@azure/storage-blob';
 import {
-  boundedRequests,
+  createBoundedRequestRunner,
   type HttpLimits,
   LIMITS,
   type Request,
@@ -56,7 +56,7 @@ export function connectAzblob(
     locksAtPut: false,
     toLock: new Set(),
     clock: transport.clock,
-    request: boundedRequests(
+    request: createBoundedRequestRunner(
       limits,
       () => describeLocation(address),
       (error, doing) => translateAzureError(error, doing, address, transport.clock.offset),

@@ -7,7 +7,7 @@ import { type AzblobConnection, connectAzblob } from './azblob-connection.ts';
 import { blobLock } from './blob-lock.ts';
 import { blobVersions, deleteBlob } from './blob-versions.ts';
 import { getBlob, putBlob, statBlob } from './blobs.ts';
-import { coldBlobs } from './cold-blobs.ts';
+import { createArchiveTierAccess } from './cold-blobs.ts';
 import { blobListing, listPage } from './list-blobs.ts';
 import { resolveCredentials } from './credentials.ts';
 
@@ -25,7 +25,7 @@ export function azblobStorage(azure: AzblobConnection): Storage {
   return withCloseGuard({
     url: canonicalUrl(azure.address),
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: false },
-    cold: coldBlobs(azure),
+    cold: createArchiveTierAccess(azure),
     lock: blobLock(azure),
     versions: blobVersions(azure),
     // Lifecycle rules are only available through Azure's management API.

@@ -1,7 +1,7 @@
 import { AzuriteServer, describeWith, requireAzurite } from '@etcd-kloset/testing';
-import { describeStorage } from '../conformance.ts';
+import { defineConformanceSuite } from '../conformance.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openAs } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-as.ts';
 
 await describeWith(requireAzurite(), 'on Azurite', (program) => {
   let server: AzuriteServer;
@@ -10,7 +10,7 @@ await describeWith(requireAzurite(), 'on Azurite', (program) => {
   beforeAll(async () => (server = await AzuriteServer.start(program)));
   afterAll(() => server.stop());
 
-  describeStorage(
+  defineConformanceSuite(
     'a storage in a container',
     async () => {
       const container = `conformance-${places++}`;
@@ -18,7 +18,7 @@ await describeWith(requireAzurite(), 'on Azurite', (program) => {
       const url = server.url(container, 'place');
       return {
         address: { url, env: server.credentials },
-        open: async () => withRetry(await openAs(url, server.credentials, { namesPerPage: 15 })),
+        open: async () => withRetry(await openWithEnvironment(url, server.credentials, { namesPerPage: 15 })),
         remove: () => Promise.resolve(),
         many: 40,
         crowd: 20,

@@ -1,5 +1,5 @@
 import { notFoundError } from '../http/read-object.ts';
-import { type LockTestResult, type LockProbe, lockReport, probeName, testLock } from '../http/lock-test.ts';
+import { type LockTestResult, type LockProbe, lockReport, newProbeObjectName, testLock } from '../http/lock-test.ts';
 import { assertObjectName } from '../object-name.ts';
 import { type LockReport, type LockState, type ObjectLock } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
@@ -33,14 +33,14 @@ export function blobLock(azure: AzblobConnection): ObjectLock {
       if (versions.length === 0) throw notFoundError(name);
       for (const { version } of [...versions].reverse()) {
         await azure.request(`extend the lock of ${name}`, signal, 0, (abortSignal) =>
-          extendVersion(azure, name, version, until, abortSignal),
+          extendVersionLock(azure, name, version, until, abortSignal),
         );
       }
     },
   };
 }
 
-async function extendVersion(
+async function extendVersionLock(
   azure: AzblobConnection,
   name: string,
   version: string,
@@ -116,7 +116,7 @@ async function verifyLock(azure: AzblobConnection, signal: AbortSignal | undefin
   }
   if (enabled === false) return lockReport(reported, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await testLock(azure.clock, lockProbe(azure, abortSignal), abortSignal)),
+    lockReport(reported, await testLock(azure.clock, createLockProbe(azure, abortSignal), abortSignal)),
   );
 }
 
@@ -126,8 +126,8 @@ const NOT_LOCKABLE: LockTestResult = {
   isLockable: false,
 };
 
-function lockProbe(azure: AzblobConnection, abortSignal: AbortSignal): LockProbe {
-  const name = probeName();
+function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): LockProbe {
+  const name = newProbeObjectName();
   let current: string | undefined;
   /** Returns false if Azure refuses the deletion. */
   const remove = async (version: string | undefined): Promise<boolean> => {

@@ -25,7 +25,7 @@ export function blobVersions(azure: AzblobConnection): Required<ObjectVersions> 
       const removed: ObjectInfo[] = [];
       /** The listing groups versions by blob, oldest first. */
       let newest: (ObjectInfo & { readonly isThere: boolean }) | undefined;
-      const settle = (): void => {
+      const recordIfDeleted = (): void => {
         if (newest?.isThere !== false) return;
         const { name, size, modified } = newest;
         removed.push({ name, size, modified });
@@ -35,7 +35,7 @@ export function blobVersions(azure: AzblobConnection): Required<ObjectVersions> 
         const page = await listPage(azure, prefix, marker, signal, true);
         for (const { name, versionId, isCurrentVersion, properties } of page.items) {
           if (!name.split('/').every(isNameSegment)) continue;
-          if (newest?.name !== name) settle();
+          if (newest?.name !== name) recordIfDeleted();
           const isThere = isCurrentVersion === true || versionId === undefined;
           newest = {
             name,
@@ -46,7 +46,7 @@ export function blobVersions(azure: AzblobConnection): Required<ObjectVersions> 
         }
         marker = page.next;
       } while (marker !== undefined);
-      settle();
+      recordIfDeleted();
       return removed;
     },
   };

@@ -11,7 +11,7 @@ const PRIORITIES = { expedited: 'High', standard: 'Standard' } as const;
  * Access to the archive tier. Retrieval moves a blob to the hot tier permanently; Azure makes no temporary
  * copy.
  */
-export function coldBlobs(azure: AzblobConnection): ColdObjects {
+export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
   return {
     chunkClass: azure.address.chunkClass,
     staysThawed: true,
@@ -40,7 +40,7 @@ export function coldBlobs(azure: AzblobConnection): ColdObjects {
         );
       }
       return azure.request(`retrieve ${name}`, signal, 0, async (abortSignal) => {
-        if (version !== undefined) await requireCurrent(azure, name, version, abortSignal);
+        if (version !== undefined) await requireCurrentVersion(azure, name, version, abortSignal);
         try {
           const { _response: answer } = await getBlobClient(azure, name).setAccessTier('Hot', {
             abortSignal,
@@ -57,7 +57,7 @@ export function coldBlobs(azure: AzblobConnection): ColdObjects {
 }
 
 /** Azure cannot rehydrate a previous version in place. The user has to copy it. */
-async function requireCurrent(
+async function requireCurrentVersion(
   azure: AzblobConnection,
   name: string,
   version: string,

@@ -13,7 +13,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { type Storage } from '../storage.ts';
-import { openAs } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-as.ts';
 import { IDENTITY_HEADER, startTokenServer, TENANT, type TokenServer } from './testing/token-server.ts';
 
 const folder = temporaryFolder();
@@ -57,10 +57,10 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
       { AZURE_STORAGE_ACCOUNT, AZURE_STORAGE_SAS_TOKEN: sasToken },
       { AZURE_STORAGE_CONNECTION_STRING: connectionString },
     ]) {
-      expect(await putAndGet(openAs(server.url('container'), environment))).toBe('bytes');
+      expect(await putAndGet(openWithEnvironment(server.url('container'), environment))).toBe('bytes');
     }
     // A connection string also provides the account and the endpoint.
-    const opening = openAs('azblob://container/place', { AZURE_STORAGE_CONNECTION_STRING: connectionString });
+    const opening = openWithEnvironment('azblob://container/place', { AZURE_STORAGE_CONNECTION_STRING: connectionString });
     expect((await opening).url).toBe(
       `azblob://container/place?account=${AZURE_STORAGE_ACCOUNT}&endpoint=${server.endpoint}`,
     );
@@ -76,10 +76,10 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
     ] as const) {
       const file = path.join(folder, name);
       await writeFile(file, `${text}\n`);
-      expect(await putAndGet(openAs(`${server.url('container')}&${name}=${file}`, wrong))).toBe('bytes');
+      expect(await putAndGet(openWithEnvironment(`${server.url('container')}&${name}=${file}`, wrong))).toBe('bytes');
     }
     const nowhere = path.join(folder, 'nowhere');
-    await expect(openAs(`${server.url('container')}&account-key-file=${nowhere}`)).rejects.toMatchObject({
+    await expect(openWithEnvironment(`${server.url('container')}&account-key-file=${nowhere}`)).rejects.toMatchObject({
       code: 'storage.bad-credentials',
       message: expect.stringContaining(nowhere) as string,
     });
@@ -87,7 +87,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
 
   it('a token with read, list and create permissions can back up but not delete', async () => {
     const environment = { AZURE_STORAGE_SAS_TOKEN: sasToken };
-    const storage = await openAs(server.url('container', 'added'), environment);
+    const storage = await openWithEnvironment(server.url('container', 'added'), environment);
     expect(await storage.put('a', Buffer.from('bytes'))).toBe('created');
     expect(await storage.put('a', Buffer.from('other'))).toBe('exists');
     expect((await storage.get('a')).toString()).toBe('bytes');
@@ -99,7 +99,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
 
   it('the key of another account is not used, and no bearer token is sent without TLS', async () => {
     const other = { ...server.credentials, AZURE_STORAGE_ACCOUNT: 'another' };
-    await expect(putAndGet(openAs(server.url('container'), other))).rejects.toMatchObject({
+    await expect(putAndGet(openWithEnvironment(server.url('container'), other))).rejects.toMatchObject({
       code: 'storage.bad-url',
       message: expect.stringContaining('it would travel in plain text') as string,
     });
@@ -113,7 +113,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
       { AZURE_STORAGE_ACCOUNT, AZURE_STORAGE_KEY: key },
       { AZURE_STORAGE_ACCOUNT, AZURE_STORAGE_SAS_TOKEN: sasToken.replace(/sig=[^&]+/, `sig=${signature}`) },
     ]) {
-      const error = await putAndGet(openAs(server.url('container'), environment)).then(
+      const error = await putAndGet(openWithEnvironment(server.url('container'), environment)).then(
         () => undefined,
         (reason: unknown) => reason,
       );
@@ -125,7 +125,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
   });
 
   it('a missing container is reported by get, stat and folders', async () => {
-    const storage = await openAs(server.url('nowhere'), server.credentials);
+    const storage = await openWithEnvironment(server.url('nowhere'), server.credentials);
     for (const ask of [() => storage.get('a'), () => storage.stat('a'), () => storage.folders('')]) {
       await expect(ask()).rejects.toMatchObject({ code: 'storage.missing' });
     }

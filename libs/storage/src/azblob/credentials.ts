@@ -66,12 +66,12 @@ export async function resolveCredentials(
   return {
     address: { ...address, account, endpoint },
     send: hasSecret
-      ? withSecret(account, first, secretFile && (() => readSecretFile(secretFile)))
-      : withIdentity(endpoint, environment),
+      ? createSecretAuthenticator(account, first, secretFile && (() => readSecretFile(secretFile)))
+      : createTokenAuthenticator(endpoint, environment),
   };
 }
 
-function withSecret(
+function createSecretAuthenticator(
   account: string,
   first: Secrets,
   readAgain: (() => Promise<Secrets>) | undefined,
@@ -105,7 +105,7 @@ const SCOPE = 'https://storage.azure.com/.default';
 const REFRESH_MARGIN_MS = 5 * 60_000;
 
 /** Authenticates with a bearer token that all requests share until shortly before it expires. */
-function withIdentity(endpoint: string, environment: Environment): SendSigned {
+function createTokenAuthenticator(endpoint: string, environment: Environment): SendSigned {
   let identity: Promise<TokenCredential> | undefined;
   let token: Promise<AccessToken | null> | undefined;
   let goodUntil = -Infinity;
@@ -193,13 +193,13 @@ function readEnvironmentSecrets(environment: Environment, account: string | unde
     AZURE_STORAGE_KEY: accountKey,
     AZURE_STORAGE_SAS_TOKEN: sasToken,
   } = environment;
-  const isMeant = (found: string | undefined): boolean =>
+  const isForThisAccount = (found: string | undefined): boolean =>
     account === undefined || !found || found === account;
   if (connectionString) {
     const found = parseConnectionString(connectionString, 'AZURE_STORAGE_CONNECTION_STRING');
-    if (isMeant(found.account)) return found;
+    if (isForThisAccount(found.account)) return found;
   }
-  if (!isMeant(theirs)) return {};
+  if (!isForThisAccount(theirs)) return {};
   return {
     account: theirs || undefined,
     accountKey: accountKey || undefined,

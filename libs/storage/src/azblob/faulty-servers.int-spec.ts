@@ -1,8 +1,8 @@
 import { type ServerResponse } from 'node:http';
-import { type HostileServer, refuse, startHostileServer } from '../s3/testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startHostileServer } from '../s3/testing/hostile-server.ts';
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openAs } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-as.ts';
 
 const MODIFIED = 'Tue, 01 Dec 2026 00:00:00 GMT';
 
@@ -13,7 +13,7 @@ describe('a broken or hostile blob server', () => {
   beforeEach(async () => {
     server = await startHostileServer();
     const url = `azblob://container/place?endpoint=${server.endpoint}/account`;
-    storage = await openAs(url, undefined, { idleMs: 2000, maxResponseBytes: 100_000 });
+    storage = await openWithEnvironment(url, undefined, { idleMs: 2000, maxResponseBytes: 100_000 });
   });
   afterEach(async () => {
     await storage.close();
@@ -120,7 +120,7 @@ describe('a broken or hostile blob server', () => {
       const marker = new URL(request.url!, 'http://host').searchParams.get('marker');
       if (marker === null) list(response, ['a', 'b'], 'second');
       else if (marker === 'third') list(response, ['e']);
-      else if ((isBroken = !isBroken)) refuse(response, 503, 'ServerBusy');
+      else if ((isBroken = !isBroken)) sendS3Error(response, 503, 'ServerBusy');
       else list(response, ['c', 'd'], 'third');
     });
     expect(await names(withRetry(storage, { random: () => 0 }))).toEqual(['a', 'b', 'c', 'd', 'e']);
@@ -143,13 +143,13 @@ describe('a broken or hostile blob server', () => {
     [503, 'ServerBusy', 'storage.throttled'],
     [500, 'OperationTimedOut', 'storage.unreachable'],
   ])('that answers %i %s causes the matching storage error', async (status, code, ours) => {
-    server.answer((_request, response) => refuse(response, status, code));
+    server.answer((_request, response) => sendS3Error(response, status, code));
     await expect(storage.get('a')).rejects.toMatchObject({ code: ours });
   });
 
   it('that forbids overwriting an existing blob makes put return "exists"', async () => {
     server.answer((request, response) => {
-      if (request.method === 'PUT') refuse(response, 403, 'UnauthorizedBlobOverwrite');
+      if (request.method === 'PUT') sendS3Error(response, 403, 'UnauthorizedBlobOverwrite');
       else blob(response, 'bytes');
     });
     expect(await storage.put('a', Buffer.from('bytes'))).toBe('exists');
@@ -158,7 +158,7 @@ describe('a broken or hostile blob server', () => {
   it('that rejects authentication and has a very different time causes a clock-skew error', async () => {
     server.answer((_request, response) => {
       const date = new Date(Date.now() + 3_600_000).toUTCString();
-      refuse(response, 403, 'AuthenticationFailed', { headers: { date } });
+      sendS3Error(response, 403, 'AuthenticationFailed', { headers: { date } });
     });
     await expect(storage.get('a')).rejects.toMatchObject({ code: 'storage.clock-skew' });
   });

@@ -4,7 +4,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { toHttpHeadersLike } from '@azure/core-http-compat';
 import { createHttpHeaders } from '@azure/core-rest-pipeline';
 import { type HttpOperationResponse, type RequestPolicy, type WebResource } from '@azure/storage-blob';
-import { type HttpLimits, type ServerClock, serverClock } from '../http/requests.ts';
+import { type HttpLimits, type ServerClock, createServerClock } from '../http/requests.ts';
 import { StorageError } from '../storage-error.ts';
 
 /**
@@ -22,7 +22,7 @@ export function createTransport({ requestsAtOnce, idleMs, maxResponseBytes }: Ht
   const options = { keepAlive: true, maxSockets: requestsAtOnce, timeout: idleMs };
   const http = new HttpAgent(options);
   const https = new HttpsAgent(options);
-  const clock = serverClock();
+  const clock = createServerClock();
 
   return {
     async sendRequest(request, url = request.url) {

@@ -42,13 +42,13 @@ export function blobListing(azure: AzblobConnection): Listing {
         });
         for (const { name, properties } of page.items) {
           // This check also stops a server that returns the same page forever.
-          if (last !== undefined && name <= last) throw badListing(prefix, 'is not sorted');
+          if (last !== undefined && name <= last) throw badListingError(prefix, 'is not sorted');
           last = name;
           if (after !== undefined && name <= after) continue;
           if (!name.split('/').every(isNameSegment)) continue;
           given = name;
           const { contentLength: size, lastModified: modified, accessTier } = properties;
-          if (size === undefined) throw badListing(prefix, 'omits the size of a blob');
+          if (size === undefined) throw badListingError(prefix, 'omits the size of a blob');
           yield { name, size, modified, storageClass: toStorageClass(accessTier) };
         }
         marker = page.next;
@@ -68,14 +68,14 @@ export function blobListing(azure: AzblobConnection): Listing {
           return (await pages.next()).value as ContainerListBlobHierarchySegmentResponse;
         });
         for (const { name } of answer.segment.blobPrefixes ?? []) {
-          if (!name.startsWith(start)) throw badListing(prefix, 'contains names outside the prefix');
+          if (!name.startsWith(start)) throw badListingError(prefix, 'contains names outside the prefix');
           const folder = name.slice(start.length, -1);
           if (isNameSegment(folder) && folders.push(folder) > MAX_FOLDERS)
-            throw badListing(prefix, 'does not end');
+            throw badListingError(prefix, 'does not end');
         }
         marker = answer.continuationToken || undefined;
         if (marker !== undefined && marker === from)
-          throw badListing(prefix, 'repeats its continuation marker');
+          throw badListingError(prefix, 'repeats its continuation marker');
       } while (marker !== undefined);
       // Sort again, because the order differs without the trailing slash: `a-b/` sorts before `a/`.
       return [...new Set(folders)].sort();
@@ -117,11 +117,11 @@ export async function listPage(
     );
   }
   const items = answer.segment.blobItems.map((item) => {
-    if (!item.name.startsWith(root + prefix)) throw badListing(prefix, 'contains names outside the prefix');
+    if (!item.name.startsWith(root + prefix)) throw badListingError(prefix, 'contains names outside the prefix');
     return { ...item, name: item.name.slice(root.length) };
   });
   const next = answer.continuationToken || undefined;
-  if (next !== undefined && next === marker) throw badListing(prefix, 'repeats its continuation marker');
+  if (next !== undefined && next === marker) throw badListingError(prefix, 'repeats its continuation marker');
   return { items, next };
 }
 
@@ -145,13 +145,13 @@ export async function listVersions(
         isCurrent: isCurrentVersion === true || versionId === undefined,
       });
     }
-    if (found.length > MAX_VERSIONS) throw badListing(name, 'does not end');
+    if (found.length > MAX_VERSIONS) throw badListingError(name, 'does not end');
     marker = (page.items.at(-1)?.name ?? name) > name ? undefined : page.next;
   } while (marker !== undefined);
   // Version ids are timestamps. The current version has no id if it was uploaded while versioning was off.
   return found.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent) || (a.version < b.version ? 1 : -1));
 }
 
-function badListing(prefix: string, how: string): StorageError {
+function badListingError(prefix: string, how: string): StorageError {
   return badAnswerError(`The server's listing of ${JSON.stringify(prefix)} ${how}.`);
 }

@@ -1,6 +1,6 @@
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openAs } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-as.ts';
 import { startVersionedServer, type VersionedServer } from './testing/versioned-server.ts';
 
 const DAY = 86_400_000;
@@ -11,7 +11,7 @@ let storage: Storage;
 const opened: Storage[] = [];
 
 async function open(more = ''): Promise<Storage> {
-  const each = await openAs(server.url + more);
+  const each = await openWithEnvironment(server.url + more);
   opened.push(each);
   return each;
 }

@@ -25,7 +25,7 @@ interface Flushes {
   waited: number;
 }
 
-async function timed(flushes: Flushes, flush: () => Promise<void>): Promise<void> {
+async function timeFlush(flushes: Flushes, flush: () => Promise<void>): Promise<void> {
   const began = performance.now();
   await flush();
   flushes.waited += performance.now() - began;
@@ -35,7 +35,7 @@ async function timed(flushes: Flushes, flush: () => Promise<void>): Promise<void
 /** The real disk, with its flushes either timed or skipped. */
 function benchDisk(flushes: Flushes, isFlushing: boolean): Disk {
   const syncWith = (flush: () => Promise<void>): Promise<void> =>
-    isFlushing ? timed(flushes, flush) : Promise.resolve();
+    isFlushing ? timeFlush(flushes, flush) : Promise.resolve();
   return {
     ...systemDisk,
     syncFolder: (folder) => syncWith(() => systemDisk.syncFolder(folder)),
@@ -59,18 +59,18 @@ async function timeConcurrentWork(
 ): Promise<number> {
   const began = performance.now();
   let next = 0;
-  const lane = async (): Promise<void> => {
+  const runWorkerLoop = async (): Promise<void> => {
     while (next < names.length) {
       const name = names[next]!;
       next += 1;
       await work(name);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  await Promise.all(Array.from({ length: lanes }, runWorkerLoop));
   return performance.now() - began;
 }
 
-async function list(storage: Storage): Promise<number> {
+async function timeListing(storage: Storage): Promise<number> {
   const began = performance.now();
   let count = 0;
   for await (const _info of storage.list('')) count += 1;
@@ -78,10 +78,10 @@ async function list(storage: Storage): Promise<number> {
 }
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
-const perSecond = (ms: number): string => ((objects / ms) * 1000).toFixed(0).padStart(5);
-const megabytes = (ms: number): string => ((objects * objectBytes) / 1000 / ms).toFixed(0).padStart(5);
+const formatObjectsPerSecond = (ms: number): string => ((objects / ms) * 1000).toFixed(0).padStart(5);
+const formatMegabytesPerSecond = (ms: number): string => ((objects * objectBytes) / 1000 / ms).toFixed(0).padStart(5);
 
-async function bench(folder: string, isFlushing: boolean): Promise<void> {
+async function runBenchmark(folder: string, isFlushing: boolean): Promise<void> {
   const flushes: Flushes = { count: 0, waited: 0 };
   const storage = await openLocal(folder, { create: true }, benchDisk(flushes, isFlushing));
   const parts = [randomBytes(objectBytes / 2), randomBytes(objectBytes / 2)];
@@ -91,9 +91,9 @@ async function bench(folder: string, isFlushing: boolean): Promise<void> {
   const get = await timeConcurrentWork(names, (name) => storage.get(name));
   const waiting = `${((flushes.waited / lanes / put) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
   print(
-    `${isFlushing ? 'durable ' : 'unflushed'}  put ${perSecond(put)}/s ${megabytes(put)} MB/s, ${waiting}, ` +
-      `${(flushes.count / objects).toFixed(2)} flushes a put; get ${megabytes(get)} MB/s; ` +
-      `list ${((await list(storage)) * 1000).toFixed(0)} µs an object`,
+    `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(put)}/s ${formatMegabytesPerSecond(put)} MB/s, ${waiting}, ` +
+      `${(flushes.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(get)} MB/s; ` +
+      `list ${((await timeListing(storage)) * 1000).toFixed(0)} µs an object`,
   );
   await storage.close();
 }
@@ -103,7 +103,7 @@ try {
   print(`${objects} objects of ${objectBytes} bytes, ${lanes} in flight, in ${path.dirname(below)}`);
   for (let round = 0; round < rounds; round += 1) {
     for (const isFlushing of [true, false]) {
-      await bench(path.join(below, `${round}-${isFlushing}`), isFlushing);
+      await runBenchmark(path.join(below, `${round}-${isFlushing}`), isFlushing);
     }
   }
 } finally {

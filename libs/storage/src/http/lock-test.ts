@@ -36,7 +36,7 @@ export interface LockProbe {
   refusal(error: unknown): LockTestResult | undefined;
 }
 
-export function probeName(): string {
+export function newProbeObjectName(): string {
   return `.lock-probe-${randomBytes(8).toString('hex')}`;
 }
 

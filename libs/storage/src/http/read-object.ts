@@ -1,7 +1,7 @@
 import { getFips, hash } from 'node:crypto';
 import { type Readable } from 'node:stream';
 import { type ByteRange, type GetOptions, type ObjectInfo } from '../storage.ts';
-import { badRange, isRange, StorageError, tooLarge } from '../storage-error.ts';
+import { badRangeError, isValidRange, StorageError, tooLargeError } from '../storage-error.ts';
 import { type Request } from './requests.ts';
 
 /** The response to a GET request for an object. */
@@ -28,12 +28,12 @@ export async function readObject(
   look: () => Promise<ObjectInfo | undefined>,
 ): Promise<Buffer> {
   if (range !== undefined) {
-    if (!isRange(range)) throw badRange(name, range, undefined);
-    if (range.length > maxBytes) throw tooLarge(name, range.length, maxBytes);
+    if (!isValidRange(range)) throw badRangeError(name, range, undefined);
+    if (range.length > maxBytes) throw tooLargeError(name, range.length, maxBytes);
     if (range.length === 0) {
       const info = await look();
       if (info === undefined) throw notFoundError(name);
-      if (range.offset > info.size) throw badRange(name, range, info.size);
+      if (range.offset > info.size) throw badRangeError(name, range, info.size);
       return Buffer.allocUnsafeSlow(0);
     }
   }
@@ -45,7 +45,7 @@ export async function readObject(
     }
     try {
       if (range !== undefined) requireRange(name, range, length, contentRange);
-      if (length > maxBytes) throw tooLarge(name, length, maxBytes);
+      if (length > maxBytes) throw tooLargeError(name, length, maxBytes);
     } catch (error) {
       body.destroy();
       throw error;
@@ -74,12 +74,12 @@ function requireRange(
   length: number,
   contentRange: string | undefined,
 ): void {
-  if (length === 0) throw badRange(name, range, undefined);
+  if (length === 0) throw badRangeError(name, range, undefined);
   const match = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(contentRange ?? '');
   if (match === null || Number(match[1]) !== range.offset) {
     throw new StorageError('storage.bad-answer', `The server ignored the requested range of ${name}.`);
   }
-  if (length !== range.length) throw badRange(name, range, Number(match[3]));
+  if (length !== range.length) throw badRangeError(name, range, Number(match[3]));
 }
 
 /**

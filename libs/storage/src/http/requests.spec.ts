@@ -1,11 +1,11 @@
-import { adaptiveSlots } from './requests.ts';
+import { createAdaptiveLimiter } from './requests.ts';
 
 const SLOW_DOWN = new Error('slow down');
 const isSlowDown = (error: unknown): boolean => error === SLOW_DOWN;
 
 describe('the adaptive concurrency limit', () => {
   it('runs no more requests at once than its limit', async () => {
-    const slots = adaptiveSlots(3, isSlowDown);
+    const slots = createAdaptiveLimiter(3, isSlowDown);
     let running = 0;
     let highest = 0;
     await Promise.all(
@@ -21,7 +21,7 @@ describe('the adaptive concurrency limit', () => {
   });
 
   it('halves only once when several concurrent requests are throttled', async () => {
-    const slots = adaptiveSlots(16, isSlowDown);
+    const slots = createAdaptiveLimiter(16, isSlowDown);
     const refused = (): Promise<never> => Promise.reject(SLOW_DOWN);
     await Promise.allSettled(Array.from({ length: 16 }, () => slots.run(refused, undefined)));
     expect(slots.most).toBe(8);
@@ -30,7 +30,7 @@ describe('the adaptive concurrency limit', () => {
   });
 
   it('never drops below one, and grows again one step at a time', async () => {
-    const slots = adaptiveSlots(4, isSlowDown);
+    const slots = createAdaptiveLimiter(4, isSlowDown);
     for (let i = 0; i < 5; i++)
       await slots.run(() => Promise.reject(SLOW_DOWN), undefined).catch(() => undefined);
     expect(slots.most).toBe(1);
@@ -43,13 +43,13 @@ describe('the adaptive concurrency limit', () => {
   });
 
   it('is not changed by other failures', async () => {
-    const slots = adaptiveSlots(4, isSlowDown);
+    const slots = createAdaptiveLimiter(4, isSlowDown);
     await slots.run(() => Promise.reject(new Error('broken')), undefined).catch(() => undefined);
     expect(slots.most).toBe(4);
   });
 
   it('rejects an aborted waiter and runs the next one', async () => {
-    const slots = adaptiveSlots(1, isSlowDown);
+    const slots = createAdaptiveLimiter(1, isSlowDown);
     let finish = (): void => undefined;
     const first = slots.run(() => new Promise<void>((resolve) => (finish = resolve)), undefined);
     const controller = new AbortController();

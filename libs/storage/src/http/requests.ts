@@ -52,12 +52,12 @@ export type Request = <T>(
  * @param place describes the bucket or container in messages
  * @param translate converts a backend error into a storage error
  */
-export function boundedRequests(
+export function createBoundedRequestRunner(
   limits: HttpLimits,
   place: () => string,
   translate: (error: unknown, doing: string) => unknown,
 ): Request {
-  const slots = adaptiveSlots(limits.requestsAtOnce, isOverload);
+  const slots = createAdaptiveLimiter(limits.requestsAtOnce, isOverload);
   return (doing, signal, bytes, work) =>
     slots.run(async () => {
       signal?.throwIfAborted();
@@ -113,7 +113,7 @@ function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: num
   const controller = new AbortController();
   let until = performance.now() + baseMs;
   let timer: NodeJS.Timeout | undefined;
-  function allow(more: number): void {
+  function extendDeadline(more: number): void {
     until += (more / slowestBytesPerSecond) * 1000;
     clearTimeout(timer);
     timer = setTimeout(
@@ -121,8 +121,8 @@ function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: num
       until - performance.now(),
     );
   }
-  allow(bytes);
-  return { signal: controller.signal, allow, clear: () => clearTimeout(timer) };
+  extendDeadline(bytes);
+  return { signal: controller.signal, allow: extendDeadline, clear: () => clearTimeout(timer) };
 }
 
 /**
@@ -141,7 +141,7 @@ interface AdaptiveSlots {
 }
 
 /** @param asksToSlowDown whether an error should lower the limit */
-export function adaptiveSlots(most: number, asksToSlowDown: (error: unknown) => boolean): AdaptiveSlots {
+export function createAdaptiveLimiter(most: number, asksToSlowDown: (error: unknown) => boolean): AdaptiveSlots {
   const slots = new Semaphore(most);
   let successes = 0;
   /** Counts the reductions. Requests that started before the latest one do not affect the limit again. */
@@ -190,7 +190,7 @@ export interface ServerClock {
  * `Date` headers are truncated to whole seconds, so the largest observed offset is the most accurate. A much
  * smaller offset means that one of the clocks was adjusted.
  */
-export function serverClock(): ServerClock {
+export function createServerClock(): ServerClock {
   let offset: number | undefined;
   return {
     observe(date) {

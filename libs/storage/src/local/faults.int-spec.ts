@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
-import { describeIf, missingCommand, missingMount } from './testing/prerequisites.ts';
+import { describeUnlessMissing, missingCommand, missingMount } from './testing/prerequisites.ts';
 import { type Answer, runOperations } from './testing/run-operations.ts';
 import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
 
 const kibibyte = 1024;
 
-describeIf(missingMount(), 'on a file system in memory', () => {
+describeUnlessMissing(missingMount(), 'on a file system in memory', () => {
   let folder = '';
   const mount = (...options: readonly string[]): void => {
     expect(spawnSync('mount', [...options, folder]).status).toBe(0);
@@ -117,7 +117,7 @@ describeIf(missingMount(), 'on a file system in memory', () => {
   });
 });
 
-describeIf(missingCommand('prlimit', '--version'), 'a process with resource limits', () => {
+describeUnlessMissing(missingCommand('prlimit', '--version'), 'a process with resource limits', () => {
   const root = temporaryRoot();
 
   it('reports an object that exceeds its file size limit and leaves no temporary file', async () => {
@@ -176,7 +176,7 @@ describe('with missing permissions', () => {
     expect(await runWithMode(0o000, ['open'])).toMatchObject([denied]);
   });
 
-  describeIf(isRoot ? undefined : 'a second user needs root', 'as a second user', () => {
+  describeUnlessMissing(isRoot ? undefined : 'a second user needs root', 'as a second user', () => {
     it('objects can be added but those of other users cannot be deleted', async () => {
       const operations = [
         'put:a/new:10',

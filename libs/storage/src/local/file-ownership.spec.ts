@@ -3,7 +3,7 @@ import { chownSync, lstatSync, mkdirSync, readdirSync, symlinkSync, writeFileSyn
 import path from 'node:path';
 import { openStorage } from '../open-storage.ts';
 import { chownRootFiles, makeFolderForOwner } from './file-ownership.ts';
-import { describeIf } from './testing/prerequisites.ts';
+import { describeUnlessMissing } from './testing/prerequisites.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
 
 const SERVICE = { uid: 23_456, gid: 23_457 };
@@ -16,7 +16,7 @@ const listOwners = (folder: string) =>
     readOwner(path.join(folder, name)),
   );
 
-describeIf(
+describeUnlessMissing(
   process.geteuid?.() === 0 ? undefined : 'only root can change file owners',
   'files that root creates',
   () => {

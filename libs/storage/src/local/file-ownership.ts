@@ -26,7 +26,7 @@ export function ownerForNewFiles({ uid, gid }: Owner): Owner | undefined {
 }
 
 /** Wraps a disk so that new files and folders belong to this owner. */
-export function ownedDisk(disk: Disk, owner: Owner): Disk {
+export function withFileOwner(disk: Disk, owner: Owner): Disk {
   return {
     ...disk,
     async create(filePath) {

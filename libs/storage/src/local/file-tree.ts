@@ -3,9 +3,9 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { StorageError } from '../storage-error.ts';
 import { type Disk } from './disk.ts';
-import { cannotSync, createFolders, type Folders } from './folders.ts';
+import { isFolderSyncUnsupported, createFolderManager, type Folders } from './folders.ts';
 import { hasSystemCode } from './system-error.ts';
-import { ownedDisk, ownerForNewFiles } from './file-ownership.ts';
+import { withFileOwner, ownerForNewFiles } from './file-ownership.ts';
 
 /** The leading dot makes this an invalid object name, so it cannot collide with an object. */
 export const temporaryFolderName = '.tmp';
@@ -40,7 +40,7 @@ export async function openFileTree(
 ): Promise<FileTree> {
   const opened = await statFolder(given, root, url);
   const owner = given.isRemote === true ? undefined : ownerForNewFiles(opened);
-  const disk = owner === undefined ? given : ownedDisk(given, owner);
+  const disk = owner === undefined ? given : withFileOwner(given, owner);
   const durableFolders = await canSyncFolders(disk, root);
 
   return {
@@ -51,7 +51,7 @@ export async function openFileTree(
     temporaryFolder: path.join(root, temporaryFolderName),
     cleanup: createBackgroundCleanup(),
     // New folders inherit the permissions that the owner chose for the root.
-    folders: createFolders(disk, root, opened.mode & 0o777, durableFolders),
+    folders: createFolderManager(disk, root, opened.mode & 0o777, durableFolders),
     async assertRootUnchanged() {
       const now = await statFolder(disk, root, url);
       if (now.dev !== opened.dev || now.ino !== opened.ino)
@@ -66,10 +66,10 @@ async function statFolder(disk: Disk, root: string, url: string): Promise<Stats>
     stats = await disk.stat(root);
   } catch (error) {
     if (hasSystemCode(error, 'ENOENT')) throw missingError(url, 'does not exist', error);
-    if (hasSystemCode(error, 'ENOTDIR')) throw notAFolder(url, error);
+    if (hasSystemCode(error, 'ENOTDIR')) throw notAFolderError(url, error);
     throw error;
   }
-  if (!stats.isDirectory()) throw notAFolder(url);
+  if (!stats.isDirectory()) throw notAFolderError(url);
   return stats;
 }
 
@@ -78,7 +78,7 @@ async function canSyncFolders(disk: Disk, root: string): Promise<boolean> {
     await disk.syncFolder(root);
     return true;
   } catch (error) {
-    if (cannotSync(error)) return false;
+    if (isFolderSyncUnsupported(error)) return false;
     throw error;
   }
 }
@@ -90,7 +90,7 @@ function missingError(url: string, says: string, cause?: unknown): StorageError 
   });
 }
 
-function notAFolder(url: string, cause?: unknown): StorageError {
+function notAFolderError(url: string, cause?: unknown): StorageError {
   return new StorageError('storage.not-a-folder', `The store location ${url} is not a folder.`, {
     advice: 'Give the path of a folder.',
     cause,

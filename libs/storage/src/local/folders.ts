@@ -26,7 +26,7 @@ export interface Folders {
  * @param mode the mode of new folders, before the umask
  * @param durable false if the file system cannot flush folders, in which case flushing is skipped
  */
-export function createFolders(disk: Disk, root: string, mode: number, durable: boolean): Folders {
+export function createFolderManager(disk: Disk, root: string, mode: number, durable: boolean): Folders {
   const ensured = new Map<string, Promise<void>>();
   const seen = new Set<string>([root]);
   const sync = createFolderSync(async (folder) => {
@@ -160,6 +160,6 @@ export function createFolderSync(
  * True if the file system cannot flush folders, as with some network and FUSE file systems. Durability then
  * depends on the server.
  */
-export function cannotSync(error: unknown): boolean {
+export function isFolderSyncUnsupported(error: unknown): boolean {
   return hasSystemCode(error, 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF');
 }

@@ -138,7 +138,7 @@ export async function* walkNames(
   after = '',
 ): AsyncGenerator<string[]> {
   const readRemaining = async (folder: string): Promise<string[]> =>
-    sortedBackwards((await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)));
+    sortDescendingUnique((await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)));
   /** The stack of open folders. Each has its remaining entries in reverse order. */
   const entered = [{ folder: prefix, ahead: await readRemaining(prefix) }];
   let batch: string[] = [];
@@ -170,7 +170,7 @@ function canSortAfter(after: string, name: string): boolean {
  * sorts with its trailing slash, as its objects do: `a-b` and `a.b` come before the contents of `a/`, and
  * `a0` after.
  */
-function sortedBackwards(entries: string[]): string[] {
+function sortDescendingUnique(entries: string[]): string[] {
   entries.sort().reverse();
   return entries.filter(
     (entry, at) =>

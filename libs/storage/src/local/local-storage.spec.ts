@@ -18,7 +18,7 @@ import { type Storage } from '../storage.ts';
 import { type Disk, systemDisk } from './disk.ts';
 import { openLocal } from './open-local.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { watchedDisk } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/watched-disk.ts';
 
 const notAnObject = { code: 'storage.not-an-object' };
 
@@ -110,7 +110,7 @@ describe('a local storage', () => {
 
   it('writes to a private temporary file and makes the object readable when it is complete', async () => {
     const modes: number[] = [];
-    const disk = watchedDisk(async (call, file) => {
+    const disk = withDiskHook(async (call, file) => {
       if (call === 'write' || call === 'link') {
         modes.push((await stat(call === 'write' ? file : at('.tmp/'))).mode & 0o777);
       }
@@ -160,7 +160,7 @@ describe('a local storage', () => {
 
   it('reports an object that is truncated while it is read', async () => {
     await storage.put('object', Buffer.alloc(1000));
-    const disk = watchedDisk(async (call) => {
+    const disk = withDiskHook(async (call) => {
       if (call !== 'read') return;
       await chmod(at('object'), 0o600);
       await truncate(at('object'), 500);
@@ -196,7 +196,7 @@ describe('a local storage', () => {
   it('limits the number of open files under many concurrent requests', async () => {
     let open = 0;
     let most = 0;
-    const disk = watchedDisk((call) => {
+    const disk = withDiskHook((call) => {
       if (call === 'create' || call === 'open') most = Math.max(most, (open += 1));
       if (call === 'close') open -= 1;
     });

@@ -16,11 +16,11 @@ import { putObject } from './put-object.ts';
 const operationsAtOnce = 16;
 
 /** Creates a storage that keeps its objects as files in a folder tree. */
-export function localStorage(tree: FileTree): Storage {
+export function createLocalStorage(tree: FileTree): Storage {
   const limit = createLimiter(operationsAtOnce);
 
   /** @param doing the operation, worded to follow "could not" */
-  async function run<T>(doing: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  async function runLimited<T>(doing: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
     try {
       return await limit(async () => {
         signal?.throwIfAborted();
@@ -38,40 +38,40 @@ export function localStorage(tree: FileTree): Storage {
     async put(name, parts, options = {}) {
       assertObjectName(name);
       const list = parts instanceof Uint8Array ? [parts] : parts;
-      return run(`put ${name}`, options.signal, () => putObject(tree, name, list, options));
+      return runLimited(`put ${name}`, options.signal, () => putObject(tree, name, list, options));
     },
 
     async get(name, range, options = {}) {
       assertObjectName(name);
-      return run(`read ${name}`, options.signal, () => getObject(tree, name, range, options));
+      return runLimited(`read ${name}`, options.signal, () => getObject(tree, name, range, options));
     },
 
     async stat(name, { signal } = {}) {
       assertObjectName(name);
-      return run(`stat ${name}`, signal, () => statObject(tree, name));
+      return runLimited(`stat ${name}`, signal, () => statObject(tree, name));
     },
 
     async *list(prefix, options = {}) {
       assertPrefix(prefix);
       yield* listObjects(tree, prefix, options, (piece) =>
-        run(prefix === '' ? 'list the objects' : `list ${prefix}`, options.signal, piece),
+        runLimited(prefix === '' ? 'list the objects' : `list ${prefix}`, options.signal, piece),
       );
     },
 
     async folders(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      return run(prefix === '' ? 'list the folders' : `list the folders of ${prefix}`, signal, () =>
+      return runLimited(prefix === '' ? 'list the folders' : `list the folders of ${prefix}`, signal, () =>
         listFolders(tree, prefix),
       );
     },
 
     async delete(name, { signal } = {}) {
       assertObjectName(name);
-      await run(`delete ${name}`, signal, () => deleteObject(tree, name));
+      await runLimited(`delete ${name}`, signal, () => deleteObject(tree, name));
     },
 
     async now() {
-      return run('read the clock of the file system', undefined, () => readFileSystemClock(tree));
+      return runLimited('read the clock of the file system', undefined, () => readFileSystemClock(tree));
     },
 
     close: () => tree.cleanup.done(),

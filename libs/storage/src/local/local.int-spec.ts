@@ -1,12 +1,12 @@
 import { DISK_TMPDIR } from '@etcd-kloset/testing';
-import { conformanceChecks, describeStorage, runCheck } from '../conformance.ts';
+import { conformanceChecks, defineConformanceSuite, runCheck } from '../conformance.ts';
 import { countingStorage } from '../counting-storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { type LocalPlace, localPlace } from './testing/local-place.ts';
+import { type LocalPlace, createLocalTestFolder } from './testing/local-place.ts';
 
 const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: true };
 
-describeStorage('a folder on this machine', () => localPlace(DISK_TMPDIR), claimed);
+defineConformanceSuite('a folder on this machine', () => createLocalTestFolder(DISK_TMPDIR), claimed);
 
 /**
  * The wrappers must keep all guarantees. Multi-process checks are skipped, because child processes would
@@ -16,7 +16,7 @@ describe('a folder wrapped in withRetry and countingStorage', () => {
   const { races: _races, crashes: _crashes, ...others } = conformanceChecks;
 
   async function decoratedPlace(): Promise<LocalPlace> {
-    const place = await localPlace();
+    const place = await createLocalTestFolder();
     return {
       ...place,
       many: 100,

@@ -1,11 +1,11 @@
 import path from 'node:path';
 import { type Stats } from 'node:fs';
 import { constants } from 'node:buffer';
-import { badRange, isRange, StorageError, tooLarge } from '../storage-error.ts';
+import { badRangeError, isValidRange, StorageError, tooLargeError } from '../storage-error.ts';
 import { type DiskFile } from './disk.ts';
 import { type FileTree } from './file-tree.ts';
 import { hasSystemCode } from './system-error.ts';
-import { unlinkIfThere } from './temporary-file.ts';
+import { unlinkIfExists } from './temporary-file.ts';
 import { type ByteRange, type GetOptions, type ObjectInfo } from '../storage.ts';
 
 /**
@@ -24,7 +24,7 @@ export async function openObject(tree: FileTree, name: string): Promise<DiskFile
   }
 }
 
-export function notAnObject(tree: FileTree, name: string): StorageError {
+export function notAnObjectError(tree: FileTree, name: string): StorageError {
   return new StorageError('storage.not-an-object', `${name} in ${tree.url} is not a file.`, {
     advice: 'Check that path. Only etcd-kloset should create files inside a store.',
   });
@@ -36,7 +36,7 @@ export async function statObject(tree: FileTree, name: string): Promise<ObjectIn
     await tree.assertRootUnchanged();
     return undefined;
   }
-  if (!stats.isFile()) throw notAnObject(tree, name);
+  if (!stats.isFile()) throw notAnObjectError(tree, name);
   return toObjectInfo(name, stats);
 }
 
@@ -69,10 +69,10 @@ export async function getObject(
   }
   try {
     const stats = await file.stat();
-    if (!stats.isFile()) throw notAnObject(tree, name);
+    if (!stats.isFile()) throw notAnObjectError(tree, name);
     const part = range ?? { offset: 0, length: stats.size };
-    if (!isRange(part) || part.offset + part.length > stats.size) throw badRange(name, part, stats.size);
-    if (part.length > maxBytes) throw tooLarge(name, part.length, maxBytes);
+    if (!isValidRange(part) || part.offset + part.length > stats.size) throw badRangeError(name, part, stats.size);
+    if (part.length > maxBytes) throw tooLargeError(name, part.length, maxBytes);
     return await readExactly(file, name, part, signal);
   } finally {
     await file.close();
@@ -119,8 +119,8 @@ export async function deleteObject(tree: FileTree, name: string): Promise<void> 
 
   const stats = await lstatObject(tree, name);
   if (stats === undefined) await tree.assertRootUnchanged();
-  else if (stats.isFile()) await unlinkIfThere(tree, filePath);
-  else throw notAnObject(tree, name);
+  else if (stats.isFile()) await unlinkIfExists(tree, filePath);
+  else throw notAnObjectError(tree, name);
 
   try {
     if (await tree.folders.exists(folder)) await tree.folders.sync(folder);

@@ -4,11 +4,11 @@ import { StorageError } from '../storage-error.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { type Disk, systemDisk } from './disk.ts';
 import { translateSystemError, hasSystemCode } from './system-error.ts';
-import { removeLeftovers } from './temporary-file.ts';
-import { localStorage } from './local-storage.ts';
+import { removeStaleTemporaryFiles } from './temporary-file.ts';
+import { createLocalStorage } from './local-storage.ts';
 import { openFileTree, temporaryFolderName } from './file-tree.ts';
 import { assertHardLinks } from './put-object.ts';
-import { cannotSync } from './folders.ts';
+import { isFolderSyncUnsupported } from './folders.ts';
 import { redactUrl } from '../addresses.ts';
 
 export async function openFileUrl(url: string, options: OpenOptions): Promise<Storage> {
@@ -21,10 +21,10 @@ export async function openFileUrl(url: string, options: OpenOptions): Promise<St
  */
 function parseFileUrl(url: string): string {
   if (!/^file:\/\/\//i.test(url)) {
-    throw badFileUrl(url, 'Write file:/// and an absolute path, or just the path.');
+    throw badFileUrlError(url, 'Write file:/// and an absolute path, or just the path.');
   }
   if (/[?#]/.test(url)) {
-    throw badFileUrl(
+    throw badFileUrlError(
       url,
       'Write ? as %3F and # as %23 when they are part of the path, or give the plain path.',
     );
@@ -33,13 +33,13 @@ function parseFileUrl(url: string): string {
   try {
     path = fileURLToPath(url);
   } catch (cause) {
-    throw badFileUrl(url, 'Give the plain path instead.', cause);
+    throw badFileUrlError(url, 'Give the plain path instead.', cause);
   }
-  if (path.includes('\0')) throw badFileUrl(url, 'A path cannot have a zero byte in it.');
+  if (path.includes('\0')) throw badFileUrlError(url, 'A path cannot have a zero byte in it.');
   return path.length > 1 && path.endsWith('/') ? path.replace(/\/+$/, '') : path;
 }
 
-function badFileUrl(url: string, advice: string, cause?: unknown): StorageError {
+function badFileUrlError(url: string, advice: string, cause?: unknown): StorageError {
   return new StorageError('storage.bad-url', `${redactUrl(url)} does not name a folder on this machine.`, {
     advice,
     cause,
@@ -60,12 +60,12 @@ export async function openLocal(
     if (create) made = await makeFolders(disk, root);
     const tree = await openFileTree(root, disk, url);
     if (create) await assertHardLinks(tree);
-    const cleanup = removeLeftovers(tree);
+    const cleanup = removeStaleTemporaryFiles(tree);
     if (disk.isRemote === true) tree.cleanup.add(cleanup);
     else await cleanup;
-    return localStorage(tree);
+    return createLocalStorage(tree);
   } catch (error) {
-    if (made) await removeEmpty(disk, path.join(root, temporaryFolderName), root);
+    if (made) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
     const doing = create ? 'create or open the folder of the store' : 'open the folder of the store';
     throw translateSystemError(error, doing, url);
   }
@@ -108,11 +108,11 @@ async function syncIfPossible(disk: Disk, folder: string): Promise<void> {
   try {
     await disk.syncFolder(folder);
   } catch (error) {
-    if (!cannotSync(error) && !hasSystemCode(error, 'EACCES', 'ENOENT', 'ENOTDIR')) throw error;
+    if (!isFolderSyncUnsupported(error) && !hasSystemCode(error, 'EACCES', 'ENOENT', 'ENOTDIR')) throw error;
   }
 }
 
 /** Cleans up after a failure. Errors are ignored, and folders that are not empty remain. */
-async function removeEmpty(disk: Disk, ...folders: readonly string[]): Promise<void> {
+async function removeEmptyFolders(disk: Disk, ...folders: readonly string[]): Promise<void> {
   for (const folder of folders) await Promise.allSettled([disk.removeFolder(folder)]);
 }

@@ -4,7 +4,7 @@ import { type Disk } from './disk.ts';
 import { openLocal } from './open-local.ts';
 import { type PowerCutDisk, powerCutDisk } from './testing/power-cut-disk.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { watchedDisk } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/watched-disk.ts';
 
 const bytes = Buffer.alloc(100_000, 'bytes');
 
@@ -21,7 +21,7 @@ function gateBeforeFlush(disk: Disk, folder: string): Gate {
   return {
     reached: reached.promise,
     open: () => opened.resolve(undefined),
-    disk: watchedDisk(async (call, path) => {
+    disk: withDiskHook(async (call, path) => {
       if (call !== 'syncFolder' || path !== folder) return;
       reached.resolve(undefined);
       await opened.promise;

@@ -7,7 +7,7 @@ import { openLocal } from './open-local.ts';
 import { temporaryFolderName } from './file-tree.ts';
 import { systemError } from './testing/system-error.ts';
 import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
-import { type DiskCall, watchedDisk } from './testing/watched-disk.ts';
+import { type DiskCall, withDiskHook } from './testing/watched-disk.ts';
 import { type DiskFile } from './disk.ts';
 import { writeParts } from './put-object.ts';
 
@@ -55,7 +55,7 @@ async function recordPutCalls(root: string): Promise<DiskCall[]> {
   const storage = await openLocal(
     root,
     {},
-    watchedDisk((call) => void calls.push(call)),
+    withDiskHook((call) => void calls.push(call)),
   );
   calls.length = 0;
   await storage.put(name, bytes);
@@ -89,7 +89,7 @@ describe('a put that fails', () => {
     await openLocal(folder, { create: true });
     let count = -1;
     let broken = '';
-    const disk = watchedDisk((call) => {
+    const disk = withDiskHook((call) => {
       if (count < 0) return;
       count += 1;
       if (count === at || (forGood && count > at)) {
@@ -140,7 +140,7 @@ describe('a put that fails', () => {
 
   it('because it is aborted in the middle leaves nothing at all', async () => {
     const controller = new AbortController();
-    const disk = watchedDisk((call) => {
+    const disk = withDiskHook((call) => {
       if (call === 'write') controller.abort(new Error('enough'));
     });
     const storage = await openLocal(root.path, {}, disk);
@@ -151,7 +151,7 @@ describe('a put that fails', () => {
   });
 
   it('for lack of space reports a non-retryable error with advice', async () => {
-    const full = watchedDisk((call) => {
+    const full = withDiskHook((call) => {
       if (call === 'write') throw systemError('ENOSPC', 'write');
     });
     const storage = await openLocal(root.path, {}, full);
@@ -167,7 +167,7 @@ describe('a put that fails', () => {
 
   it('because a folder was removed meanwhile is retried and succeeds', async () => {
     let removals = 0;
-    const disk = watchedDisk(async (call) => {
+    const disk = withDiskHook(async (call) => {
       if (call !== 'link' || removals > 0) return;
       removals += 1;
       await rm(path.join(root.path, 'clusters'), { recursive: true });
@@ -188,7 +188,7 @@ describe('a put that fails', () => {
 
   it('because the reply to its own link was lost still returns "created"', async () => {
     let lost = false;
-    const real = watchedDisk(() => undefined);
+    const real = withDiskHook(() => undefined);
     const storage = await openLocal(
       root.path,
       {},
@@ -207,7 +207,7 @@ describe('a put that fails', () => {
   });
 
   it('because the object is repeatedly created and deleted reports a retryable error', async () => {
-    const taken = watchedDisk((call) => {
+    const taken = withDiskHook((call) => {
       if (call === 'link') throw systemError('EEXIST', 'link');
     });
     const storage = await openLocal(root.path, {}, taken);
@@ -218,7 +218,7 @@ describe('a put that fails', () => {
   it.each(['EPERM', 'ENOTSUP', 'ENOSYS'])(
     'because hard links are unsupported (%s) says so, and no store can be created there',
     async (code) => {
-      const disk = watchedDisk((call) => {
+      const disk = withDiskHook((call) => {
         if (call === 'link') throw systemError(code, 'link');
       });
       const storage = await openLocal(root.path, {}, disk);
@@ -239,7 +239,7 @@ describe('a put that fails', () => {
   );
 
   it('because its folder cannot be created, as in /proc, says so', async () => {
-    const disk = watchedDisk((call, folder) => {
+    const disk = withDiskHook((call, folder) => {
       if (call === 'makeFolder' && folder.endsWith('fresh')) throw systemError('ENOENT', 'mkdir');
     });
     const opening = openLocal(path.join(root.path, 'fresh'), { create: true }, disk);
@@ -251,7 +251,7 @@ describe('a put that fails', () => {
   });
 
   it('only at chmod, on a file system without modes, still succeeds', async () => {
-    const disk = watchedDisk((call) => {
+    const disk = withDiskHook((call) => {
       if (call === 'chmod') throw systemError('ENOTSUP', 'fchmod');
     });
     const storage = await openLocal(root.path, {}, disk);
@@ -259,7 +259,7 @@ describe('a put that fails', () => {
   });
 
   it('only at flushing folders still succeeds, without claiming durableFolders', async () => {
-    const disk = watchedDisk((call) => {
+    const disk = withDiskHook((call) => {
       if (call === 'syncFolder') throw systemError('EINVAL', 'fsync');
     });
     const storage = await openLocal(root.path, {}, disk);

@@ -2,14 +2,14 @@ import path from 'node:path';
 import { type RequestOptions } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type DiskFile } from './disk.ts';
-import { notAnObject, openObject } from './object-file.ts';
+import { notAnObjectError, openObject } from './object-file.ts';
 import { type FileTree } from './file-tree.ts';
 import { hasSystemCode } from './system-error.ts';
 import {
   createTemporaryFile,
-  discard,
+  discardTemporaryFile,
   newTemporaryPath,
-  unlinkIfThere,
+  unlinkIfExists,
   type TemporaryFile,
   withTemporaryFile,
 } from './temporary-file.ts';
@@ -31,7 +31,7 @@ export async function putObject(
   parts: readonly Uint8Array[],
   { signal }: RequestOptions,
 ): Promise<'created' | 'exists'> {
-  const { outcome, isThere } = await putUntilDone(tree, name, parts, signal);
+  const { outcome, isThere } = await putWithRetry(tree, name, parts, signal);
   // Never acknowledge an object that was written to the mount point of an unmounted disk.
   await (isThere ?? tree.assertRootUnchanged());
   return outcome;
@@ -43,7 +43,7 @@ interface Put {
   readonly isThere?: Promise<void> | undefined;
 }
 
-async function putUntilDone(
+async function putWithRetry(
   tree: FileTree,
   name: string,
   parts: readonly Uint8Array[],
@@ -57,27 +57,27 @@ async function putUntilDone(
     const making = isRemote ? createFileEarly(tree) : undefined;
     let isNeeded = false;
     try {
-      if ((await isTaken(tree, target)) && (await makeDurable(tree, name))) return { outcome: 'exists' };
+      if ((await objectExists(tree, target)) && (await makeDurable(tree, name))) return { outcome: 'exists' };
       isNeeded = true;
     } finally {
       if (!isNeeded && making !== undefined)
-        tree.cleanup.add(making.then((temporary) => discard(tree, temporary)));
+        tree.cleanup.add(making.then((temporary) => discardTemporaryFile(tree, temporary)));
     }
 
     let isThere: Promise<void> | undefined;
-    const work = async (temporary: TemporaryFile): Promise<Published> => {
+    const writeAndPublish = async (temporary: TemporaryFile): Promise<Published> => {
       // Checking the root now is enough: the temporary file exists, and a hard link cannot cross into another
       // mount.
       isThere = isRemote ? tree.assertRootUnchanged() : undefined;
       isThere?.catch(() => undefined);
-      await write(temporary.file, parts, signal);
-      const published = await publish(tree, temporary.path, target);
-      const removing = unlinkIfThere(tree, temporary.path);
+      await writeFlushAndClose(temporary.file, parts, signal);
+      const published = await linkIntoPlace(tree, temporary.path, target);
+      const removing = unlinkIfExists(tree, temporary.path);
       if (isRemote) tree.cleanup.add(removing);
       else await removing;
       return published;
     };
-    const outcome = await withTemporaryFile(tree, work, making);
+    const outcome = await withTemporaryFile(tree, writeAndPublish, making);
     if (outcome === 'created') {
       await tree.folders.sync(path.dirname(target));
       return { outcome: 'created', isThere };
@@ -101,7 +101,7 @@ function createFileEarly(tree: FileTree): Promise<TemporaryFile> {
 /**
  * Avoids writing an object that already exists. This is only an optimisation; `link` prevents overwriting.
  */
-async function isTaken(tree: FileTree, target: string): Promise<boolean> {
+async function objectExists(tree: FileTree, target: string): Promise<boolean> {
   try {
     await tree.disk.lstat(target);
     return true;
@@ -112,7 +112,7 @@ async function isTaken(tree: FileTree, target: string): Promise<boolean> {
 }
 
 /** Writes, flushes and closes the temporary file, so that only the link remains to be made. */
-async function write(
+async function writeFlushAndClose(
   file: DiskFile,
   parts: readonly Uint8Array[],
   signal: AbortSignal | undefined,
@@ -131,7 +131,7 @@ async function write(
 
 type Published = 'created' | 'taken' | 'folder-gone';
 
-async function publish(tree: FileTree, temporary: string, target: string): Promise<Published> {
+async function linkIntoPlace(tree: FileTree, temporary: string, target: string): Promise<Published> {
   const folder = path.dirname(target);
   try {
     await tree.folders.ensure(folder);
@@ -145,7 +145,7 @@ async function publish(tree: FileTree, temporary: string, target: string): Promi
       tree.folders.forget(folder);
       return 'folder-gone';
     }
-    if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinks(tree.url, error);
+    if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinksError(tree.url, error);
     throw error;
   }
 }
@@ -171,7 +171,7 @@ async function makeDurable(tree: FileTree, name: string): Promise<boolean> {
   const file = await openObject(tree, name);
   if (file === undefined) return false;
   try {
-    if (!(await file.stat()).isFile()) throw notAnObject(tree, name);
+    if (!(await file.stat()).isFile()) throw notAnObjectError(tree, name);
     await file.sync();
   } finally {
     await file.close();
@@ -241,15 +241,15 @@ export async function assertHardLinks(tree: FileTree): Promise<void> {
     try {
       await tree.disk.link(path, second);
     } catch (error) {
-      if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinks(tree.url, error);
+      if (hasSystemCode(error, 'EPERM', 'ENOTSUP', 'ENOSYS')) throw noHardLinksError(tree.url, error);
       throw error;
     }
-    await unlinkIfThere(tree, second);
-    await unlinkIfThere(tree, path);
+    await unlinkIfExists(tree, second);
+    await unlinkIfExists(tree, path);
   });
 }
 
-function noHardLinks(url: string, cause: unknown): StorageError {
+function noHardLinksError(url: string, cause: unknown): StorageError {
   return new StorageError(
     'storage.no-hard-links',
     `Cannot write to ${url}: its file system does not support hard links, which are needed to store objects safely.`,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
-import { describeIf, missingStrace, STRACE } from './testing/prerequisites.ts';
+import { describeUnlessMissing, missingStrace, STRACE } from './testing/prerequisites.ts';
 import { type Run, runOperations } from './testing/run-operations.ts';
 import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
 
@@ -12,7 +12,7 @@ const traced =
   'mkdir,mkdirat,rename,renameat,renameat2,access,faccessat,faccessat2';
 
 /** Uses strace to check the real system calls, to make them fail, and to kill the process during them. */
-describeIf(missingStrace(), 'the system calls', () => {
+describeUnlessMissing(missingStrace(), 'the system calls', () => {
   const root = temporaryRoot();
 
   beforeEach(async () => {

@@ -8,7 +8,7 @@ import { openFileTree } from './file-tree.ts';
 import { newTemporaryPath } from './temporary-file.ts';
 import { systemError } from './testing/system-error.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { watchedDisk } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/watched-disk.ts';
 
 const day = 24 * 3600;
 
@@ -63,7 +63,7 @@ describe('temporary files of other processes', () => {
     'are kept if the store is not writable (%s), which does not prevent opening it',
     async (code) => {
       const name = await leave(4, { process: await deadProcess() });
-      const disk = watchedDisk((call) => {
+      const disk = withDiskHook((call) => {
         if (call === 'create' || call === 'unlink') throw systemError(code, call);
       });
       await openLocal(root.path, {}, disk);

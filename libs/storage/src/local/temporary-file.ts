@@ -43,7 +43,7 @@ async function makeTemporaryFolder(tree: FileTree): Promise<void> {
 }
 
 /** Removes a file, and ignores it if another process has already done so. */
-export async function unlinkIfThere(tree: FileTree, filePath: string): Promise<void> {
+export async function unlinkIfExists(tree: FileTree, filePath: string): Promise<void> {
   try {
     await tree.disk.unlink(filePath);
   } catch (error) {
@@ -52,7 +52,7 @@ export async function unlinkIfThere(tree: FileTree, filePath: string): Promise<v
 }
 
 /** Closes and removes a temporary file. */
-export async function discard(tree: FileTree, { file, path: filePath }: TemporaryFile): Promise<void> {
+export async function discardTemporaryFile(tree: FileTree, { file, path: filePath }: TemporaryFile): Promise<void> {
   await Promise.allSettled([file.close()]);
   await tree.disk.unlink(filePath);
 }
@@ -71,7 +71,7 @@ export async function withTemporaryFile<T>(
     return await work(temporary);
   } catch (error) {
     // Report the original error. If the cleanup fails, `removeLeftovers` removes the file later.
-    await Promise.allSettled([discard(tree, temporary)]);
+    await Promise.allSettled([discardTemporaryFile(tree, temporary)]);
     throw error;
   }
 }
@@ -98,7 +98,7 @@ export function isTemporaryName(fileName: string): boolean {
 export async function readFileSystemClock(tree: FileTree): Promise<Date> {
   return withTemporaryFile(tree, async (temporary) => {
     const { mtimeMs } = await temporary.file.stat();
-    const cleanup = temporary.file.close().then(() => unlinkIfThere(tree, temporary.path));
+    const cleanup = temporary.file.close().then(() => unlinkIfExists(tree, temporary.path));
     if (tree.disk.isRemote === true) tree.cleanup.add(cleanup);
     else await cleanup;
     return new Date(mtimeMs);
@@ -112,7 +112,7 @@ const keepForMilliseconds = 3 * 24 * 3600 * 1000;
  * Removes temporary files of dead processes once they are three days old by the store's clock. Without write
  * permission the files are left alone, since they only take up space.
  */
-export async function removeLeftovers(tree: FileTree): Promise<void> {
+export async function removeStaleTemporaryFiles(tree: FileTree): Promise<void> {
   try {
     const files = (await temporaryFiles(tree)).filter((name) => !belongsToLiveProcess(name));
     if (files.length === 0) return;
@@ -131,7 +131,7 @@ async function temporaryFiles(tree: FileTree): Promise<string[]> {
 async function removeIfOld(tree: FileTree, filePath: string, now: Date): Promise<void> {
   try {
     const { mtimeMs } = await tree.disk.lstat(filePath);
-    if (now.getTime() - mtimeMs > keepForMilliseconds) await unlinkIfThere(tree, filePath);
+    if (now.getTime() - mtimeMs > keepForMilliseconds) await unlinkIfExists(tree, filePath);
   } catch (error) {
     if (!hasSystemCode(error, 'ENOENT')) throw error;
   }

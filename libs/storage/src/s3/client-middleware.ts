@@ -45,7 +45,7 @@ function limitBodySize(body: Readable, mostBytes: number): Readable {
 }
 
 /** Updates the clock estimate from every response, including errors. */
-export function watchClock(client: S3Client, clock: ServerClock): void {
+export function trackServerClock(client: S3Client, clock: ServerClock): void {
   client.middlewareStack.add(
     (next) => async (args) => {
       const result = await next(args);
@@ -59,7 +59,7 @@ export function watchClock(client: S3Client, clock: ServerClock): void {
 type Endpoint = Pick<StorageServer, 'endpoint' | 'isOverridden'>;
 
 /** Records the endpoint that requests actually go to, which the environment or a profile can override. */
-export function watchEndpoint(client: S3Client, address: S3Address): Endpoint {
+export function trackActualEndpoint(client: S3Client, address: S3Address): Endpoint {
   const place: { -readonly [Key in keyof Endpoint]: Endpoint[Key] } = {
     endpoint: undefined,
     isOverridden: false,
@@ -95,7 +95,7 @@ const ECHOING_COMMANDS: readonly unknown[] = ['PutObjectCommand', 'GetObjectComm
  *
  * @returns a getter for the checksum that the server verifies, which is undefined until known
  */
-export function watchChecksums(client: S3Client): () => StorageServer['comparesBy'] {
+export function addMd5Fallback(client: S3Client): () => StorageServer['comparesBy'] {
   let comparesBy: StorageServer['comparesBy'];
   const middleware: FinalizeRequestMiddleware<ServiceInputTypes, ServiceOutputTypes> =
     (next, { commandName }) =>

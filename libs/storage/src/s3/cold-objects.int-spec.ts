@@ -1,7 +1,7 @@
 import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
 import { type Storage } from '../storage.ts';
-import { type HostileServer, refuse, startHostileServer } from './testing/hostile-server.ts';
-import { openAs } from './testing/open-as.ts';
+import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { openWithCredentials } from './testing/open-as.ts';
 
 const CHUNK = 'clusters/a/chunks/0';
 const WISH = { tier: 'standard', days: 3 } as const;
@@ -19,7 +19,7 @@ await describeWith(requireMoto(), 'objects in a cold storage class on moto', (pr
     chunkClass: string,
     work: (storage: Storage) => Promise<void>,
   ): Promise<void> {
-    const storage = openAs(`${server.url('bucket', place)}&chunk-class=${chunkClass}`);
+    const storage = openWithCredentials(`${server.url('bucket', place)}&chunk-class=${chunkClass}`);
     try {
       await work(storage);
     } finally {
@@ -106,7 +106,7 @@ describe('retrieval from cold storage', () => {
   let storage: Storage;
   beforeEach(async () => {
     server = await startHostileServer();
-    storage = openAs(`s3://bucket/place?endpoint=${server.endpoint}`);
+    storage = openWithCredentials(`s3://bucket/place?endpoint=${server.endpoint}`);
   });
   afterEach(async () => {
     await storage.close();
@@ -120,12 +120,12 @@ describe('retrieval from cold storage', () => {
   });
 
   it('treats 409 as already in progress', async () => {
-    server.answer((_request, response) => refuse(response, 409, 'RestoreAlreadyInProgress'));
+    server.answer((_request, response) => sendS3Error(response, 409, 'RestoreAlreadyInProgress'));
     expect(await storage.cold!.thaw('a', WISH)).toBe('under-way');
   });
 
   it('fails immediately with advice if there is no expedited capacity', async () => {
-    server.answer((_request, response) => refuse(response, 503, 'GlacierExpeditedRetrievalNotAvailable'));
+    server.answer((_request, response) => sendS3Error(response, 503, 'GlacierExpeditedRetrievalNotAvailable'));
     await expect(storage.cold!.thaw('a', { tier: 'expedited', days: 1 })).rejects.toMatchObject({
       code: 'storage.throttled',
       retryable: false,
@@ -138,7 +138,7 @@ describe('retrieval from cold storage', () => {
       if (request.method === 'HEAD') {
         return void response.writeHead(200, head({ 'x-amz-storage-class': 'DEEP_ARCHIVE' })).end();
       }
-      refuse(response, 400, 'InvalidArgument', {
+      sendS3Error(response, 400, 'InvalidArgument', {
         message: 'Retrieval option is not supported by this storage class',
       });
     });
@@ -148,7 +148,7 @@ describe('retrieval from cold storage', () => {
   });
 
   it('reports missing permissions', async () => {
-    server.answer((_request, response) => refuse(response, 403, 'AccessDenied'));
+    server.answer((_request, response) => sendS3Error(response, 403, 'AccessDenied'));
     await expect(storage.cold!.thaw('a', WISH)).rejects.toMatchObject({ code: 'storage.denied' });
   });
 
@@ -157,7 +157,7 @@ describe('retrieval from cold storage', () => {
       if (request.method === 'HEAD')
         response.writeHead(200, head({ 'x-amz-storage-class': 'GLACIER' })).end();
       else if (request.method === 'POST') response.writeHead(202).end();
-      else refuse(response, 403, 'InvalidObjectState');
+      else sendS3Error(response, 403, 'InvalidObjectState');
     });
     const version = '-v1';
     expect(await storage.cold!.warmth('a', { version })).toMatchObject({ state: 'frozen' });
@@ -186,7 +186,7 @@ describe('retrieval from cold storage', () => {
       request.on('end', () => {
         bodies.push(body);
         if (body.includes('<Days>')) {
-          refuse(response, 400, 'MalformedXML');
+          sendS3Error(response, 400, 'MalformedXML');
           return;
         }
         response.writeHead(202).end();

@@ -9,7 +9,7 @@ import { getMessage, getHttpStatus } from './s3-error.ts';
 
 const TIERS = { expedited: 'Expedited', standard: 'Standard', bulk: 'Bulk' } as const;
 
-export function coldObjects(s3: S3Connection): ColdObjects {
+export function createColdStorageAccess(s3: S3Connection): ColdObjects {
   return {
     chunkClass: s3.address.chunkClass,
     isReadable: (storageClass) => !isFrozenClass(storageClass) && storageClass !== INTELLIGENT_TIERING,
@@ -57,7 +57,7 @@ async function thaw(
   abortSignal: AbortSignal,
 ): Promise<'asked' | 'under-way' | 'readable'> {
   const key = s3.address.prefix + name;
-  const ask = (stays: { Days?: number }): Promise<number | undefined> =>
+  const sendRestoreRequest = (stays: { Days?: number }): Promise<number | undefined> =>
     s3.client
       .send(
         new RestoreObjectCommand({
@@ -70,10 +70,10 @@ async function thaw(
       )
       .then(({ $metadata }) => $metadata.httpStatusCode);
   try {
-    return toThawOutcome(await ask({ Days: days }));
+    return toThawOutcome(await sendRestoreRequest({ Days: days }));
   } catch (error) {
     const known = await interpretThawError(s3, key, version, error, abortSignal);
-    if (known === 'stays-for-good') return toThawOutcome(await ask({}));
+    if (known === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
     if (known !== undefined) return known;
     throw toTierError(name, tier, error) ?? error;
   }

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/testing';
 import { hash } from 'node:crypto';
 import { type Storage } from '../storage.ts';
-import { connectAs, openAs } from './testing/open-as.ts';
+import { connectWithCredentials, openWithCredentials } from './testing/open-as.ts';
 
 const CHECKSUM = /^x-amz-(sdk-)?checksum/;
 
@@ -65,7 +65,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
         asked.push(request);
         return answer(request);
       };
-      storage = openAs(`s3://${bucket}/place?endpoint=${front.endpoint}`);
+      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`);
       const bytes = Buffer.from('some bytes');
       expect(await storage.put('a', bytes)).toBe('created');
       expect(await storage.put('a', Buffer.from('others'))).toBe('exists');
@@ -88,7 +88,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
         asked.push(request);
         return answer(request);
       };
-      storage = openAs(`s3://${bucket}/place?endpoint=${front.endpoint}`);
+      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`);
       await storage.get('a');
       asked.length = 0;
       await storage.put('c', Buffer.from('c'));
@@ -102,7 +102,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
     await moto.makeBucket('newer');
     asked.length = 0;
     front.plan = (request) => void asked.push(request);
-    storage = openAs(`s3://newer/place?endpoint=${front.endpoint}`);
+    storage = openWithCredentials(`s3://newer/place?endpoint=${front.endpoint}`);
     await storage.put('a', Buffer.from('a'));
     await storage.get('a');
     // The second PUT tests support for If-None-Match.
@@ -122,7 +122,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
       refused += 1;
       return refusal(429, 'TooManyRequests', 'Reduce your rate of simultaneous writes to the same object.');
     };
-    storage = openAs(`s3://slow/place?endpoint=${front.endpoint}`, undefined, { sameNameMs: 110 });
+    storage = openWithCredentials(`s3://slow/place?endpoint=${front.endpoint}`, undefined, { sameNameMs: 110 });
     await storage.put('a', Buffer.from('a'));
     for (const name of ['b', 'c', 'd']) await storage.put(name, Buffer.from(name));
     expect(refused).toBe(1);
@@ -137,8 +137,8 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
       ['sse=aws:kms&kms-key=a-key', { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'a-key' }],
     ])('encrypts every object if the address has %s', async (query, expected) => {
       const url = `${moto.url('sealed', query.replaceAll(/[^a-z]/g, ''))}&${query}`;
-      storage = openAs(url);
-      const owner = connectAs(url);
+      storage = openWithCredentials(url);
+      const owner = connectWithCredentials(url);
       try {
         for (const name of ['kloset.json', 'clusters/c/chunks/d']) {
           await storage.put(name, Buffer.from(name));

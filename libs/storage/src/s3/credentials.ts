@@ -95,7 +95,7 @@ async function findRoleService(
   if (env['AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'] || env['AWS_CONTAINER_CREDENTIALS_FULL_URI'])
     return fromHttp({ ...init, ...SECOND_ATTEMPT });
   const isDisabled = !['', 'false', undefined].includes(env['AWS_EC2_METADATA_DISABLED']);
-  return !isDisabled && (await isListening())
+  return !isDisabled && (await isMetadataServiceListening())
     ? fromInstanceMetadata({ ...init, ...SECOND_ATTEMPT })
     : undefined;
 }
@@ -103,7 +103,7 @@ async function findRoleService(
 /**
  * Tests the connection with a short timeout, because outside a cloud there is usually no metadata service.
  */
-async function isListening(): Promise<boolean> {
+async function isMetadataServiceListening(): Promise<boolean> {
   const { protocol, hostname, port } = await getInstanceMetadataEndpoint();
   const socket = connect({
     host: hostname.replace(/^\[|\]$/g, ''),

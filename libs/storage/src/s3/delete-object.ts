@@ -30,8 +30,8 @@ export async function deleteObject(
       traits.keepsVersions = true;
       await deleteVersion(s3, key, marker, abortSignal);
     }
-    const versions = await visibleVersions(s3, key, abortSignal);
-    if (versions === undefined) return deleteUnlisted(s3, key, abortSignal);
+    const versions = await tryListVersions(s3, key, abortSignal);
+    if (versions === undefined) return deleteWithoutListingVersions(s3, key, abortSignal);
     // Delete the oldest first, so that an interrupted delete leaves the current version in place.
     for (const { version } of versions.reverse()) await deleteVersion(s3, key, version, abortSignal);
     const isOne = versions.length === 1 && versions[0]!.version === 'null' && !versions[0]!.isMarker;
@@ -53,7 +53,7 @@ async function deleteWithoutVersion(
 }
 
 /** Returns undefined if the server has no versioning or the credentials may not list versions. */
-async function visibleVersions(
+async function tryListVersions(
   s3: S3Connection,
   key: string,
   abortSignal: AbortSignal,
@@ -89,7 +89,7 @@ async function deleteVersion(
  * Deletes an object without listing its versions. It checks first that the bucket is unversioned, because
  * otherwise the delete would only hide the object, which may even be locked.
  */
-async function deleteUnlisted(s3: S3Connection, key: string, abortSignal: AbortSignal): Promise<void> {
+async function deleteWithoutListingVersions(s3: S3Connection, key: string, abortSignal: AbortSignal): Promise<void> {
   const answer = await headObject(s3, key, undefined, abortSignal);
   if (answer === undefined) return;
   if (answer.VersionId !== undefined) {

@@ -12,8 +12,8 @@ import { createServer as createTlsServer, type Server as TlsServer } from 'node:
 import { type AddressInfo } from 'node:net';
 import { openStorage } from '../open-storage.ts';
 import { type StorageError } from '../storage-error.ts';
-import { type HostileServer, refuse, startHostileServer } from './testing/hostile-server.ts';
-import { type KeyPair, openAs } from './testing/open-as.ts';
+import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { type KeyPair, openWithCredentials } from './testing/open-as.ts';
 
 const folder = temporaryFolder();
 
@@ -22,7 +22,7 @@ const SSE_C =
 
 /** Runs get, stat and list, asserts that all fail with the same code, and returns the first error. */
 async function captureError(url: string, keys?: KeyPair): Promise<StorageError> {
-  const storage = openAs(url, keys);
+  const storage = openWithCredentials(url, keys);
   try {
     const listing = async (): Promise<void> => {
       for await (const _ of storage.list('')) continue;
@@ -55,7 +55,7 @@ await describeWith(requireVersitygw(), 'errors from versitygw are explained:', (
   afterAll(() => server.stop());
 
   it('there is no such bucket', async () => {
-    const storage = openAs(server.url('no-such-bucket'), server.credentials);
+    const storage = openWithCredentials(server.url('no-such-bucket'), server.credentials);
     await expect(storage.get('kloset.json')).rejects.toMatchObject({
       code: 'storage.missing',
       message: expect.stringContaining('there is no such bucket') as string,
@@ -105,10 +105,10 @@ describe('S3 errors are translated:', () => {
   afterAll(() => server.stop());
 
   /** Answers with an error. HEAD responses have no body. */
-  const answer = (status: number, code: string, refusal?: Parameters<typeof refuse>[3]): void =>
+  const answer = (status: number, code: string, refusal?: Parameters<typeof sendS3Error>[3]): void =>
     server.answer((request, response) => {
       if (request.method === 'HEAD') response.writeHead(status, refusal?.headers).end();
-      else refuse(response, status, code, refusal);
+      else sendS3Error(response, status, code, refusal);
     });
 
   it.each([
@@ -151,7 +151,7 @@ describe('S3 errors are translated:', () => {
 
   it('403 InvalidObjectState for an object in cold storage', async () => {
     answer(403, 'InvalidObjectState', { extra: '<StorageClass>GLACIER</StorageClass>' });
-    const storage = openAs(url);
+    const storage = openWithCredentials(url);
     await expect(storage.get('a')).rejects.toMatchObject({ code: 'storage.frozen' });
     await storage.close();
   });
@@ -174,11 +174,11 @@ describe('S3 errors are translated:', () => {
       } else if (query.has('retention') && request.method === 'PUT') {
         locked.push(query.get('versionId')!);
         response.end();
-      } else if (query.has('retention')) refuse(response, 404, 'NoSuchObjectLockConfiguration');
+      } else if (query.has('retention')) sendS3Error(response, 404, 'NoSuchObjectLockConfiguration');
       else if (request.method === 'HEAD') response.writeHead(400).end();
-      else refuse(response, 400, 'InvalidRequest', { message: SSE_C });
+      else sendS3Error(response, 400, 'InvalidRequest', { message: SSE_C });
     });
-    const storage = openAs(url);
+    const storage = openWithCredentials(url);
     await expect(storage.get('a')).rejects.toMatchObject({ code: 'storage.io', retryable: false });
     expect(await storage.stat('a')).toMatchObject({ size: 3 });
     expect(await storage.lock!.getLock('a')).toBeUndefined();
@@ -194,12 +194,12 @@ describe('S3 errors are translated:', () => {
         response.writeHead(200, { 'content-length': 5 }).end('bytes');
       else {
         const extra = '<Region>eu-central-003</Region>';
-        waiting.push(() => refuse(response, 400, 'AuthorizationHeaderMalformed', { extra }));
+        waiting.push(() => sendS3Error(response, 400, 'AuthorizationHeaderMalformed', { extra }));
         // Answer only after both requests were signed for the wrong region.
         if (waiting.length === 2) for (const each of waiting) each();
       }
     });
-    const storage = openAs(url);
+    const storage = openWithCredentials(url);
     const read = await Promise.all(['a', 'b'].map((name) => storage.get(name)));
     expect(read.map(String)).toEqual(['bytes', 'bytes']);
     await storage.close();
@@ -217,7 +217,7 @@ describe('S3 errors are translated:', () => {
         );
       }
     });
-    const storage = openAs(url);
+    const storage = openWithCredentials(url);
     expect(await storage.versions!.list('a')).toEqual([]);
     await storage.delete('a');
     expect(asked.at(-1)).toBe('DELETE /bucket/place/a');

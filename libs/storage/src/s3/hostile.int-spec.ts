@@ -6,8 +6,8 @@ import { type Storage } from '../storage.ts';
 import { type StorageError } from '../storage-error.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type HttpLimits } from '../http/requests.ts';
-import { type HostileServer, refuse, startHostileServer } from './testing/hostile-server.ts';
-import { openAs } from './testing/open-as.ts';
+import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { openWithCredentials } from './testing/open-as.ts';
 
 /**
  * Short timeouts for tests that expect one. The other tests keep the defaults, because the machine may be
@@ -22,7 +22,7 @@ describe('a broken or hostile S3 server', () => {
   const opened: Storage[] = [];
 
   function open(limits: Partial<HttpLimits>): Storage {
-    opened.push(openAs(`s3://bucket/place?endpoint=${server.endpoint}`, undefined, limits));
+    opened.push(openWithCredentials(`s3://bucket/place?endpoint=${server.endpoint}`, undefined, limits));
     return opened.at(-1)!;
   }
 
@@ -235,12 +235,12 @@ describe('a broken or hostile S3 server', () => {
     server.answer((_request, response) => {
       asked += 1;
       if (asked === 1) {
-        refuse(response, 500, 'InternalError');
+        sendS3Error(response, 500, 'InternalError');
         return;
       }
       if (asked === 2) return void response.writeHead(502).end('<html>Bad Gateway</html>');
       if (asked === 3) {
-        refuse(response, 409, 'ConditionalRequestConflict');
+        sendS3Error(response, 409, 'ConditionalRequestConflict');
         return;
       }
       if (asked === 4) return void response.destroy();
@@ -288,7 +288,7 @@ describe('a broken or hostile S3 server', () => {
         .map(Number);
       const sent = Date.UTC(year!, month! - 1, day, hour, minute);
       if (Math.abs(sent - Date.now() - ahead) > 900_000) {
-        refuse(response, 403, 'RequestTimeTooSkewed');
+        sendS3Error(response, 403, 'RequestTimeTooSkewed');
         return;
       }
       object(response, 'accepted');
@@ -300,7 +300,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that rejects every timestamp causes a clock-skew error', async () => {
-    server.answer((_request, response) => refuse(response, 403, 'RequestTimeTooSkewed'));
+    server.answer((_request, response) => sendS3Error(response, 403, 'RequestTimeTooSkewed'));
     expect(await failure(storage.get('a'))).toMatchObject({ code: 'storage.clock-skew', retryable: false });
   });
 
@@ -314,7 +314,7 @@ describe('a broken or hostile S3 server', () => {
       request.on('end', () => {
         if (request.method === 'PUT') {
           if (held.has(key)) {
-            refuse(response, 412, 'PreconditionFailed');
+            sendS3Error(response, 412, 'PreconditionFailed');
             return;
           }
           held.set(key, Buffer.concat(parts));
@@ -327,7 +327,7 @@ describe('a broken or hostile S3 server', () => {
         }
         const bytes = held.get(key);
         if (bytes === undefined) {
-          refuse(response, 404, 'NoSuchKey');
+          sendS3Error(response, 404, 'NoSuchKey');
           return;
         }
         object(response, bytes);
@@ -352,7 +352,7 @@ describe('a broken or hostile S3 server', () => {
         }
         const bytes = held.get(key);
         if (bytes === undefined) {
-          refuse(response, 404, 'NoSuchKey');
+          sendS3Error(response, 404, 'NoSuchKey');
           return;
         }
         object(response, bytes);
@@ -369,7 +369,7 @@ describe('a broken or hostile S3 server', () => {
     server.answer((request, response) => {
       if (request.method === 'HEAD') return void response.writeHead(404).end();
       if (request.headers['if-none-match'] !== undefined) {
-        refuse(response, 501, 'NotImplemented');
+        sendS3Error(response, 501, 'NotImplemented');
         return;
       }
       object(response, '');
@@ -405,12 +405,12 @@ describe('a broken or hostile S3 server', () => {
       await storage.stat('c');
       stopped.abort(reason);
       expect(await ending).toBe(reason);
-      refuse(response, 412, 'PreconditionFailed');
+      sendS3Error(response, 412, 'PreconditionFailed');
       expect(await going).toBe('created');
     });
 
     it('does not fail a stored put if the test itself fails', async () => {
-      answerAgain((response) => refuse(response, 403, 'AccessDenied'));
+      answerAgain((response) => sendS3Error(response, 403, 'AccessDenied'));
       expect(await storage.put('a', Buffer.from('a'))).toBe('created');
       expect(await storage.put('b', Buffer.from('b'))).toBe('created');
     });

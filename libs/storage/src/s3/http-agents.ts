@@ -61,16 +61,16 @@ const LOOPBACK = ['localhost', '127.0.0.0/8', '::1'];
 export function readProxySettings(
   environment: Environment,
 ): Record<'HTTP_PROXY' | 'HTTPS_PROXY' | 'NO_PROXY', string> {
-  const given = (name: string): string => environment[name.toLowerCase()] ?? environment[name] ?? '';
-  const proxy = (name: string): string => {
-    const text = given(name).trim();
+  const readVariable = (name: string): string => environment[name.toLowerCase()] ?? environment[name] ?? '';
+  const readProxyUrl = (name: string): string => {
+    const text = readVariable(name).trim();
     const url = /^[a-z0-9]+:\/\//i.test(text) ? text : `http://${text}`;
     return URL.canParse(url) ? url : '';
   };
   return {
-    HTTP_PROXY: proxy('HTTP_PROXY'),
-    HTTPS_PROXY: proxy('HTTPS_PROXY'),
-    NO_PROXY: [...LOOPBACK, ...given('NO_PROXY').split(/[\s,]+/)].flatMap(expandNoProxyEntry).join(','),
+    HTTP_PROXY: readProxyUrl('HTTP_PROXY'),
+    HTTPS_PROXY: readProxyUrl('HTTPS_PROXY'),
+    NO_PROXY: [...LOOPBACK, ...readVariable('NO_PROXY').split(/[\s,]+/)].flatMap(expandNoProxyEntry).join(','),
   };
 }
 
@@ -86,7 +86,7 @@ function cidrToRange(address: string, bits: number): string[] {
   const number = address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
   const size = 2 ** (32 - bits);
   const first = Math.floor(number / size) * size;
-  const text = (value: number): string =>
+  const formatIpv4 = (value: number): string =>
     [24, 16, 8, 0].map((shift) => Math.floor(value / 2 ** shift) % 256).join('.');
-  return bits > 32 || number >= 2 ** 32 ? [] : [`${text(first)}-${text(first + size - 1)}`];
+  return bits > 32 || number >= 2 ** 32 ? [] : [`${formatIpv4(first)}-${formatIpv4(first + size - 1)}`];
 }

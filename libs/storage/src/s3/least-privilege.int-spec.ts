@@ -1,7 +1,7 @@
 import { PutBucketPolicyCommand } from '@aws-sdk/client-s3';
 import { describeWith, requireVersitygw, VersityServer } from '@etcd-kloset/testing';
 import { withRetry } from '../storage-wrappers.ts';
-import { connectAs, type KeyPair, openAs } from './testing/open-as.ts';
+import { connectWithCredentials, type KeyPair, openWithCredentials } from './testing/open-as.ts';
 
 await describeWith(requireVersitygw(), 'credentials that may only put, get and list', (program) => {
   let server: VersityServer;
@@ -20,7 +20,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
     further: readonly string[] = [],
   ): Promise<void> {
     await server.makeBucket(name, { objectLock });
-    const owner = connectAs(server.url(name), server.credentials);
+    const owner = connectWithCredentials(server.url(name), server.credentials);
     const allow = (action: string[], resource: string): object => ({
       Effect: 'Allow',
       Principal: { AWS: [writer.AWS_ACCESS_KEY_ID] },
@@ -47,7 +47,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
     ['locked', true],
   ])('are enough for a backup to a %s bucket', async (bucket, objectLock) => {
     await makeBucket(bucket, objectLock);
-    const storage = withRetry(openAs(server.url(bucket, 'place'), writer));
+    const storage = withRetry(openWithCredentials(server.url(bucket, 'place'), writer));
     expect(await storage.put('kloset.json', Buffer.from('{}'))).toBe('created');
     expect(await storage.put('kloset.json', Buffer.from('[]'))).toBe('exists');
     expect(await storage.put('clusters/a/chunks/0', Buffer.alloc(100_000))).toBe('created');
@@ -69,10 +69,10 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
   it('plus delete, but not list versions, never hide an object that stays in the bucket', async () => {
     const may = ['s3:DeleteObject', 's3:GetObjectRetention'];
     await makeBucket('seen', true, may);
-    const owner = openAs(`${server.url('seen')}&lock=compliance:3d`, server.credentials);
+    const owner = openWithCredentials(`${server.url('seen')}&lock=compliance:3d`, server.credentials);
     await owner.put('locked', Buffer.from('bytes'));
     await owner.close();
-    const storage = openAs(server.url('seen'), writer);
+    const storage = openWithCredentials(server.url('seen'), writer);
     await storage.put('free', Buffer.from('bytes'));
     await expect(storage.delete('locked')).rejects.toMatchObject({
       code: 'storage.locked',
@@ -87,7 +87,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
     await storage.close();
 
     await makeBucket('unversioned', false, may);
-    const plain = openAs(server.url('unversioned'), writer);
+    const plain = openWithCredentials(server.url('unversioned'), writer);
     await plain.put('a', Buffer.from('bytes'));
     await plain.delete('a');
     expect(await plain.stat('a')).toBeUndefined();
@@ -96,7 +96,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
 
   it('make the lock test inconclusive instead of successful', async () => {
     await makeBucket('probed', true);
-    const storage = openAs(server.url('probed'), writer);
+    const storage = openWithCredentials(server.url('probed'), writer);
     const { enforced, reason } = await storage.lock!.verify();
     expect(enforced).toBeUndefined();
     expect(reason).toContain('these credentials may not');

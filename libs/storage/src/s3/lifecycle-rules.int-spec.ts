@@ -5,8 +5,8 @@ import {
 } from '@aws-sdk/client-s3';
 import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
 import { selectRules } from './lifecycle-rules.ts';
-import { refuse, startHostileServer } from './testing/hostile-server.ts';
-import { openAs } from './testing/open-as.ts';
+import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { openWithCredentials } from './testing/open-as.ts';
 
 const EXPIRES = { Status: 'Enabled', Expiration: { Days: 90 } } as const;
 
@@ -73,13 +73,13 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
         response.end(
           `<LifecycleConfiguration><Rule><ID>cheap</ID><Status>Enabled</Status><Filter><Prefix></Prefix></Filter>${move}</Rule></LifecycleConfiguration>`,
         );
-      else if (archives === undefined) refuse(response, 403, 'AccessDenied');
+      else if (archives === undefined) sendS3Error(response, 403, 'AccessDenied');
       else
         response.end(
           `<ListBucketIntelligentTieringConfigurationsOutput><IsTruncated>false</IsTruncated>${archives}</ListBucketIntelligentTieringConfigurationsOutput>`,
         );
     });
-    const storage = openAs(`s3://bucket/prod?endpoint=${server.endpoint}&region=us-east-1`);
+    const storage = openWithCredentials(`s3://bucket/prod?endpoint=${server.endpoint}&region=us-east-1`);
     try {
       return [...(await storage.lifecycle!.rules())!];
     } finally {
@@ -119,7 +119,7 @@ await describeWith(requireMoto(), 'the lifecycle rules of a bucket on moto', (pr
   afterAll(() => server.stop());
 
   it('are empty at first and then match what was configured', async () => {
-    const storage = openAs(server.url('bucket', 'prod'));
+    const storage = openWithCredentials(server.url('bucket', 'prod'));
     expect(await storage.lifecycle!.rules()).toEqual([]);
     const client = new S3Client({
       endpoint: server.endpoint,

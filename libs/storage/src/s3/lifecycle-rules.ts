@@ -39,7 +39,7 @@ export function lifecycleRules(s3: S3Connection): Lifecycle {
           const rules = selectRules(s3.address.prefix, found);
           if (!rules?.some(({ storageClass }) => storageClass === INTELLIGENT_TIERING)) return rules;
           const archives = await readArchiveConfigurations(s3, abortSignal);
-          return rules.flatMap((rule) => withArchives(rule, s3.address.prefix, archives));
+          return rules.flatMap((rule) => withArchiveTransitions(rule, s3.address.prefix, archives));
         } catch (error) {
           if ((error as Error).name === 'NoSuchBucket') throw error;
           if (getHttpStatus(error) === 404) return [];
@@ -116,7 +116,7 @@ async function readArchiveConfigurations(
 }
 
 /** Adds to a rule that moves objects to INTELLIGENT_TIERING the archive transitions that follow from it. */
-function withArchives(
+function withArchiveTransitions(
   rule: LifecycleRule,
   place: string,
   archives: readonly IntelligentTieringConfiguration[] | undefined,

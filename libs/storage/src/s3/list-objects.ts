@@ -18,12 +18,12 @@ export async function* listObjects(
   for await (const page of listObjectPages(s3, prefix, { after }, signal)) {
     for (const { Key: key, Size: size, LastModified: modified, StorageClass } of page.Contents ?? []) {
       if (key === undefined || size === undefined || modified === undefined)
-        throw badListing(prefix, 'omits the key, size or time of an object');
+        throw badListingError(prefix, 'omits the key, size or time of an object');
       if (!key.startsWith(s3.address.prefix + prefix))
-        throw badListing(prefix, 'contains names outside the prefix');
+        throw badListingError(prefix, 'contains names outside the prefix');
       const name = key.slice(s3.address.prefix.length);
       // This check also stops a server that returns the same page forever.
-      if (last !== undefined && name <= last) throw badListing(prefix, 'is not sorted');
+      if (last !== undefined && name <= last) throw badListingError(prefix, 'is not sorted');
       last = name;
       // Some servers ignore `StartAfter`.
       if (after !== undefined && name <= after) continue;
@@ -45,11 +45,11 @@ export async function listFolders(
   const start = s3.address.prefix + prefix;
   for await (const page of listObjectPages(s3, prefix, { delimiter: '/' }, signal)) {
     for (const { Prefix: folder } of page.CommonPrefixes ?? []) {
-      if (folder?.startsWith(start) !== true) throw badListing(prefix, 'contains names outside the prefix');
-      if (last !== undefined && folder <= last) throw badListing(prefix, 'is not sorted');
+      if (folder?.startsWith(start) !== true) throw badListingError(prefix, 'contains names outside the prefix');
+      if (last !== undefined && folder <= last) throw badListingError(prefix, 'is not sorted');
       last = folder;
       const name = folder.slice(start.length, -1);
-      if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS) throw badListing(prefix, 'does not end');
+      if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS) throw badListingError(prefix, 'does not end');
     }
   }
   // Sort again, because the order differs without the trailing slash: `a-b/` sorts before `a/`.
@@ -85,12 +85,12 @@ async function* listObjectPages(
     yield page;
     token = page.IsTruncated === true ? page.NextContinuationToken : undefined;
     if (page.IsTruncated === true && (token === undefined || token === from)) {
-      throw badListing(prefix, 'has a missing or repeated continuation token');
+      throw badListingError(prefix, 'has a missing or repeated continuation token');
     }
   } while (token !== undefined);
 }
 
-function badListing(prefix: string, how: string): StorageError {
+function badListingError(prefix: string, how: string): StorageError {
   return new StorageError('storage.bad-answer', `The server's listing of ${JSON.stringify(prefix)} ${how}.`, {
     advice: 'Check the server. Its listings are not compatible with S3.',
   });

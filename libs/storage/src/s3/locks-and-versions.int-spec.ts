@@ -18,8 +18,8 @@ import {
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type S3Connection } from './s3-connection.ts';
-import { type HostileServer, refuse, startHostileServer } from './testing/hostile-server.ts';
-import { connectAs, openAs } from './testing/open-as.ts';
+import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { connectWithCredentials, openWithCredentials } from './testing/open-as.ts';
 
 await describeWith(requireMoto(), 'on moto', (program) =>
   describeLocksAndVersions(() => MotoServer.start(program)),
@@ -41,7 +41,7 @@ function describeLocksAndVersions(start: () => Promise<MotoServer | VersityServe
     await server.makeBucket('locked', { objectLock: true });
     await server.makeBucket('governed', { objectLock: true });
     await server.makeBucket('complied', { objectLock: true });
-    owner = connectAs(server.url('locked'), server.credentials);
+    owner = connectWithCredentials(server.url('locked'), server.credentials);
     await lockByDefault('governed', 'GOVERNANCE');
     await lockByDefault('complied', 'COMPLIANCE');
   });
@@ -76,7 +76,7 @@ function describeLocksAndVersions(start: () => Promise<MotoServer | VersityServe
     owner.client.send(new DeleteObjectCommand({ Bucket: bucket, Key: key }));
 
   async function using<T>(url: string, work: (storage: Storage) => Promise<T>): Promise<T> {
-    const storage = openAs(url, server.credentials);
+    const storage = openWithCredentials(url, server.credentials);
     try {
       return await work(storage);
     } finally {
@@ -224,7 +224,7 @@ function describeLocksAndVersions(start: () => Promise<MotoServer | VersityServe
       proxy.slow({ delayMs: 25 });
       // Reading the locks of all versions alone exceeds this timeout. Retries allow for a busy machine.
       const limits = { baseMs: 1000 };
-      const far = withRetry(openAs(url.replace(port, String(proxy.port)), server.credentials, limits));
+      const far = withRetry(openWithCredentials(url.replace(port, String(proxy.port)), server.credentials, limits));
       const later = new Date(Math.floor(Date.now() / 1000) * 1000 + 2 * DAY);
       try {
         await far.lock!.extend('a', later);
@@ -352,7 +352,7 @@ describe('a lock that a server reports', () => {
 
   beforeAll(async () => {
     server = await startHostileServer();
-    storage = openAs(`s3://bucket/?endpoint=${server.endpoint}`);
+    storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
   });
   afterAll(async () => {
     await storage.close();
@@ -363,12 +363,12 @@ describe('a lock that a server reports', () => {
     server.answer((request, response) => {
       const { method, url = '' } = request;
       if (method === 'HEAD') response.writeHead(200, headers).end();
-      else if (method === 'GET') refuse(response, url.includes('versions') ? 501 : 404, 'NotImplemented');
+      else if (method === 'GET') sendS3Error(response, url.includes('versions') ? 501 : 404, 'NotImplemented');
       else {
         const sums = Object.keys(request.headers).filter((name) => /checksum|md5/.test(name));
         changes.push(...sums);
         if (sums.includes('content-md5')) response.end();
-        else refuse(response, 400, 'InvalidArgument', { message: `Unsupported header '${sums[0]}'` });
+        else sendS3Error(response, 400, 'InvalidArgument', { message: `Unsupported header '${sums[0]}'` });
       }
     });
 
@@ -397,7 +397,7 @@ describe('a lock that a server reports', () => {
   });
 
   it('is extended with MD5 even if objects are verified with SHA-256', async () => {
-    const other = openAs(`s3://bucket/?endpoint=${server.endpoint}`);
+    const other = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
     const sum = hash('sha256', 'bytes', 'base64');
     server.answer((_request, response) => {
       response.writeHead(200, { 'content-length': 5, 'x-amz-checksum-sha256': sum }).end('bytes');

@@ -29,7 +29,7 @@ export function objectLock(s3: S3Connection): ObjectLock {
 
     async extend(name, until, { signal } = {}) {
       assertObjectName(name);
-      await extendAll(s3, name, until, signal);
+      await extendLockOfAllVersions(s3, name, until, signal);
     },
   };
 }
@@ -57,7 +57,7 @@ function noObjectLockError({ address: { bucket } }: S3Connection, cause: unknown
  * its digest would show which. There may be thousands, so the oldest goes first and each gets its own request
  * timeout.
  */
-async function extendAll(
+async function extendLockOfAllVersions(
   s3: S3Connection,
   name: string,
   until: Date,
@@ -71,11 +71,11 @@ async function extendAll(
     throw notFoundError(name);
   }
   for (const version of versions.reverse()) {
-    await request((abortSignal) => extendVersion(s3, key, version, until, abortSignal));
+    await request((abortSignal) => extendVersionLock(s3, key, version, until, abortSignal));
   }
 }
 
-async function extendVersion(
+async function extendVersionLock(
   s3: S3Connection,
   key: string,
   version: string | undefined,
@@ -88,7 +88,7 @@ async function extendVersion(
     // Setting a retention date would replace a hold and so end it.
     const isHeld = lock?.mode === 'event-hold' || lock?.mode === 'unknown';
     if (!isLongEnough && !isHeld)
-      await retain(s3, key, version, chooseLockMode(s3, lock), until, abortSignal);
+      await putRetention(s3, key, version, chooseLockMode(s3, lock), until, abortSignal);
   } catch (error) {
     throw (await lacksObjectLock(s3, error, abortSignal)) ? noObjectLockError(s3, error) : error;
   }
@@ -117,7 +117,7 @@ function chooseLockMode({ address }: S3Connection, lock: LockState | undefined):
   return address.lock?.mode ?? 'governance';
 }
 
-async function retain(
+async function putRetention(
   s3: S3Connection,
   key: string,
   version: string | undefined,

@@ -42,7 +42,7 @@ export function objectVersions(s3: S3Connection): Required<ObjectVersions> {
 
     async removed(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      return removedObjects(s3, prefix, signal);
+      return listDeletedObjects(s3, prefix, signal);
     },
   };
 }
@@ -89,7 +89,7 @@ export async function listVersions(
     for (const { Key, VersionId, Size, LastModified, IsLatest, isMarker } of entries) {
       if (Key !== key) continue;
       if (VersionId === undefined || Size === undefined || LastModified === undefined)
-        throw badListing(`of ${key}`, 'omits the id, size or time of a version');
+        throw badListingError(`of ${key}`, 'omits the id, size or time of a version');
       found.push({
         version: VersionId,
         isMarker,
@@ -100,12 +100,12 @@ export async function listVersions(
     }
     // Stop when the listing reaches longer keys with the same prefix.
     const isLast = page.IsTruncated !== true || (page.NextKeyMarker ?? '') > key;
-    if (isLast) return newestFirst(found);
+    if (isLast) return sortNewestFirst(found);
     if (page.NextKeyMarker === undefined || found.length > MAX_VERSIONS)
-      throw badListing(`of ${key}`, 'does not end');
+      throw badListingError(`of ${key}`, 'does not end');
     const isSame =
       page.NextKeyMarker === marker.KeyMarker && page.NextVersionIdMarker === marker.VersionIdMarker;
-    if (isSame) throw badListing(`of ${key}`, 'repeats its continuation marker');
+    if (isSame) throw badListingError(`of ${key}`, 'repeats its continuation marker');
     marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
   }
 }
@@ -114,7 +114,7 @@ export async function listVersions(
  * Versions and markers arrive as separate lists, each newest first. Times have whole seconds, so the sort
  * must be stable.
  */
-function newestFirst(found: FoundVersion[]): FoundVersion[] {
+function sortNewestFirst(found: FoundVersion[]): FoundVersion[] {
   return found.sort(
     (a, b) => Number(b.isCurrent) - Number(a.isCurrent) || b.modified.getTime() - a.modified.getTime(),
   );
@@ -159,7 +159,7 @@ const MAX_LISTED = 10_000_000;
  * Finds the objects under `prefix` that are hidden by a delete marker. It reads the version listing once and
  * keeps only the name and the newest version of each key.
  */
-async function removedObjects(
+async function listDeletedObjects(
   s3: S3Connection,
   prefix: string,
   signal: AbortSignal | undefined,
@@ -172,7 +172,7 @@ async function removedObjects(
     const found = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
     seen += found;
     if (seen > MAX_LISTED || (found === 0 && page.IsTruncated === true))
-      throw badListing(`below ${JSON.stringify(prefix)}`, 'does not end');
+      throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
     for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
       if (IsLatest === true && Key?.startsWith(start) === true) deleted.add(Key);
     }
@@ -213,7 +213,7 @@ async function* listVersionPages(
       marker.KeyMarker !== undefined &&
       (marker.KeyMarker > (from.KeyMarker ?? '') || marker.VersionIdMarker !== from.VersionIdMarker);
     if (!advances)
-      throw badListing(`below ${JSON.stringify(start)}`, 'has a missing or repeated continuation marker');
+      throw badListingError(`below ${JSON.stringify(start)}`, 'has a missing or repeated continuation marker');
   }
 }
 
@@ -222,7 +222,7 @@ const HIDDEN: readonly number[] = [400, 403, 405, 501];
 
 const NO_VERSIONS: ListObjectVersionsCommandOutput = { $metadata: {} };
 
-function badListing(what: string, how: string): StorageError {
+function badListingError(what: string, how: string): StorageError {
   return new StorageError('storage.bad-answer', `The server's listing of the versions ${what} ${how}.`, {
     advice: 'Check the server. Its listings are not compatible with S3.',
   });

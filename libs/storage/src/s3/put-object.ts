@@ -46,16 +46,16 @@ export async function putObject(
     ChecksumSHA256: createHash('sha256').update(body).digest('base64'),
     ...buildPutOptions(s3, name),
   };
-  const conditional = (by: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
+  const putIfAbsent = (by: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
     s3.request(`put ${name}`, by, body.length, (abortSignal) => putOnce(s3, traits, input, abortSignal));
   let isRefused = false;
   if (traits.putsIfAbsent !== false) {
-    const outcome = await conditional(signal);
+    const outcome = await putIfAbsent(signal);
     if (outcome === 'exists') traits.putsIfAbsent = true;
     if (outcome === 'created' && traits.putsIfAbsent === undefined && body.length <= MAX_PROBE_BYTES) {
       // Concurrent puts share one test, so no caller's signal may abort it. If the test fails, the object is
       // still stored and the next put repeats the test.
-      traits.probe ??= putAgain(s3, () => conditional(undefined))
+      traits.probe ??= repeatPutForFeatureTest(s3, () => putIfAbsent(undefined))
         .then(
           (again) => void (traits.putsIfAbsent = again === 'exists'),
           () => undefined,
@@ -120,7 +120,7 @@ const TRIES = 3;
  * Repeats a put to a name that was just written, which only feature tests do. Some servers allow one write
  * per second to a name and answer 429, so this waits and retries.
  */
-export async function putAgain<T>(
+export async function repeatPutForFeatureTest<T>(
   { limits }: Pick<S3Connection, 'limits'>,
   put: () => Promise<T>,
   signal?: AbortSignal,

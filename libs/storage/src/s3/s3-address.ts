@@ -74,8 +74,8 @@ export function parseS3Address(text: string): S3Address {
   const bucket = percentDecode(url.hostname);
   if (!bucketPattern.test(bucket)) throw bad(`${JSON.stringify(bucket)} is not a valid bucket name`);
   const parameters = readParameters(url, PARAMETERS, bad);
-  const given = (name: Parameter): string | undefined => parameters.get(name)?.[0];
-  const endpoint = parseEndpoint(given('endpoint'));
+  const getParameter = (name: Parameter): string | undefined => parameters.get(name)?.[0];
+  const endpoint = parseEndpoint(getParameter('endpoint'));
   if (endpoint === undefined && /--(x|xa)-s3$/.test(bucket)) {
     throw bad(
       `${JSON.stringify(bucket)} is a directory bucket (S3 Express One Zone), whose listings are not sorted`,
@@ -87,16 +87,16 @@ export function parseS3Address(text: string): S3Address {
     bucket,
     prefix,
     endpoint,
-    region: given('region'),
-    pathStyle: parseBoolean('path-style', given('path-style')) ?? endpoint !== undefined,
-    caFile: given('ca-file'),
-    profile: given('profile'),
-    encryption: parseEncryption(given('sse'), given('kms-key')),
-    chunkClass: parseChunkClass(given('chunk-class')),
-    lock: parseLockTerms(given('lock'), bad),
+    region: getParameter('region'),
+    pathStyle: parseBoolean('path-style', getParameter('path-style')) ?? endpoint !== undefined,
+    caFile: getParameter('ca-file'),
+    profile: getParameter('profile'),
+    encryption: parseEncryption(getParameter('sse'), getParameter('kms-key')),
+    chunkClass: parseChunkClass(getParameter('chunk-class')),
+    lock: parseLockTerms(getParameter('lock'), bad),
     url: canonicalAddress(
       `s3://${bucket}/${prefix.replace(/\/$/, '')}`,
-      Object.fromEntries(PARAMETERS.map((name) => [name, given(name)])),
+      Object.fromEntries(PARAMETERS.map((name) => [name, getParameter(name)])),
     ),
   };
 }

@@ -1,17 +1,17 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import {
-  boundedRequests,
+  createBoundedRequestRunner,
   type HttpLimits,
   LIMITS,
   type Request,
   type ServerClock,
-  serverClock,
+  createServerClock,
 } from '../http/requests.ts';
 import { type OpenOptions, type StorageServer } from '../storage.ts';
 import { createAgents } from './http-agents.ts';
 import { type AwsProfile } from './aws-profile.ts';
-import { limitResponseSize, watchChecksums, watchClock, watchEndpoint } from './client-middleware.ts';
+import { limitResponseSize, addMd5Fallback, trackServerClock, trackActualEndpoint } from './client-middleware.ts';
 import { createCredentialProvider, ensureHomeVariable, SILENT } from './credentials.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
 import { translateS3Error, findCorrectRegion } from './s3-error.ts';
@@ -42,14 +42,14 @@ export function connectS3(
   });
   if (profile !== undefined)
     client.config.serviceConfiguredEndpoint = () => Promise.resolve(profile.endpoint);
-  const clock = serverClock();
+  const clock = createServerClock();
   limitResponseSize(client, limits.maxResponseBytes);
-  watchClock(client, clock);
-  const comparesBy = watchChecksums(client);
-  const place = watchEndpoint(client, address);
-  const where = (): string => describeLocation(address, place.isOverridden ? place.endpoint : undefined);
-  const request = boundedRequests(limits, where, (error, doing) =>
-    translateS3Error(error, doing, address, where()),
+  trackServerClock(client, clock);
+  const comparesBy = addMd5Fallback(client);
+  const place = trackActualEndpoint(client, address);
+  const describeCurrentLocation = (): string => describeLocation(address, place.isOverridden ? place.endpoint : undefined);
+  const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, doing) =>
+    translateS3Error(error, doing, address, describeCurrentLocation()),
   );
   return {
     client,

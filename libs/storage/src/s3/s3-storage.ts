@@ -3,7 +3,7 @@ import { readServerTime } from '../http/requests.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';
-import { coldObjects } from './cold-objects.ts';
+import { createColdStorageAccess } from './cold-objects.ts';
 import { deleteObject } from './delete-object.ts';
 import { lifecycleRules } from './lifecycle-rules.ts';
 import { listFolders, listObjects } from './list-objects.ts';
@@ -36,7 +36,7 @@ export function s3Storage(s3: S3Connection): Storage {
       readOnlyObjects: false,
     },
     server: s3.server,
-    cold: coldObjects(s3),
+    cold: createColdStorageAccess(s3),
     lock: objectLock(s3),
     versions: objectVersions(s3),
     lifecycle: lifecycleRules(s3),

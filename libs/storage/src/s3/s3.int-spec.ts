@@ -1,7 +1,7 @@
 import { describeWith, requireVersitygw, VersityServer } from '@etcd-kloset/testing';
-import { conformanceChecks, describeStorage, runCheck, type StoragePlace } from '../conformance.ts';
+import { conformanceChecks, defineConformanceSuite, runCheck, type StoragePlace } from '../conformance.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openAs } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-as.ts';
 
 const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: false };
 
@@ -22,14 +22,14 @@ await describeWith(requireVersitygw(), 'on versitygw', (program) => {
     return Promise.resolve({
       address: { url, env: server.credentials },
       // Use retries, because the server occasionally fails under load.
-      open: () => Promise.resolve(withRetry(openAs(url, server.credentials, { namesPerPage: 15 }))),
+      open: () => Promise.resolve(withRetry(openWithCredentials(url, server.credentials, { namesPerPage: 15 }))),
       remove: () => Promise.resolve(),
       many: 40,
       crowd: 20,
     });
   }
 
-  describeStorage('a storage in a bucket', () => placeIn('plain'), claimed, { inOneProcess: true });
+  defineConformanceSuite('a storage in a bucket', () => placeIn('plain'), claimed, { inOneProcess: true });
 
   /** Versioning only changes how objects are put and deleted, so only those checks are repeated. */
   describe('a storage in a bucket that keeps versions', () => {

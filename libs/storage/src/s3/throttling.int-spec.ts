@@ -1,6 +1,6 @@
 import { type ServerResponse } from 'node:http';
-import { openAs } from './testing/open-as.ts';
-import { refuse, startHostileServer } from './testing/hostile-server.ts';
+import { openWithCredentials } from './testing/open-as.ts';
+import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { withRetry } from '../storage-wrappers.ts';
 
 describe('a server that throttles requests', () => {
@@ -9,7 +9,7 @@ describe('a server that throttles requests', () => {
     [429, 'TooManyRequests'],
   ])('with %i gets fewer concurrent requests, and all of them succeed', async (status, code) => {
     const server = await startHostileServer();
-    const storage = openAs(`s3://bucket/?endpoint=${server.endpoint}`);
+    const storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
     const patient = withRetry(storage, { firstPauseMs: 5, longestPauseMs: 50 });
     const bears = 4;
     let running = 0;
@@ -23,7 +23,7 @@ describe('a server that throttles requests', () => {
           running -= 1;
           if (isTooMuch) {
             refused += 1;
-            refuse(response, status, code);
+            sendS3Error(response, status, code);
             return;
           }
           kept += 1;
@@ -48,7 +48,7 @@ describe('a server that throttles requests', () => {
 
 it('a slow link gets fewer concurrent requests until they finish in time', async () => {
   const server = await startHostileServer();
-  const storage = openAs(`s3://bucket/?endpoint=${server.endpoint}`, undefined, {
+  const storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`, undefined, {
     baseMs: 500,
     slowestBytesPerSecond: 1e9,
   });

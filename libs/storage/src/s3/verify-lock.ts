@@ -8,13 +8,13 @@ import {
 import {
   type LockProbe,
   lockReport,
-  probeName,
+  newProbeObjectName,
   type ReportedLockSettings,
   testLock,
 } from '../http/lock-test.ts';
 import { type LockReport } from '../storage.ts';
 import { headObject } from './objects.ts';
-import { putAgain } from './put-object.ts';
+import { repeatPutForFeatureTest } from './put-object.ts';
 import { parseLockMode } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
@@ -38,12 +38,12 @@ export async function verifyLock(s3: S3Connection, signal: AbortSignal | undefin
     return lockReport(reported, { enforced: undefined, reason });
   }
   return s3.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await testLock(s3.clock, lockProbe(s3, abortSignal), abortSignal)),
+    lockReport(reported, await testLock(s3.clock, createLockProbe(s3, abortSignal), abortSignal)),
   );
 }
 
-function lockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe {
-  const target = { Bucket: s3.address.bucket, Key: s3.address.prefix + probeName() };
+function createLockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe {
+  const target = { Bucket: s3.address.bucket, Key: s3.address.prefix + newProbeObjectName() };
   return {
     async put(text, until) {
       const command = new PutObjectCommand({
@@ -54,7 +54,7 @@ function lockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe {
         ObjectLockMode: 'GOVERNANCE',
         ObjectLockRetainUntilDate: until,
       });
-      const { VersionId: version } = await putAgain(
+      const { VersionId: version } = await repeatPutForFeatureTest(
         s3,
         () => s3.client.send(command, { abortSignal }),
         abortSignal,

@@ -1,4 +1,4 @@
-import { connectionPool } from './connection-pool.ts';
+import { createConnectionPool } from './connection-pool.ts';
 import { type SftpConnection } from './sftp-connection.ts';
 
 function testConnection(busy = 0) {
@@ -14,10 +14,10 @@ function testConnection(busy = 0) {
   return connection satisfies SftpConnection as SftpConnection & { isOpen: boolean; busy: number };
 }
 
-describe('connectionPool', () => {
+describe('createConnectionPool', () => {
   it('shares the first connection among concurrent callers and replaces it when it is lost', async () => {
     const made: ReturnType<typeof testConnection>[] = [];
-    const pool = connectionPool(() => {
+    const pool = createConnectionPool(() => {
       made.push(testConnection());
       return Promise.resolve(made.at(-1)!);
     });
@@ -30,7 +30,7 @@ describe('connectionPool', () => {
 
   it('opens at most four connections and returns the least busy one', async () => {
     const made: ReturnType<typeof testConnection>[] = [];
-    const pool = connectionPool(() => {
+    const pool = createConnectionPool(() => {
       made.push(testConnection(9 - made.length));
       return Promise.resolve(made.at(-1)!);
     });
@@ -42,7 +42,7 @@ describe('connectionPool', () => {
   it('continues with its existing connection if the server refuses another', async () => {
     const only = testConnection(9);
     let asked = 0;
-    const pool = connectionPool(() =>
+    const pool = createConnectionPool(() =>
       asked++ === 0 ? Promise.resolve(only) : Promise.reject(new Error('too many')),
     );
     for (let i = 0; i < 10; i++) expect(await pool.take()).toBe(only);
@@ -52,7 +52,7 @@ describe('connectionPool', () => {
   it('closes open connections and one that is still connecting', async () => {
     const made: ReturnType<typeof testConnection>[] = [];
     const second = Promise.withResolvers<SftpConnection>();
-    const pool = connectionPool(() => {
+    const pool = createConnectionPool(() => {
       made.push(testConnection(9));
       return made.length === 1 ? Promise.resolve(made[0]!) : second.promise;
     });

@@ -20,13 +20,13 @@ export interface ConnectionPool {
   close(): Promise<void>;
 }
 
-export function connectionPool(connect: () => Promise<SftpConnection>): ConnectionPool {
+export function createConnectionPool(connect: () => Promise<SftpConnection>): ConnectionPool {
   let connections: SftpConnection[] = [];
   let connecting: Promise<SftpConnection> | undefined;
   let pausedUntil = 0;
   let closed = false;
 
-  function keep(connection: SftpConnection): SftpConnection {
+  function addConnection(connection: SftpConnection): SftpConnection {
     if (closed) {
       connection.close();
       throw systemError('ENOTCONN', 'connect');
@@ -37,7 +37,7 @@ export function connectionPool(connect: () => Promise<SftpConnection>): Connecti
 
   function connectOnce(): Promise<SftpConnection> {
     connecting ??= connect()
-      .then(keep, (error: unknown) => {
+      .then(addConnection, (error: unknown) => {
         pausedUntil = performance.now() + GROW_PAUSE_MS;
         throw error;
       })

@@ -19,7 +19,7 @@ interface HostCheck {
  *
  * @throws StorageError `storage.host-key` if a known_hosts file cannot be read
  */
-export async function hostCheck(address: SftpAddress): Promise<HostCheck> {
+export async function createHostKeyCheck(address: SftpAddress): Promise<HostCheck> {
   if (address.fingerprint !== undefined) return pinnedHostCheck(address, address.fingerprint);
   const home = homeFolder();
   const { knownHostsFiles = [], hostKeyAlias } = address.sshConfig ?? {};
@@ -121,7 +121,7 @@ function findKeys(text: string, name: string): KnownKeys {
     if (words[0] === '' || words[0]!.startsWith('#')) continue;
     const marker = words[0]!.startsWith('@') ? words.shift() : undefined;
     const [hosts, type, key] = words;
-    if (hosts === undefined || type === undefined || key === undefined || !matches(hosts, name)) continue;
+    if (hosts === undefined || type === undefined || key === undefined || !matchesHostPattern(hosts, name)) continue;
     // Host certificates are not supported, so `@cert-authority` lines are ignored.
     if (marker === undefined) trusted.push(Buffer.from(key, 'base64'));
     else if (marker === '@revoked') revoked.push(Buffer.from(key, 'base64'));
@@ -129,7 +129,7 @@ function findKeys(text: string, name: string): KnownKeys {
   return { trusted, revoked };
 }
 
-function matches(hosts: string, name: string): boolean {
+function matchesHostPattern(hosts: string, name: string): boolean {
   if (hosts.startsWith('|1|')) {
     const [, , salt, digest] = hosts.split('|');
     return (

@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import { openLocal } from '../local/open-local.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
-import { connectionPool } from './connection-pool.ts';
+import { createConnectionPool } from './connection-pool.ts';
 import { resolveSftpAddress } from './sftp-address.ts';
 import { runOperation } from './requests.ts';
 import { connectSftp, type SftpConnection, type SftpLimits, DEFAULT_LIMITS } from './sftp-connection.ts';
@@ -15,7 +15,7 @@ export async function openSftp(
   limits: SftpLimits = DEFAULT_LIMITS,
 ): Promise<Storage> {
   const address = await resolveSftpAddress(url, localUserName());
-  const pool = connectionPool(() => connectSftp(address, limits));
+  const pool = createConnectionPool(() => connectSftp(address, limits));
   try {
     const root = await resolveRoot(address.path, await pool.take());
     const storage = await openLocal(root, options, sftpDisk(pool, limits), address.url);

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import { type SFTPWrapper } from 'ssh2';
 import SftpClient from 'ssh2-sftp-client';
 import { StorageError } from '../storage-error.ts';
-import { hostCheck } from './host-key.ts';
+import { createHostKeyCheck } from './host-key.ts';
 import { type SftpAddress } from './sftp-address.ts';
 import { listAuthMethods } from './auth-methods.ts';
 import { systemError } from '../local/system-error.ts';
@@ -81,7 +81,7 @@ export async function connectSftp(
   let open = true;
   let silence: NodeJS.Timeout | undefined;
 
-  const lose = (code: string): void => {
+  const markConnectionLost = (code: string): void => {
     open = false;
     clearTimeout(silence);
     socket.destroy();
@@ -90,10 +90,10 @@ export async function connectSftp(
   /** Restarts the silence timer, on the first pending request and after each response. */
   const restartSilenceTimer = (): void => {
     clearTimeout(silence);
-    silence = waiting.size === 0 ? undefined : setTimeout(() => lose('ETIMEDOUT'), limits.silenceMs);
+    silence = waiting.size === 0 ? undefined : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
   };
 
-  const sftp = await openChannel(client, socket, address, limits, lose);
+  const sftp = await openChannel(client, socket, address, limits, markConnectionLost);
 
   function request<T>(
     call: string,
@@ -159,7 +159,7 @@ async function openChannel(
   limits: SftpLimits,
   lose: (code: string) => void,
 ): Promise<SFTPWrapper> {
-  const check = await hostCheck(address);
+  const check = await createHostKeyCheck(address);
   const authHandler = await listAuthMethods(address);
   let refusal: StorageError | undefined;
   let agent: Error | undefined;

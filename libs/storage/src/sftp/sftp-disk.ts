@@ -184,7 +184,7 @@ async function readFolder(
   maxNames: number,
 ): Promise<{ name: string; stats: Stats }[]> {
   const handle = await sendRequest<Buffer>(connection, 'opendir', (sftp, done) => sftp.opendir(path, done));
-  const ask = (): Promise<FileEntryWithStats[]> => {
+  const requestNextEntries = (): Promise<FileEntryWithStats[]> => {
     const asking = nextEntries(connection, handle);
     // Avoid an unhandled rejection if this read-ahead is never awaited.
     asking.catch(() => undefined);
@@ -193,10 +193,10 @@ async function readFolder(
   const found: { name: string; stats: Stats }[] = [];
   try {
     // Request the next batch while the current one is processed.
-    let [entriesNow, entriesNext] = [ask(), ask()];
+    let [entriesNow, entriesNext] = [requestNextEntries(), requestNextEntries()];
     for (let seen = 0; ;) {
       const entries = await entriesNow;
-      [entriesNow, entriesNext] = [entriesNext, ask()];
+      [entriesNow, entriesNext] = [entriesNext, requestNextEntries()];
       if (entries.length === 0) return found;
       seen += entries.length;
       if (seen > maxNames) throw tooManyNamesError(path, maxNames);

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describeWith, requireSshd, SshServer } from '@etcd-kloset/testing';
-import { describeStorage } from '../conformance.ts';
+import { defineConformanceSuite } from '../conformance.ts';
 import { openStorage } from '../open-storage.ts';
 
 /**
@@ -19,7 +19,7 @@ await describeWith(requireSshd(), 'on OpenSSH', (program) => {
   });
   afterAll(() => server.stop());
 
-  describeStorage(
+  defineConformanceSuite(
     'a storage on a server',
     () => {
       const name = `place-${places++}`;

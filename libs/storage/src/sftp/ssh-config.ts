@@ -58,20 +58,20 @@ export async function readSshConfig(
     return { caveat: `${file} was not applied, because ${why}.` };
   }
 
-  const values = (name: string): string[] =>
+  const settingValues = (name: string): string[] =>
     [...output.matchAll(new RegExp(`^${name} (.+)$`, 'gm'))].map(([, value]) => value!);
-  const first = (name: string): string | undefined => values(name)[0];
+  const firstSettingValue = (name: string): string | undefined => settingValues(name)[0];
   const tokens: Record<string, string | undefined> = {
     '~': home,
     '%%': '%',
     '%d': home,
-    '%h': first('hostname'),
-    '%k': first('hostkeyalias') ?? host,
+    '%h': firstSettingValue('hostname'),
+    '%k': firstSettingValue('hostkeyalias') ?? host,
     '%L': hostname().split('.', 1)[0],
     '%l': hostname(),
     '%n': host,
-    '%p': first('port'),
-    '%r': first('user'),
+    '%p': firstSettingValue('port'),
+    '%r': firstSettingValue('user'),
     '%u': localUser,
   };
   const expandPaths = (paths: readonly string[]): string[] =>
@@ -82,15 +82,15 @@ export async function readSshConfig(
           return (variable === undefined ? tokens[token] : process.env[variable]) ?? token;
         }),
       );
-  const isProxied = [first('proxyjump'), first('proxycommand')].some((each) => (each ?? 'none') !== 'none');
+  const isProxied = [firstSettingValue('proxyjump'), firstSettingValue('proxycommand')].some((each) => (each ?? 'none') !== 'none');
   return {
-    host: first('hostname'),
-    user: first('user'),
-    port: Number(first('port') ?? 22),
-    identityFiles: expandPaths(values('identityfile')),
-    agent: resolveAgentSocket(first('identityagent')),
-    knownHostsFiles: expandPaths(first('userknownhostsfile')?.split(' ') ?? []),
-    hostKeyAlias: first('hostkeyalias'),
+    host: firstSettingValue('hostname'),
+    user: firstSettingValue('user'),
+    port: Number(firstSettingValue('port') ?? 22),
+    identityFiles: expandPaths(settingValues('identityfile')),
+    agent: resolveAgentSocket(firstSettingValue('identityagent')),
+    knownHostsFiles: expandPaths(firstSettingValue('userknownhostsfile')?.split(' ') ?? []),
+    hostKeyAlias: firstSettingValue('hostkeyalias'),
     caveat: isProxied
       ? `${file} sets ProxyJump or ProxyCommand for ${host}, which etcd-kloset does not support: forward a port with ssh -L instead.`
       : undefined,

@@ -5,7 +5,7 @@ import {
   type IncomingHttpStatusHeader,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { http2 } from '../node-http.ts';
+import { loadHttp2 } from '../node-http.ts';
 import { truncate } from '../truncate.ts';
 import { EtcdError } from '../etcd-error.ts';
 
@@ -76,7 +76,7 @@ export function startCall(
   return {
     answer,
     status: waitForStatus(answer, session),
-    cancel: () => answer.close(http2().constants.NGHTTP2_CANCEL),
+    cancel: () => answer.close(loadHttp2().constants.NGHTTP2_CANCEL),
   };
 }
 
@@ -85,13 +85,13 @@ function waitForStatus(answer: ClientHttp2Stream, session: ClientHttp2Session): 
     let headers: AnswerHeaders = {};
     let reported: GrpcStatus | undefined;
     let lost: Error | undefined;
-    const read = (from: AnswerHeaders) => {
+    const mergeHeaders = (from: AnswerHeaders) => {
       headers = { ...headers, ...from };
       reported = parseStatus(headers);
     };
     // A call that fails immediately has its status in the response headers and no trailers.
-    answer.on('response', read);
-    answer.on('trailers', read);
+    answer.on('response', mergeHeaders);
+    answer.on('trailers', mergeHeaders);
     answer.on('error', (error) => {
       lost = error as Error;
     });
@@ -116,7 +116,7 @@ function inferStatus(
   lost: Error | undefined,
 ): GrpcStatus {
   if (httpStatus !== undefined && httpStatus !== 200) return mapHttpStatus(httpStatus);
-  const { NGHTTP2_NO_ERROR, NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = http2().constants;
+  const { NGHTTP2_NO_ERROR, NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = loadHttp2().constants;
   // Node also reports CANCEL when the underlying connection is lost.
   if (session.destroyed || answer.rstCode === NGHTTP2_CANCEL || answer.rstCode === NGHTTP2_REFUSED_STREAM) {
     return { code: GRPC.UNAVAILABLE, details: lost?.message ?? 'the connection was lost' };
@@ -136,10 +136,10 @@ function percentDecode(message: string): string {
 
 /** Returns the single message of a successful unary response, without copying it. */
 export function extractSingleMessage(answer: Buffer): Buffer {
-  if (answer.length < PREFIX_BYTES) throw malformed('no message');
-  if (answer[0] !== 0) throw malformed('an unexpected compressed message');
+  if (answer.length < PREFIX_BYTES) throw malformedResponseError('no message');
+  if (answer[0] !== 0) throw malformedResponseError('an unexpected compressed message');
   const length = answer.readUInt32BE(1);
-  if (answer.length !== PREFIX_BYTES + length) throw malformed('not exactly one message');
+  if (answer.length !== PREFIX_BYTES + length) throw malformedResponseError('not exactly one message');
   return answer.subarray(PREFIX_BYTES);
 }
 
@@ -177,7 +177,7 @@ export class BoundedResponse {
   }
 }
 
-function malformed(what: string): EtcdError {
+function malformedResponseError(what: string): EtcdError {
   return new EtcdError('etcd.bad-response', `The gRPC response is not valid: it contains ${what}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });

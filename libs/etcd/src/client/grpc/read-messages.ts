@@ -28,7 +28,7 @@ export async function* readMessages(
         yield message;
         message = prefix;
       } else {
-        const length = parsePrefix(prefix, maxBytes);
+        const length = parseLengthPrefix(prefix, maxBytes);
         if (at + length > part.length) {
           message = Buffer.allocUnsafeSlow(length);
         } else {
@@ -41,7 +41,7 @@ export async function* readMessages(
   }
 }
 
-function parsePrefix(prefix: Buffer, maxBytes: number): number {
+function parseLengthPrefix(prefix: Buffer, maxBytes: number): number {
   const length = prefix.readUInt32BE(1);
   if (prefix[0] === 0 && length <= maxBytes) return length;
   const [code, what] =

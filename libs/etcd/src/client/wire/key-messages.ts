@@ -33,8 +33,8 @@ export const MAX_RANGE_BYTES = 16 * 1024 * 1024;
 export const RANGE: Method<KeyQuery, RangeResponse> = {
   path: '/etcdserverpb.KV/Range',
   maxResponseBytes: MAX_RANGE_BYTES,
-  encode: encodeRange,
-  decode: decodeRange,
+  encode: encodeRangeRequest,
+  decode: decodeRangeResponse,
 };
 
 interface TxnRequest {
@@ -53,10 +53,10 @@ export const TXN: Method<TxnRequest, TxnResponse> = {
   encode: ({ conditions, writes, reads = [] }) =>
     encodeMessage([
       ...conditions.map((each) => [1, encodeCompare(each)] as const),
-      ...reads.map((each) => [2, encodeMessage([[1, encodeRange(each)]])] as const),
+      ...reads.map((each) => [2, encodeMessage([[1, encodeRangeRequest(each)]])] as const),
       ...writes.map((each) => [2, encodeWrite(each)] as const),
       ...conditions.map(
-        ({ key }) => [3, encodeMessage([[1, encodeRange({ key, keysOnly: true })]])] as const,
+        ({ key }) => [3, encodeMessage([[1, encodeRangeRequest({ key, keysOnly: true })]])] as const,
       ),
     ]),
   decode(message) {
@@ -70,7 +70,7 @@ export const TXN: Method<TxnRequest, TxnResponse> = {
         else if (field === 3) {
           readFields(value, {
             bytes(kind, answer) {
-              if (kind === 1) response.found.push(decodeRange(answer).keys[0]);
+              if (kind === 1) response.found.push(decodeRangeResponse(answer).keys[0]);
             },
           });
         }
@@ -113,7 +113,7 @@ export const LEASE_LEASES: Method<undefined, LeasesResponse> = {
   },
 };
 
-export function encodeRange({ key, rangeEnd, limit, revision, keysOnly }: KeyQuery): Buffer {
+export function encodeRangeRequest({ key, rangeEnd, limit, revision, keysOnly }: KeyQuery): Buffer {
   return encodeMessage([
     [1, key],
     [2, rangeEnd ?? ''],
@@ -123,7 +123,7 @@ export function encodeRange({ key, rangeEnd, limit, revision, keysOnly }: KeyQue
   ]);
 }
 
-function decodeRange(message: Uint8Array): RangeResponse {
+function decodeRangeResponse(message: Uint8Array): RangeResponse {
   const response: RangeResponse = { header: emptyHeader(), keys: [], more: false };
   readFields(message, {
     varint(field, value) {

@@ -1,6 +1,6 @@
 import { EtcdError } from '../etcd-error.ts';
 import { type KeyPage, type KeyQuery } from '../keys.ts';
-import { encodeRange, MAX_RANGE_BYTES } from './key-messages.ts';
+import { encodeRangeRequest, MAX_RANGE_BYTES } from './key-messages.ts';
 import { type Method } from './messages.ts';
 
 /** Protobuf tags of RangeResponse and KeyValue. The field number is `tag >> 3`. */
@@ -14,7 +14,7 @@ const BYTES = 2;
 export const KEY_PAGE: Method<KeyQuery, KeyPage> = {
   path: '/etcdserverpb.KV/Range',
   maxResponseBytes: MAX_RANGE_BYTES,
-  encode: (query) => encodeRange({ ...query, keysOnly: true }),
+  encode: (query) => encodeRangeRequest({ ...query, keysOnly: true }),
   decode: (message) => new PageReader(message).read(),
 };
 
@@ -33,24 +33,24 @@ class PageReader {
     let count = 0;
     let more = false;
     while (this.#at < message.length) {
-      const tag = this.#number();
-      if (tag === MORE) more = this.#number() !== 0;
-      else if (tag !== KEY_VALUE) this.#skip(tag);
+      const tag = this.#readVarint();
+      if (tag === MORE) more = this.#readVarint() !== 0;
+      else if (tag !== KEY_VALUE) this.#skipField(tag);
       else {
         if (count === revisions.length) {
           places = copyIntoLargerArray(places, new Uint32Array(places.length * 2));
           revisions = copyIntoLargerArray(revisions, new Float64Array(revisions.length * 2));
         }
-        const end = this.#end();
+        const end = this.#readFieldEnd();
         while (this.#at < end) {
-          const field = this.#number();
+          const field = this.#readVarint();
           if (field === KEY) {
-            const keyEnd = this.#end();
+            const keyEnd = this.#readFieldEnd();
             places[count * 2] = this.#at;
             places[count * 2 + 1] = keyEnd;
             this.#at = keyEnd;
-          } else if (field === MOD_REVISION) revisions[count] = this.#number();
-          else this.#skip(field);
+          } else if (field === MOD_REVISION) revisions[count] = this.#readVarint();
+          else this.#skipField(field);
         }
         count++;
       }
@@ -58,29 +58,29 @@ class PageReader {
     return { bytes: message, count, places, revisions, more };
   }
 
-  #skip(tag: number): void {
-    if (tag % 8 === BYTES) this.#at = this.#end();
-    else if (tag % 8 === 0) this.#number();
-    else throw malformed();
+  #skipField(tag: number): void {
+    if (tag % 8 === BYTES) this.#at = this.#readFieldEnd();
+    else if (tag % 8 === 0) this.#readVarint();
+    else throw malformedPageError();
   }
 
   /** Reads a length and returns the offset at which that field ends. */
-  #end(): number {
-    const length = this.#number();
+  #readFieldEnd(): number {
+    const length = this.#readVarint();
     const end = this.#at + length;
-    if (end > this.#message.length) throw malformed();
+    if (end > this.#message.length) throw malformedPageError();
     return end;
   }
 
   /** Reads a varint. Values above 2^53, such as lease ids, lose precision. */
-  #number(): number {
+  #readVarint(): number {
     let value = 0;
     for (let scale = 1; this.#at < this.#message.length; scale *= 128) {
       const byte = this.#message[this.#at++]!;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
-    throw malformed();
+    throw malformedPageError();
   }
 }
 
@@ -92,7 +92,7 @@ function copyIntoLargerArray<Numbers extends Uint32Array | Float64Array>(
   return larger;
 }
 
-function malformed(): EtcdError {
+function malformedPageError(): EtcdError {
   return new EtcdError('etcd.bad-response', 'A list of keys cannot be decoded.', {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });

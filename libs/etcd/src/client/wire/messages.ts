@@ -129,10 +129,10 @@ export const MEMBER_ADD_LEARNER: Method<{ peerUrls: readonly string[] }, WithHea
   decode: decodeWithHeader,
 };
 
-export const MEMBER_PROMOTE = changeMember('/etcdserverpb.Cluster/MemberPromote');
-export const MEMBER_REMOVE = changeMember('/etcdserverpb.Cluster/MemberRemove');
+export const MEMBER_PROMOTE = defineMemberChangeMethod('/etcdserverpb.Cluster/MemberPromote');
+export const MEMBER_REMOVE = defineMemberChangeMethod('/etcdserverpb.Cluster/MemberRemove');
 
-function changeMember(path: string): Method<{ id: bigint }, WithHeader> {
+function defineMemberChangeMethod(path: string): Method<{ id: bigint }, WithHeader> {
   return { path, encode: ({ id }) => encodeMessage([[1, id]]), decode: decodeWithHeader };
 }
 

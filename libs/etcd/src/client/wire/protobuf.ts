@@ -18,21 +18,21 @@ export function encodeMessage(fields: readonly (readonly [number, FieldValue])[]
   for (const [number, value] of fields) {
     if (typeof value === 'bigint' || typeof value === 'boolean') {
       const bits = BigInt.asUintN(64, BigInt(value));
-      if (bits !== 0n) parts.push(tag(number, VARINT), varint(bits));
+      if (bits !== 0n) parts.push(encodeTag(number, VARINT), encodeVarint(bits));
     } else {
       const bytes = Buffer.from(value);
       if (bytes.length === 0) continue;
-      parts.push(tag(number, BYTES), varint(BigInt(bytes.length)), bytes);
+      parts.push(encodeTag(number, BYTES), encodeVarint(BigInt(bytes.length)), bytes);
     }
   }
   return Buffer.concat(parts);
 }
 
-function tag(field: number, wireType: number): Buffer {
-  return varint(BigInt(field * 8 + wireType));
+function encodeTag(field: number, wireType: number): Buffer {
+  return encodeVarint(BigInt(field * 8 + wireType));
 }
 
-function varint(value: bigint): Buffer {
+function encodeVarint(value: bigint): Buffer {
   const bytes: number[] = [];
   let rest = value;
   while (rest > 0x7fn) {
@@ -73,7 +73,7 @@ export function readFields(message: Uint8Array, visitor: FieldVisitor): void {
         readBytes(cursor, 4);
         break;
       default:
-        throw malformed(`a field of wire type ${tag % 8}`);
+        throw malformedMessageError(`a field of wire type ${tag % 8}`);
     }
   }
 }
@@ -102,25 +102,25 @@ function readVarint(cursor: Cursor): bigint {
     value |= BigInt(byte & 0x7f) << shift;
     if (byte < 0x80) return BigInt.asUintN(64, value);
   }
-  throw malformed('a number of more than 64 bits');
+  throw malformedMessageError('a number of more than 64 bits');
 }
 
 function nextByte(cursor: Cursor): number {
   const byte = cursor.message[cursor.at];
-  if (byte === undefined) throw malformed('a truncated field');
+  if (byte === undefined) throw malformedMessageError('a truncated field');
   cursor.at += 1;
   return byte;
 }
 
 function readBytes(cursor: Cursor, length: number): Uint8Array {
   const end = cursor.at + length;
-  if (end > cursor.message.length) throw malformed('a truncated field');
+  if (end > cursor.message.length) throw malformedMessageError('a truncated field');
   const value = cursor.message.subarray(cursor.at, end);
   cursor.at = end;
   return value;
 }
 
-function malformed(what: string): EtcdError {
+function malformedMessageError(what: string): EtcdError {
   return new EtcdError('etcd.bad-response', `A message cannot be decoded: it has ${what}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',
   });

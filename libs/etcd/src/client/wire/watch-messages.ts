@@ -32,7 +32,7 @@ export interface WatchResponse extends WithHeader {
  * @param fragments whether etcd splits long responses. etcd measures the whole fragment again for each event that it adds, so
  *   a deletion of 60,000 keys costs it 30 s of CPU time with fragments and 0.4 s without.
  */
-export function encodeWatch(from: bigint, fragments: boolean): Buffer {
+export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
   const everyKey = Buffer.from([0]);
   const create = encodeMessage([
     [1, everyKey],
@@ -44,7 +44,7 @@ export function encodeWatch(from: bigint, fragments: boolean): Buffer {
   return encodeMessage([[1, create]]);
 }
 
-export function decodeWatch(message: Uint8Array): WatchResponse {
+export function decodeWatchResponse(message: Uint8Array): WatchResponse {
   const response: WatchResponse = {
     header: emptyHeader(),
     isCreated: false,

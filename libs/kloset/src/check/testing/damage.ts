@@ -2,7 +2,7 @@ import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 /** Changes or deletes an object's file directly, and returns a function that undoes the change. */
-export async function damage(
+export async function damageObject(
   folder: string,
   name: string,
   change: (bytes: Buffer) => Buffer | undefined,

@@ -36,12 +36,12 @@ export const mutation: fc.Arbitrary<Mutation> = fc
     (steps) => (bytes) =>
       steps.reduce<Buffer>(
         (changed, [each, early]) =>
-          apply(changed, { ...each, at: early ? (each.at * 24) / Math.max(24, changed.length) : each.at }),
+          applyMutation(changed, { ...each, at: early ? (each.at * 24) / Math.max(24, changed.length) : each.at }),
         Buffer.from(bytes),
       ),
   );
 
-function apply(bytes: Buffer, change: Step): Buffer {
+function applyMutation(bytes: Buffer, change: Step): Buffer {
   const place = Math.min(bytes.length, Math.floor(change.at * bytes.length));
   const before = bytes.subarray(0, place);
   switch (change.do) {

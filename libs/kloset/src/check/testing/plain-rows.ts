@@ -1,7 +1,7 @@
 import { crc32c, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
 import { newRowColumns, type RowColumns } from '../../format/table.ts';
 import { type RawRows } from '../../format/rows-payload.ts';
-import { rowHasher } from '../../crypto/digests.ts';
+import { createRowHasher } from '../../crypto/digests.ts';
 
 /** A row of the `key` bucket. */
 export interface PlainRow {
@@ -12,7 +12,7 @@ export interface PlainRow {
 }
 
 /** Returns one row for each revision from `first` on, spread over five keys. Every seventh is a tombstone. */
-export function someRows(first: number, count: number): PlainRow[] {
+export function sampleRows(first: number, count: number): PlainRow[] {
   return Array.from({ length: count }, (_, i) => ({
     main: first + i,
     key: `/registry/pods/${(first + i) % 5}`,
@@ -21,7 +21,7 @@ export function someRows(first: number, count: number): PlainRow[] {
 }
 
 /** Encodes rows as they appear in a bbolt file. */
-export function rawRows(rows: readonly PlainRow[]): RawRows {
+export function encodeRawRows(rows: readonly PlainRow[]): RawRows {
   const encoded = rows.map(encodeRow);
   return {
     bytes: Buffer.concat(encoded),
@@ -31,8 +31,8 @@ export function rawRows(rows: readonly PlainRow[]): RawRows {
 }
 
 /** Builds the table columns for the rows. */
-export function columnsOf(rows: readonly PlainRow[], idKey: Uint8Array): RowColumns {
-  const hash = rowHasher(idKey);
+export function buildRowColumns(rows: readonly PlainRow[], idKey: Uint8Array): RowColumns {
+  const hash = createRowHasher(idKey);
   const columns = newRowColumns(rows.length);
   const hashes = Buffer.from(columns.hash.buffer);
   rows.forEach((row, i) => {

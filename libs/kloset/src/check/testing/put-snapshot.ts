@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { combineCrc32c, crc32c, StatusHash } from '@etcd-kloset/mvcc';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../../format/bucket-and-block-payloads.ts';
-import { chunkName, newId, snapshotName, tableName } from '../../format/names.ts';
+import { chunkName, newTimestampedId, snapshotName, tableName } from '../../format/names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../../format/rows-payload.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../../format/summary.ts';
@@ -10,7 +10,7 @@ import { type ChunkKind, encryptChunk } from '../../objects/chunk-object.ts';
 import { encryptRecord } from '../../objects/snapshot-record.ts';
 import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster.ts';
 import { ensureConfig } from '../../cluster/cluster-config.ts';
-import { columnsOf, encodeRow, type PlainRow, rawRows } from './plain-rows.ts';
+import { buildRowColumns, encodeRow, type PlainRow, encodeRawRows } from './plain-rows.ts';
 import { type TestStore } from './test-store.ts';
 
 export interface SnapshotParts {
@@ -53,7 +53,7 @@ export async function putSnapshot(test: TestStore, options: PutSnapshotOptions):
   const table = encryptTable(cluster, changed);
   await store.storage.put(tableName(cluster.id, table.digest), table.parts);
   const meta = await putChunk(cluster, 'buckets', encodeBucketsPayload([META]));
-  const attached = options.attachment === undefined ? [] : [await attach(cluster, options.attachment)];
+  const attached = options.attachment === undefined ? [] : [await putAttachment(cluster, options.attachment)];
 
   const rowChunks = [
     ...(options.kept?.map.rowChunks ?? []),
@@ -91,7 +91,7 @@ const rowsBySnapshot = new WeakMap<SnapshotParts, readonly PlainRow[]>();
 
 async function putRows(cluster: Cluster, rows: readonly PlainRow[]): Promise<TableSection> {
   const { ring, id } = cluster;
-  const { digest, size } = await putChunk(cluster, 'rows', encodeRowsPayload(rawRows(rows)));
+  const { digest, size } = await putChunk(cluster, 'rows', encodeRowsPayload(encodeRawRows(rows)));
   return {
     digest,
     objectSize: size,
@@ -99,7 +99,7 @@ async function putRows(cluster: Cluster, rows: readonly PlainRow[]): Promise<Tab
     plainBytes: rows.reduce((sum, row) => sum + encodeRow(row).length, 0),
     firstMain: rows[0]!.main,
     firstSub: 0,
-    columns: encodeColumns(columnsOf(rows, ring.idKey(id, ring.epoch)), 0, rows.length),
+    columns: encodeColumns(buildRowColumns(rows, ring.idKey(id, ring.epoch)), 0, rows.length),
   };
 }
 
@@ -114,7 +114,7 @@ export async function putChunk(
   return { digest: object.digest, size: object.size };
 }
 
-async function attach(cluster: Cluster, text: string) {
+async function putAttachment(cluster: Cluster, text: string) {
   const bytes = Buffer.from(text);
   const object = await putChunk(cluster, 'blocks', encodeBlocksPayload([{ number: 0, bytes }]));
   return { object, name: 'config.yaml', size: bytes.length, sha256: hash('sha256', bytes, 'hex') };
@@ -123,17 +123,17 @@ async function attach(cluster: Cluster, text: string) {
 function buildSummary(
   { cluster, time, chunks }: PutSnapshotOptions,
   rows: readonly PlainRow[],
-  attached: Awaited<ReturnType<typeof attach>>[],
+  attached: Awaited<ReturnType<typeof putAttachment>>[],
 ): SnapshotSummary {
   const encoded = rows.map(encodeRow);
   const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
-  const status = new StatusHash().bucket(Buffer.from('key'));
-  for (const row of encoded) status.crc(crc32c(row), row.length);
-  status.bucket(META.name);
-  for (const { key, value } of META.rows) status.row(key, value);
+  const status = new StatusHash().addBucket(Buffer.from('key'));
+  for (const row of encoded) status.addRowByCrc(crc32c(row), row.length);
+  status.addBucket(META.name);
+  for (const { key, value } of META.rows) status.addRow(key, value);
   return {
     format: 1,
-    id: newId(time),
+    id: newTimestampedId(time),
     cluster,
     time: time.toISOString(),
     source: 'file',
@@ -157,7 +157,7 @@ function buildSummary(
         memberId: '1',
         revision: rows.at(-1)?.main ?? 0,
         compactRevision: 0,
-        hash: hashOfAll(encoded),
+        hash: computeHashKv(encoded),
         equal: true,
         source: true,
       },
@@ -172,7 +172,7 @@ function buildSummary(
 }
 
 /** Computes HashKV without a compaction, so all rows count. */
-function hashOfAll(rows: readonly Buffer[]): number {
+function computeHashKv(rows: readonly Buffer[]): number {
   const seed = crc32c(Buffer.from('key'));
   return rows.reduce((crc, row) => combineCrc32c(crc, crc32c(row), row.length), seed);
 }

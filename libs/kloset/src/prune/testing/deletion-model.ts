@@ -121,17 +121,17 @@ export function searchForLoss(
   const known = new StateSet();
   const open: Reached[] = [];
   const add = (state: State, label: string, before: Reached | undefined): void => {
-    normalize(state);
+    sortSymmetricActors(state);
     if (known.add(state)) open.push({ state, label, before });
   };
   for (const [label, state] of initialStates(cast)) add(state, label, undefined);
   for (let at = open.pop(); at !== undefined; at = open.pop()) {
     const { state } = at;
     let loss: string | undefined;
-    steps(rule, state, (label, change) => {
+    visitNextStates(rule, state, (label, change) => {
       const next = Buffer.from(state);
       change(next);
-      if (isLost(next)) loss ??= label;
+      if (isDataLost(next)) loss ??= label;
       else add(next, label, at);
     });
     if (loss === undefined) continue;
@@ -186,7 +186,7 @@ class StateSet {
 }
 
 /** The two prunes are interchangeable, so sorting them merges symmetric states. */
-function normalize(state: State): void {
+function sortSymmetricActors(state: State): void {
   const [first, second] = PRUNES as [number, number];
   const size = second - first;
   if (state.compare(state, second, second + size, first, second) <= 0) return;
@@ -199,7 +199,7 @@ function normalize(state: State): void {
  * The safety property is violated: an acknowledged snapshot lacks the object, or a pinned or undone snapshot
  * is gone.
  */
-function isLost(state: State): boolean {
+function isDataLost(state: State): boolean {
   return (
     (state[OBJECT] === 0 && (state[RECORDS]! & state[ACKNOWLEDGED]!) !== 0) ||
     (state[STAYING]! & ~state[RECORDS]!) !== 0
@@ -230,7 +230,7 @@ function* initialStates(cast: Scenario): Generator<[string, State]> {
   }
 }
 
-function steps(rule: Safeguards, state: State, visit: Visit): void {
+function visitNextStates(rule: Safeguards, state: State, visit: Visit): void {
   timeStep(rule, state, visit);
   if (state[FORGET] === 0) {
     for (const each of SNAPSHOTS) {
@@ -251,30 +251,30 @@ function steps(rule: Safeguards, state: State, visit: Visit): void {
 }
 
 function timeStep(rule: Safeguards, state: State, visit: Visit): void {
-  const age = (next: State, place: number, most: number): void => {
+  const incrementAge = (next: State, place: number, most: number): void => {
     if (next[place]! < most) next[place]!++;
   };
   const isActive = (actor: number): boolean => state[actor] !== 0 && state[actor] !== DONE;
-  const pass = (next: State, sleeping: number): void => {
-    age(next, LIST, GRACE);
-    age(next, OLDEST, GRACE);
-    age(next, NEWS, SETTLED);
+  const advanceTime = (next: State, sleeping: number): void => {
+    incrementAge(next, LIST, GRACE);
+    incrementAge(next, OLDEST, GRACE);
+    incrementAge(next, NEWS, SETTLED);
     for (const actor of [...BACKUPS, COPY, UNDO, PIN]) {
-      if (isActive(actor)) age(next, actor + AGE, BACKUP + 1);
+      if (isActive(actor)) incrementAge(next, actor + AGE, BACKUP + 1);
     }
     for (const [at, prune] of PRUNES.entries()) {
       if (!isActive(prune)) continue;
-      age(next, prune + SEEN_LIST, GRACE);
-      if (next[prune + IDLE] !== 0) age(next, prune + IDLE, BACKUP + 2);
+      incrementAge(next, prune + SEEN_LIST, GRACE);
+      if (next[prune + IDLE] !== 0) incrementAge(next, prune + IDLE, BACKUP + 2);
       if (sleeping === at) continue;
-      age(next, prune + AGE, LOOK + 1);
-      age(next, prune + ANNOUNCED, AT_WORK + 1);
+      incrementAge(next, prune + AGE, LOOK + 1);
+      incrementAge(next, prune + ANNOUNCED, AT_WORK + 1);
     }
   };
-  visit('time passes', (next) => pass(next, -1));
+  visit('time passes', (next) => advanceTime(next, -1));
   if (rule.storeClock) return;
   for (const [at, prune] of PRUNES.entries()) {
-    if (isActive(prune)) visit(`prune ${at + 1} sleeps`, (next) => pass(next, at));
+    if (isActive(prune)) visit(`prune ${at + 1} sleeps`, (next) => advanceTime(next, at));
   }
 }
 
@@ -297,7 +297,7 @@ function backupStep(state: State, actor: number, snapshot: number, visit: Visit)
 
 function copyStep(state: State, visit: Visit): void {
   const age = state[COPY + AGE]!;
-  const carry = (): void =>
+  const copyMissingObject = (): void =>
     visit('copy carries what is not there', (next) => {
       if (next[OBJECT] === 0) next.set([1, NEVER], OBJECT);
       next[COPY] = 3;
@@ -310,8 +310,8 @@ function copyStep(state: State, visit: Visit): void {
         if (isOld) next[LIST] = next[NEWS] = 0;
         next.set([isOld && isAtWork ? 1 : 2, 0], COPY);
       }),
-    1: () => (age < SETTLED ? undefined : carry()),
-    2: carry,
+    1: () => (age < SETTLED ? undefined : copyMissingObject()),
+    2: copyMissingObject,
     3: () =>
       age > BACKUP
         ? visit('copy begins anew', (next) => next.set([0, 0], COPY))
@@ -333,7 +333,7 @@ function copyStep(state: State, visit: Visit): void {
  * afterwards.
  */
 function unsafeCopyStep(state: State, visit: Visit): void {
-  const end = (next: State): void => {
+  const finishStep = (next: State): void => {
     if (next[OBJECT] === 1) next[ACKNOWLEDGED]! |= COPIED & next[RECORDS]!;
     next.set([DONE, 0], COPY);
   };
@@ -362,7 +362,7 @@ function unsafeCopyStep(state: State, visit: Visit): void {
           next.set([DONE, 0], COPY);
         }
       }),
-    4: () => (state[COPY + AGE]! < SETTLED ? undefined : visit('copy looks again', end)),
+    4: () => (state[COPY + AGE]! < SETTLED ? undefined : visit('copy looks again', finishStep)),
   };
   if (state[COPY] !== 0 || (state[RECORDS]! & COPIED) === 0) steps[state[COPY]!]?.();
 }
@@ -405,25 +405,25 @@ function pruneStep(rule: Safeguards, state: State, at: number, visit: Visit): vo
       change?.(next);
       if (to === DONE) next.fill(0, at + 1, at + 7);
     });
-  const list = (next: State): void => {
+  const putOnDeletionList = (next: State): void => {
     if (rule.listsFirst || next[LIST] === NEVER) next[LIST] = 0;
     if (next[OLDEST] === NEVER) next[OLDEST] = 0;
     next[NEWS] = 0;
   };
   const announce = (): void =>
     step('announces the records that go', rule.marksAgain ? 3 : 4, (next) => {
-      list(next);
+      putOnDeletionList(next);
       next[at + ANNOUNCED] = 0;
       next[at + SEEN_LIST] = 0;
     });
-  const look = (): void =>
+  const readRecords = (): void =>
     step('looks at the records', 7, (next) => {
       next[at + SEEN] = next[RECORDS]!;
       next[at + AGE] = 0;
     });
-  const end = (): void =>
+  const finishStep = (): void =>
     step('lists what is not listed', DONE, (next) => {
-      if (next[OBJECT] === 1 && next[at + SEEN] === 0 && next[at + SEEN_LIST] === NEVER) list(next);
+      if (next[OBJECT] === 1 && next[at + SEEN] === 0 && next[at + SEEN_LIST] === NEVER) putOnDeletionList(next);
       // Remove obsolete lists, whose object is gone or needed again.
       const isRecent = next[at + IDLE]! > 0 && next[at + IDLE]! <= BACKUP + 1;
       if (isRecent && (next[OBJECT] === 0 || next[at + SEEN] !== 0)) {
@@ -432,26 +432,26 @@ function pruneStep(rule: Safeguards, state: State, at: number, visit: Visit): vo
       }
     });
   const isDue = seen === 0 && state[at + SEEN_LIST] !== NEVER && state[at + SEEN_LIST]! >= GRACE;
-  const deleteIt = (): void => {
-    if (!isDue) end();
-    else if (age! > LOOK) look();
-    else if (rule.looksAgain && announced! > AT_WORK) toDelete();
+  const deleteObject = (): void => {
+    if (!isDue) finishStep();
+    else if (age! > LOOK) readRecords();
+    else if (rule.looksAgain && announced! > AT_WORK) beginDeletion();
     else
       step('deletes the object', rule.listsStay ? DONE : 9, (next) => {
         next[OBJECT] = 0;
       });
   };
-  const toDelete = (): void => {
-    if (!isDue) end();
-    else if (!rule.looksAgain) deleteIt();
+  const beginDeletion = (): void => {
+    if (!isDue) finishStep();
+    else if (!rule.looksAgain) deleteObject();
     else
       step('announces that it deletes', 6, (next) => {
         next[NEWS] = next[at + ANNOUNCED] = 0;
       });
   };
-  const remove = (): void => {
+  const removeRecord = (): void => {
     const each = SNAPSHOTS.find((one) => (target! & one) !== 0);
-    if (each === undefined) toDelete();
+    if (each === undefined) beginDeletion();
     else
       step(`removes ${each}`, 4, (next) => {
         for (const place of [RECORDS, FORGOTTEN, ACKNOWLEDGED, at + SEEN, at + TARGET]) next[place]! &= ~each;
@@ -470,15 +470,15 @@ function pruneStep(rule: Safeguards, state: State, at: number, visit: Visit): vo
         next[at + TARGET] = next[RECORDS]! & next[FORGOTTEN]! & ~next[PINNED]!;
         next[at + AGE] = 0;
       }),
-    2: () => (target !== 0 && rule.listsFirst ? announce() : remove()),
+    2: () => (target !== 0 && rule.listsFirst ? announce() : removeRecord()),
     3: () =>
       step('reads the marks again', 4, (next) => {
         next[at + TARGET]! &= next[FORGOTTEN]! & ~next[PINNED]!;
       }),
-    4: () => (target !== 0 && rule.listsFirst && announced! > AT_WORK ? announce() : remove()),
-    6: look,
+    4: () => (target !== 0 && rule.listsFirst && announced! > AT_WORK ? announce() : removeRecord()),
+    6: readRecords,
     7: () => step('looks at the lists', 8, (next) => void (next[at + SEEN_LIST] = next[LIST]!)),
-    8: deleteIt,
+    8: deleteObject,
     9: () =>
       step('deletes the list', DONE, (next) => {
         if (next[OBJECT] === 0) next[LIST] = next[OLDEST] = NEVER;

@@ -63,7 +63,7 @@ interface Reached {
 }
 
 /** @returns the steps that lead to data loss, if there are any, and the number of states explored */
-export function searchJoining(rule: JoiningRule): {
+export function searchForSegmentLoss(rule: JoiningRule): {
   readonly loss?: readonly string[];
   readonly states: number;
 } {
@@ -72,7 +72,7 @@ export function searchJoining(rule: JoiningRule): {
   const open: Reached[] = [{ state, label: 'begin', before: undefined }];
   const known = new Set<string>();
   for (let at = open.pop(); at !== undefined; at = open.pop()) {
-    for (const [label, next] of steps(rule, at.state)) {
+    for (const [label, next] of listNextStates(rule, at.state)) {
       if (next === 'loss' || isLost(next)) {
         const path = [label];
         for (let each: Reached | undefined = at; each !== undefined; each = each.before)
@@ -97,33 +97,33 @@ function intactSegments(joined: readonly Joined[]): number {
   return joined.reduce((all, { has, isIntact }) => (isIntact ? all | has : all), 0);
 }
 
-function* steps(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
+function* listNextStates(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
   const { alone, joined } = state;
-  const older = <Of extends { readonly age: number }>(each: Of): Of => {
+  const ageByOneStep = <Of extends { readonly age: number }>(each: Of): Of => {
     return { ...each, age: Math.min(HOUR, each.age + 1) };
   };
-  const reader = state.reader && older(state.reader);
-  yield ['time passes', { ...state, joined: joined.map(older), reader }];
+  const reader = state.reader && ageByOneStep(state.reader);
+  yield ['time passes', { ...state, joined: joined.map(ageByOneStep), reader }];
   if (state.written === FIRST) yield ['a late one comes', { ...state, written: ALL, alone: alone | LATE }];
   for (const [at, plan] of state.prunes.entries()) {
-    const then = (next: Plan | undefined, change: Partial<State> = {}): State => {
+    const withPruneState = (next: Plan | undefined, change: Partial<State> = {}): State => {
       return { ...state, ...change, prunes: state.prunes.with(at, next) };
     };
-    if (plan === undefined) yield [`prune ${at} lists`, then(planPrune(rule, state))];
+    if (plan === undefined) yield [`prune ${at} lists`, withPruneState(planPrune(rule, state))];
     else if (plan.removes !== 0)
       yield [
         `prune ${at} removes ${plan.removes}`,
-        then({ ...plan, removes: 0 }, { alone: alone & ~plan.removes }),
+        withPruneState({ ...plan, removes: 0 }, { alone: alone & ~plan.removes }),
       ];
     // A joined object with the same segments has the same name, so it is not written again.
     else if (plan.joins === 0 || joined.some(({ has }) => has === plan.joins))
-      yield [`prune ${at} ends`, then(undefined)];
+      yield [`prune ${at} ends`, withPruneState(undefined)];
     else
       for (const isIntact of [true, false]) {
         const put = [...joined, { has: plan.joins, isIntact, age: 0 }].sort((a, b) => a.has - b.has);
         yield [
           `prune ${at} joins ${plan.joins}${isIntact ? '' : ', which goes wrong'}`,
-          then(undefined, { joined: put }),
+          withPruneState(undefined, { joined: put }),
         ];
       }
   }

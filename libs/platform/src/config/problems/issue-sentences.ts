@@ -1,4 +1,4 @@
-import { suggest } from '@etcd-kloset/errors';
+import { suggestClosestName } from '@etcd-kloset/errors';
 import { type z } from 'zod';
 import { type Path } from '../json-schema.ts';
 
@@ -23,12 +23,12 @@ export function toFindings(
     const path = issue.path.map((segment) => (typeof segment === 'number' ? segment : String(segment)));
     if (issue.code === 'unrecognized_keys') {
       return issue.keys.map((key) =>
-        isWord(key)
-          ? { path: [...path, key], message: unknownKey(key, keysAt(path)) }
+        isPrintableKey(key)
+          ? { path: [...path, key], message: describeUnknownKey(key, keysAt(path)) }
           : { path, message: INVALID_KEY },
       );
     }
-    if (issue.code === 'invalid_key' && !isWord(String(path.at(-1))))
+    if (issue.code === 'invalid_key' && !isPrintableKey(String(path.at(-1))))
       return [{ path: path.slice(0, -1), message: INVALID_KEY }];
     return [{ path, message: describeIssue(issue, getAtPath(input, path)) }];
   });
@@ -37,12 +37,12 @@ export function toFindings(
 /** With `url:redis://…` the value has become part of the key. */
 const INVALID_KEY = 'has an invalid key. Is there a space after every colon?';
 
-function isWord(key: string): boolean {
+function isPrintableKey(key: string): boolean {
   return /^[\w.-]{1,60}$/.test(key);
 }
 
-function unknownKey(key: string, known: readonly string[]): string {
-  const meant = suggest(key, known);
+function describeUnknownKey(key: string, known: readonly string[]): string {
+  const meant = suggestClosestName(key, known);
   if (meant !== undefined) return `is not a key here. Did you mean ${meant}?`;
   return known.length === 0 ? 'is not a key here.' : `is not a key here; there are ${known.join(', ')}.`;
 }
@@ -57,7 +57,7 @@ function explainIssue(issue: z.core.$ZodIssue, given: unknown): string {
     case 'custom':
       return issue.message;
     case 'invalid_type':
-      return given === undefined ? 'is missing' : `is not ${nameOfType(issue.expected, given)}`;
+      return given === undefined ? 'is missing' : `is not ${describeExpectedType(issue.expected, given)}`;
     case 'invalid_value':
       return given === undefined ? 'is missing' : `is not one of ${issue.values.map(String).join(', ')}`;
     case 'invalid_key': {
@@ -81,7 +81,7 @@ function explainIssue(issue: z.core.$ZodIssue, given: unknown): string {
   }
 }
 
-function nameOfType(expected: string, given: unknown): string {
+function describeExpectedType(expected: string, given: unknown): string {
   const isPlain = typeof given === 'number' || typeof given === 'boolean';
   switch (expected) {
     case 'string':

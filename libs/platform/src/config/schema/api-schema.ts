@@ -14,7 +14,7 @@ import {
 } from './scalars.ts';
 import { listenSchema } from './services-schema.ts';
 
-export const entryName = () =>
+export const entryNameSchema = () =>
   text({
     pattern: /^[A-Za-z0-9]([A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/,
     otherwise:
@@ -56,7 +56,7 @@ const { role, ...limits } = rights;
 const asOfKey = { description: 'The same as the setting of this name in `api.keys`.' };
 
 const apiKey = z.strictObject({
-  name: entryName().meta({ description: 'Identifies the caller in logs and events.' }),
+  name: entryNameSchema().meta({ description: 'Identifies the caller in logs and events.' }),
   role,
   hash: text({
     pattern: /^sha256:[0-9a-f]{64}$/,

@@ -6,10 +6,10 @@ import { choice, filePath, folderBelowSecrets, text, integer, boolean } from './
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
-const namespace = () =>
+const namespaceSchema = () =>
   text({ pattern: LABEL, otherwise: 'is not a namespace name: lower-case letters, digits and dashes' });
 
-const kubeconfigFile = (described: string) => filePath().optional().meta({ description: described });
+const kubeconfigFileSchema = (described: string) => filePath().optional().meta({ description: described });
 
 const SECRETS = Array.from({ length: 8 }, (_, index) => `etcd-kloset-declared-${index + 1}`);
 
@@ -111,10 +111,10 @@ export const controllerSchema = z
       .prefault('http://127.0.0.1:8080')
       .meta({ description: 'The URL of the API.' }),
     apiKeyFile: filePath().optional().meta({ description: 'The API key of the controller.' }),
-    kubeconfigFile: kubeconfigFile(
+    kubeconfigFile: kubeconfigFileSchema(
       'A kubeconfig for the cluster that the services run in. Default: the in-cluster configuration.',
     ),
-    namespace: namespace()
+    namespace: namespaceSchema()
       .optional()
       .meta({ description: 'The namespace of the services. Default: that of the pod.' }),
     clusterDomain: text({
@@ -141,7 +141,7 @@ export const controllerSchema = z
       .record(
         z.string().regex(LABEL, 'has an invalid name: use only lower-case letters, digits and dashes'),
         z.strictObject({
-          kubeconfigFile: kubeconfigFile('Its kubeconfig. Default: `controller.kubeconfigFile`.'),
+          kubeconfigFile: kubeconfigFileSchema('Its kubeconfig. Default: `controller.kubeconfigFile`.'),
         }),
       )
       .optional()

@@ -2,21 +2,21 @@ import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { duration, text, boolean, integer } from './scalars.ts';
 
-const count = (what: string) =>
+const keepCountSchema = (what: string) =>
   integer(-1, 1_000_000)
     .optional()
     .meta({ description: `${what}. -1 means no limit.` });
 
 /** The rules have the same names as in restic. */
 const rules = {
-  keepLast: count('Keeps this many of the newest snapshots'),
-  keepHourly: count('How many hourly snapshots to keep. Hours without a snapshot are not counted'),
-  keepDaily: count('How many daily snapshots to keep. Days without a snapshot are not counted'),
-  keepWeekly: count(
+  keepLast: keepCountSchema('Keeps this many of the newest snapshots'),
+  keepHourly: keepCountSchema('How many hourly snapshots to keep. Hours without a snapshot are not counted'),
+  keepDaily: keepCountSchema('How many daily snapshots to keep. Days without a snapshot are not counted'),
+  keepWeekly: keepCountSchema(
     'How many weekly snapshots to keep. Weeks begin on Monday, and weeks without a snapshot are not counted',
   ),
-  keepMonthly: count('How many monthly snapshots to keep. Months without a snapshot are not counted'),
-  keepYearly: count('How many yearly snapshots to keep. Years without a snapshot are not counted'),
+  keepMonthly: keepCountSchema('How many monthly snapshots to keep. Months without a snapshot are not counted'),
+  keepYearly: keepCountSchema('How many yearly snapshots to keep. Years without a snapshot are not counted'),
   keepWithin: text({
     pattern: /^(?=.)(?:\d{1,5}y)?(?:\d{1,5}m)?(?:\d{1,6}d)?(?:\d{1,7}h)?$/,
     otherwise: 'is not a time such as 2y5m7d3h: years, months, days and hours',

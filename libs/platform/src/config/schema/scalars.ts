@@ -1,6 +1,6 @@
 import { parseDuration } from '@etcd-kloset/timing';
 import * as z from 'zod';
-import { isPlainRelative } from '../file-paths.ts';
+import { isCanonicalRelativePath } from '../file-paths.ts';
 
 /** A value that is a single `${VARIABLE}`. Editors must accept it where they expect a number or a boolean. */
 const VARIABLE = { type: 'string', pattern: '^\\$\\{[A-Za-z_][A-Za-z0-9_]*\\}$' } as const;
@@ -27,7 +27,7 @@ function missingValueProblem(given: undefined | null): Invalid {
 }
 
 /** A scalar schema with our own error messages, which never echo the value. */
-function scalar<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodType<Value, Given> {
+function scalarSchema<Value, Given>({ read, json }: ScalarKind<Value>): z.ZodType<Value, Given> {
   const schema = z
     .unknown()
     .transform((given, context): Value => {
@@ -47,10 +47,10 @@ const LONGEST_DURATION = 64;
 
 /** A duration as on the command line, such as `90s`, `1h30m` or `7d`, in milliseconds. */
 export function duration(least: string, most: string): z.ZodType<number, string> {
-  const [lowest, highest] = [durationMs(least)!, durationMs(most)!];
-  return scalar({
+  const [lowest, highest] = [tryParseDuration(least)!, tryParseDuration(most)!];
+  return scalarSchema({
     read: (given) => {
-      const ms = typeof given === 'string' ? durationMs(given) : undefined;
+      const ms = typeof given === 'string' ? tryParseDuration(given) : undefined;
       if (ms === undefined) return new Invalid('is not a duration such as 90s, 5m, 2h or 7d');
       return ms < lowest || ms > highest ? new Invalid(`is not from ${least} to ${most}`) : ms;
     },
@@ -58,7 +58,7 @@ export function duration(least: string, most: string): z.ZodType<number, string>
   });
 }
 
-function durationMs(text: string): number | undefined {
+function tryParseDuration(text: string): number | undefined {
   try {
     return text.length > LONGEST_DURATION ? undefined : parseDuration(text);
   } catch {
@@ -71,10 +71,10 @@ const SIZE = /^(\d{1,12})(B|KiB|MiB|GiB|TiB)$/;
 
 /** `256MiB`, `2GiB`: bytes. */
 export function size(least: string, most: string): z.ZodType<number, string> {
-  const [lowest, highest] = [sizeBytes(least)!, sizeBytes(most)!];
-  return scalar({
+  const [lowest, highest] = [tryParseByteSize(least)!, tryParseByteSize(most)!];
+  return scalarSchema({
     read: (given) => {
-      const bytes = typeof given === 'string' ? sizeBytes(given) : undefined;
+      const bytes = typeof given === 'string' ? tryParseByteSize(given) : undefined;
       if (bytes === undefined) return new Invalid('is not a size such as 64KiB, 256MiB or 2GiB');
       return bytes < lowest || bytes > highest ? new Invalid(`is not from ${least} to ${most}`) : bytes;
     },
@@ -82,14 +82,14 @@ export function size(least: string, most: string): z.ZodType<number, string> {
   });
 }
 
-function sizeBytes(text: string): number | undefined {
+function tryParseByteSize(text: string): number | undefined {
   const [, digits, unit] = SIZE.exec(text) ?? [];
   return digits === undefined ? undefined : Number(digits) * SIZE_BYTES[unit as keyof typeof SIZE_BYTES];
 }
 
 /** An integer. A string of digits is accepted too, because variables are strings. */
 export function integer(least: number, most: number): z.ZodType<number, number | string> {
-  return scalar({
+  return scalarSchema({
     read: (given) => {
       const number = typeof given === 'string' && /^-?\d{1,15}$/.test(given) ? Number(given) : given;
       if (typeof number !== 'number' || !Number.isSafeInteger(number))
@@ -101,7 +101,7 @@ export function integer(least: number, most: number): z.ZodType<number, number |
 }
 
 export function boolean(): z.ZodType<boolean, boolean | string> {
-  return scalar({
+  return scalarSchema({
     read: (given) => {
       if (given === true || given === 'true') return true;
       if (given === false || given === 'false') return false;
@@ -112,7 +112,7 @@ export function boolean(): z.ZodType<boolean, boolean | string> {
 }
 
 export function choice<const Choice extends string>(choices: readonly Choice[]): z.ZodType<Choice, Choice> {
-  return scalar({
+  return scalarSchema({
     read: (given) =>
       choices.find((each) => each === given) ?? new Invalid(`is not one of ${choices.join(', ')}`),
     json: { anyOf: [{ enum: [...choices] }, VARIABLE] },
@@ -134,7 +134,7 @@ export function text({ longest = 4096, pattern, otherwise, problemOf }: TextRule
   string,
   string
 > {
-  return scalar({
+  return scalarSchema({
     read: (given) => {
       if (typeof given !== 'string') return new Invalid(describeNonStringValue(given));
       if (given === '') return new Invalid('is empty');
@@ -162,7 +162,7 @@ export function filePath(): z.ZodType<string, string> {
 export function folderBelowSecrets(): z.ZodType<string, string> {
   return text({
     problemOf: (folder) =>
-      isPlainRelative(folder)
+      isCanonicalRelativePath(folder)
         ? undefined
         : 'is not a folder below secrets.folder, relative to it and without ".."',
   });
@@ -176,7 +176,7 @@ function describeNonStringValue(given: unknown): string {
 export function choiceOrList<const Choice extends string>(
   choices: readonly Choice[],
 ): z.ZodType<Choice | Choice[], Choice | readonly Choice[]> {
-  return scalar({
+  return scalarSchema({
     read: (given) => {
       const items = [given].flat();
       const isValid = items.length > 0 && items.every((item) => choices.some((each) => each === item));

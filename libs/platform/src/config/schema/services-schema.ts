@@ -7,7 +7,7 @@ const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-const host = (fallback: string) =>
+const listenHostSchema = (fallback: string) =>
   text({
     longest: 253,
     pattern: /^[A-Za-z0-9.:_%-]+$/,
@@ -16,7 +16,7 @@ const host = (fallback: string) =>
     .prefault(fallback)
     .meta({ description: 'The address to listen on. 0.0.0.0 means all interfaces.' });
 
-const port = (fallback: number) =>
+const portSchema = (fallback: number) =>
   integer(0, 65_535).prefault(fallback).meta({ description: 'The port. 0 picks a free one.' });
 
 const redisTls = z
@@ -218,8 +218,8 @@ export const eventsSchema = z
 
 export const opsSchema = z
   .strictObject({
-    host: host('127.0.0.1'),
-    port: port(9464),
+    host: listenHostSchema('127.0.0.1'),
+    port: portSchema(9464),
     requiredStores: z
       .array(text({ longest: 40 }))
       .prefault([])
@@ -239,7 +239,7 @@ export const logSchema = z
   .meta({ description: 'The log: JSON on standard output.' });
 
 export const listenSchema = z
-  .strictObject({ host: host('127.0.0.1'), port: port(8080) })
+  .strictObject({ host: listenHostSchema('127.0.0.1'), port: portSchema(8080) })
   .prefault({})
   .meta({ description: 'Where the API listens.' });
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type DestinationKind, storeName } from '@etcd-kloset/jobs/internal';
-import { recogniseForeignAddress } from '@etcd-kloset/storage';
+import { recogniseOtherToolAddress } from '@etcd-kloset/storage';
 import {
   maintenanceSchema,
   retentionForSchema,
@@ -16,7 +16,7 @@ const storeKey = z
     'is not a valid store name: up to 40 lower-case letters, digits and hyphens, with no hyphen at its ends',
   );
 
-const variable = () =>
+const variableNameSchema = () =>
   text({ pattern: /^[A-Za-z_][A-Za-z0-9_]*$/, otherwise: 'is not the name of a variable' }).optional();
 
 const s3Schema = z
@@ -26,11 +26,11 @@ const s3Schema = z
     sessionTokenFile: filePath()
       .optional()
       .meta({ description: 'A file with the session token. The files are reread every minute.' }),
-    accessKeyIdEnv: variable().meta({ description: 'An environment variable with the access key id.' }),
-    secretAccessKeyEnv: variable().meta({
+    accessKeyIdEnv: variableNameSchema().meta({ description: 'An environment variable with the access key id.' }),
+    secretAccessKeyEnv: variableNameSchema().meta({
       description: 'An environment variable with the secret access key.',
     }),
-    sessionTokenEnv: variable().meta({ description: 'An environment variable with the session token.' }),
+    sessionTokenEnv: variableNameSchema().meta({ description: 'An environment variable with the session token.' }),
   })
   .meta({
     description:
@@ -124,7 +124,7 @@ const KINDS: ReadonlyMap<string, DestinationKind> = new Map([
 ]);
 
 function findAddressProblem(url: string): string | undefined {
-  const foreign = recogniseForeignAddress(url);
+  const foreign = recogniseOtherToolAddress(url);
   if (foreign !== undefined)
     return `${foreign.problem}${foreign.equivalent === undefined ? '' : `: use ${foreign.equivalent} instead`}`;
   return detectStoreKind(url) === undefined

@@ -1,7 +1,7 @@
 import { eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
 import { labelsSchema } from '../definition-schema.ts';
-import { entryName, urlProblem } from './api-schema.ts';
+import { entryNameSchema, urlProblem } from './api-schema.ts';
 import { choice, duration, filePath, text, boolean } from './scalars.ts';
 
 export const WEBHOOK_FORMATS = ['cloudevents', 'slack', 'teams', 'pagerduty', 'email', 'heartbeat'] as const;
@@ -9,15 +9,15 @@ type Format = (typeof WEBHOOK_FORMATS)[number];
 
 const EVENT_TYPES = Object.keys(eventSchemas) as EventType[];
 
-const address = () =>
+const emailAddressSchema = () =>
   text({
     pattern: /^([^<>@,;]*<[^\s<>@,;]+@[^\s<>@,;]+>|[^\s<>@,;]+@[^\s<>@,;]+)$/,
     otherwise: 'is not one e-mail address',
   });
 
 const email = z.strictObject({
-  from: address().meta({ description: 'The sender.', examples: ['etcd-kloset@example.net'] }),
-  to: z.array(address()).min(1).max(50).meta({ description: 'The recipients.' }),
+  from: emailAddressSchema().meta({ description: 'The sender.', examples: ['etcd-kloset@example.net'] }),
+  to: z.array(emailAddressSchema()).min(1).max(50).meta({ description: 'The recipients.' }),
   user: text()
     .optional()
     .meta({ description: 'The user for SMTP authentication. Default: no authentication.' }),
@@ -28,7 +28,7 @@ const email = z.strictObject({
 });
 
 const webhook = z.strictObject({
-  name: entryName().meta({ description: 'Names the webhook in logs, metrics and the API.' }),
+  name: entryNameSchema().meta({ description: 'Names the webhook in logs, metrics and the API.' }),
   format: choice(WEBHOOK_FORMATS).prefault('cloudevents').meta({ description: 'What the receiver expects.' }),
   url: text().optional().meta({
     description:

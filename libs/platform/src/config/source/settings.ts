@@ -11,10 +11,10 @@ interface Setting {
 }
 
 /** All keys that a variable of the environment can set: `limits.storeOutage` is ETCD_KLOSET_LIMITS_STORE_OUTAGE. */
-export function listSettings(schema: JsonSchema, path: readonly string[] = []): Setting[] {
+export function listEnvironmentSettings(schema: JsonSchema, path: readonly string[] = []): Setting[] {
   return Object.entries(schema.properties ?? {}).flatMap(([key, property]) => {
     const here = [...path, key];
-    if (property.properties !== undefined) return listSettings(property, here);
+    if (property.properties !== undefined) return listEnvironmentSettings(property, here);
     const isList = property.items !== undefined;
     // Stores, clusters, keys and webhooks are too structured for a variable.
     if (property.additionalProperties !== undefined || property.items?.properties !== undefined) return [];
@@ -37,7 +37,7 @@ export const VARIABLE_ALIASES: Readonly<Record<string, string>> = {
  * Variables that start like a section's but match no setting, which is probably a typo. Other variables with
  * our prefix belong to the CLI.
  */
-export function unknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
+export function findUnknownVariables(settings: readonly Setting[], names: readonly string[]): string[] {
   const known = new Set(settings.map(({ variable }) => variable));
   const sections = new Set(settings.map(({ path: [section] }) => `${toVariableName([section!])}_`));
   return names.filter(
@@ -58,7 +58,7 @@ type Section = Record<string, unknown>;
  *
  * @returns the merged value, and the variable that set each path
  */
-export function withOverrides(
+export function withEnvironmentOverrides(
   value: Section,
   settings: readonly Setting[],
   environment: Environment,
@@ -71,7 +71,7 @@ export function withOverrides(
     );
     if (name === undefined) continue;
     const given = withoutLineEnding(environment[name]!);
-    setAt(merged, path, isList ? given.split(',').map((each) => each.trim()) : given);
+    setAtPath(merged, path, isList ? given.split(',').map((each) => each.trim()) : given);
     setBy.set(path.join('.'), name);
   }
   // A Redis URL from the environment replaces both forms in the file.
@@ -84,12 +84,12 @@ export function withOverrides(
 }
 
 /** Sets a nested value. If a parent is not a section, it is left alone for validation to report. */
-function setAt(section: Section, [key, ...rest]: readonly string[], value: unknown): void {
+function setAtPath(section: Section, [key, ...rest]: readonly string[], value: unknown): void {
   if (rest.length === 0) {
     section[key!] = value;
     return;
   }
   section[key!] ??= {};
   const next = section[key!];
-  if (typeof next === 'object' && !Array.isArray(next)) setAt(next as Section, rest, value);
+  if (typeof next === 'object' && !Array.isArray(next)) setAtPath(next as Section, rest, value);
 }

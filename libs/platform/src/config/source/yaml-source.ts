@@ -29,26 +29,26 @@ export interface Source {
 }
 
 /** Parses YAML 1.2 with merge keys (`<<`), and puts variables of the environment into its texts. */
-export function yamlSource(text: string, variables: Variables): Source {
+export function parseYamlSource(text: string, variables: Variables): Source {
   const lines = new LineCounter();
   const document = parseDocument(normalizePastedText(text), {
     lineCounter: lines,
     prettyErrors: false,
     merge: true,
   });
-  const at = (offset: number): { line: number; column: number } => {
+  const toLineAndColumn = (offset: number): { line: number; column: number } => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
   const unreadable: Problem[] = [
     ...document.errors.map((error) => ({
       path: '',
-      ...at(error.pos[0]),
+      ...toLineAndColumn(error.pos[0]),
       message: syntaxMessage(error.code),
     })),
     ...document.warnings.map(({ pos }) => ({
       path: '',
-      ...at(pos[0]),
+      ...toLineAndColumn(pos[0]),
       message: 'A tag (!…) is not understood here: write the value by itself.',
     })),
   ];
@@ -62,7 +62,7 @@ export function yamlSource(text: string, variables: Variables): Source {
         if (node.value === '__proto__')
           unreadable.push({
             path: '',
-            ...at(startOffset(node)),
+            ...toLineAndColumn(startOffset(node)),
             message: 'This name cannot be used as a key.',
           });
         return;
@@ -71,14 +71,14 @@ export function yamlSource(text: string, variables: Variables): Source {
       const { text: replaced, mistakes } = interpolate(node.value, variables);
       node.value = replaced;
       const path = toKeyPath([...ancestors, node]);
-      const place = at(findOffset(document, path) ?? startOffset(node));
+      const place = toLineAndColumn(findOffset(document, path) ?? startOffset(node));
       missing.push(...mistakes.map((message) => ({ path: formatPath(path), ...place, message })));
     },
     Alias(_key, node) {
-      if (resolve(node, document) === undefined) {
+      if (resolveAlias(node, document) === undefined) {
         unreadable.push({
           path: '',
-          ...at(startOffset(node)),
+          ...toLineAndColumn(startOffset(node)),
           message: 'An alias (*name) has no anchor (&name) before it.',
         });
       }
@@ -90,7 +90,7 @@ export function yamlSource(text: string, variables: Variables): Source {
     variables: missing,
     positionOf: (path) => {
       const offset = findOffset(document, path);
-      return offset === undefined ? undefined : at(offset);
+      return offset === undefined ? undefined : toLineAndColumn(offset);
     },
   };
 }
@@ -107,16 +107,16 @@ const LINE_BEGINNING = /^([^\S\n]*(?:-[^\S\n]+)*)(?:([^\s"'#:][^"'#:\n]*|"[^"\n]
  * Markdown code fences. Line and column numbers do not change.
  */
 function normalizePastedText(text: string): string {
-  const plain = (spaces: string): string => spaces.replace(ODD_SPACE, ' ');
+  const toPlainSpaces = (spaces: string): string => spaces.replace(ODD_SPACE, ' ');
   return text
     .replace(/^[^\S\n]*```.*$/gm, '')
     .replace(
       LINE_BEGINNING,
-      (_, indent: string, key = '', colon = '') => `${plain(indent)}${String(key)}${plain(String(colon))}`,
+      (_, indent: string, key = '', colon = '') => `${toPlainSpaces(indent)}${String(key)}${toPlainSpaces(String(colon))}`,
     );
 }
 
-function resolve(node: Alias, document: Document): Node | undefined {
+function resolveAlias(node: Alias, document: Document): Node | undefined {
   return node.resolve(document);
 }
 
@@ -139,7 +139,7 @@ function findOffset(document: Document, path: Path): number | undefined {
   let node: unknown = document.contents;
   let found: number | undefined;
   for (const segment of path) {
-    if (isAlias(node)) node = resolve(node, document);
+    if (isAlias(node)) node = resolveAlias(node, document);
     if (isMap(node)) {
       const pair = node.items.find(({ key }) => isScalar(key) && String(key.value) === String(segment));
       if (pair === undefined) break;

@@ -8,7 +8,7 @@ import { resolveCredentials } from '../credentials.ts';
 const ANYBODY = { AZURE_STORAGE_KEY: Buffer.from('any key').toString('base64') };
 
 /** Opens a storage with the given environment variables and limits. */
-export async function openAs(
+export async function openWithEnvironment(
   url: string,
   environment: Readonly<Record<string, string | undefined>> = ANYBODY,
   limits: Partial<HttpLimits> = {},

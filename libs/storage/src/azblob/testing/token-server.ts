@@ -29,7 +29,7 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
   };
 
-  async function exchange(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleTokenRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const parts: Buffer[] = [];
     for await (const part of request as AsyncIterable<Buffer>) parts.push(part);
     if (request.url!.includes('/.well-known/openid-configuration')) {
@@ -45,7 +45,7 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
     const form = new URLSearchParams(Buffer.concat(parts).toString());
     asked.push(form);
     if (form.get('client_assertion') === trusted) {
-      send(response, 200, { token_type: 'Bearer', expires_in: 3600, access_token: tokenFor(3600) });
+      send(response, 200, { token_type: 'Bearer', expires_in: 3600, access_token: createUnsignedToken(3600) });
       return;
     }
     const error_description = 'AADSTS700213: No matching federated identity record found.';
@@ -54,12 +54,12 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
 
   const entra = createServer(
     { key: await readFile(tls.key), cert: await readFile(tls.cert) },
-    (request, response) => void exchange(request, response),
+    (request, response) => void handleTokenRequest(request, response),
   );
   const machine = createPlainServer((request, response) => {
     const isOurs = request.headers['x-identity-header'] === IDENTITY_HEADER;
     const expires_on = String(Math.floor(Date.now() / 1000) + 3600);
-    if (isOurs) send(response, 200, { token_type: 'Bearer', expires_on, access_token: tokenFor(3600) });
+    if (isOurs) send(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
     else send(response, 401, {});
   });
   const ports: number[] = [];
@@ -84,9 +84,9 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
 }
 
 /** Azurite checks the claims of a token but not its signature. */
-function tokenFor(seconds: number): string {
+function createUnsignedToken(seconds: number): string {
   const now = Math.floor(Date.now() / 1000);
-  const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const encodeJwtPart = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const claims = {
     aud: 'https://storage.azure.com',
     iss: `https://sts.windows.net/${TENANT}/`,
@@ -94,5 +94,5 @@ function tokenFor(seconds: number): string {
     nbf: now - 60,
     exp: now + seconds,
   };
-  return `${part({ alg: 'RS256', typ: 'JWT' })}.${part(claims)}.${part({})}`;
+  return `${encodeJwtPart({ alg: 'RS256', typ: 'JWT' })}.${encodeJwtPart(claims)}.${encodeJwtPart({})}`;
 }

@@ -61,10 +61,10 @@ export async function startVersionedServer(): Promise<VersionedServer> {
   };
 
   const server = createServer((request, response) => {
-    void answer(request, response);
+    void handleRequest(request, response);
   });
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const parts: Buffer[] = [];
     for await (const part of request as AsyncIterable<Buffer>) parts.push(part);
     const body = Buffer.concat(parts);
@@ -72,7 +72,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     self.requests.push(`${request.method} ${[...query.keys()].join('&')}`);
     const name = decodeURIComponent(pathname).replace(/^\/account\/container\/?/, '');
     const header = (key: string): string | undefined => request.headers[`x-ms-${key}`] as string | undefined;
-    const refuse = (status: number, code: string): void => {
+    const sendError = (status: number, code: string): void => {
       response.writeHead(status, { 'x-ms-error-code': code, 'content-type': 'application/xml' });
       response.end(
         request.method === 'HEAD' ? undefined : `<Error><Code>${code}</Code><Message>No.</Message></Error>`,
@@ -80,11 +80,11 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     };
 
     if (query.get('comp') === 'list') {
-      response.writeHead(200, { 'content-type': 'application/xml' }).end(listing(query));
+      response.writeHead(200, { 'content-type': 'application/xml' }).end(formatVersionListing(query));
       return;
     }
     if (name === '' && !self.isOpen) {
-      refuse(403, 'AuthorizationFailure');
+      sendError(403, 'AuthorizationFailure');
       return;
     }
     if (name === '') {
@@ -103,11 +103,11 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     const mode = header('immutability-policy-mode');
     if (request.method === 'PUT' && !query.has('comp')) {
       if (request.headers['if-none-match'] === '*' && version !== undefined) {
-        refuse(409, 'BlobAlreadyExists');
+        sendError(409, 'BlobAlreadyExists');
         return;
       }
       if (until !== undefined && self.immutability !== 'version-level') {
-        refuse(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
+        sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
         return;
       }
       const { id } = add(name, body, {
@@ -119,14 +119,14 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       return;
     }
     if (version === undefined) {
-      refuse(404, 'BlobNotFound');
+      sendError(404, 'BlobNotFound');
       return;
     }
     const isKept = version.isHeld || (version.until?.getTime() ?? 0) > Date.now();
     switch (`${request.method} ${query.get('comp') ?? ''}`) {
       case 'PUT tier':
-        if (wanted !== null) refuse(409, 'InvalidOperation');
-        else if (version.isThawing) refuse(409, 'BlobBeingRehydrated');
+        if (wanted !== null) sendError(409, 'InvalidOperation');
+        else if (version.isThawing) sendError(409, 'BlobBeingRehydrated');
         else {
           const isArchived = version.tier === 'Archive';
           version.isThawing = isArchived;
@@ -135,11 +135,11 @@ export async function startVersionedServer(): Promise<VersionedServer> {
         }
         return;
       case 'PUT immutabilityPolicies':
-        if (self.refusal !== undefined) refuse(self.refusal.status, self.refusal.code);
+        if (self.refusal !== undefined) sendError(self.refusal.status, self.refusal.code);
         else if (self.immutability !== 'version-level') {
-          refuse(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
+          sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
         } else if (version.mode === 'Locked' && (mode !== 'Locked' || new Date(until!) < version.until!)) {
-          refuse(409, 'BlobImmutableDueToPolicy');
+          sendError(409, 'BlobImmutableDueToPolicy');
         } else {
           version.until = new Date(until!);
           version.mode = mode;
@@ -150,7 +150,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
         // Deleting by name only hides the blob and keeps its version.
         if (wanted === null) version.isCurrent = false;
         else if (isKept && self.enforces) {
-          refuse(409, version.isHeld ? 'BlobImmutableDueToLegalHold' : 'BlobImmutableDueToPolicy');
+          sendError(409, version.isHeld ? 'BlobImmutableDueToLegalHold' : 'BlobImmutableDueToPolicy');
           return;
         } else {
           blobs.set(
@@ -162,7 +162,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
         return;
       default:
         if (request.method === 'GET' && version.tier === 'Archive') {
-          refuse(409, 'BlobArchived');
+          sendError(409, 'BlobArchived');
           return;
         }
         response.writeHead(200, {
@@ -183,7 +183,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
   }
 
   /** Returns two versions per page, so that tests cover paging. */
-  function listing(query: URLSearchParams): string {
+  function formatVersionListing(query: URLSearchParams): string {
     const isWithVersions = (query.get('include') ?? '').includes('versions');
     const found = [...blobs]
       .sort(([a], [b]) => (a < b ? -1 : 1))

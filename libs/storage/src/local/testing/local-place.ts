@@ -9,7 +9,7 @@ export interface LocalPlace extends StoragePlace {
 }
 
 /** Creates a new folder for one test. */
-export async function localPlace(below = tmpdir()): Promise<LocalPlace> {
+export async function createLocalTestFolder(below = tmpdir()): Promise<LocalPlace> {
   const root = await mkdtemp(path.join(below, 'kloset-storage-'));
   return {
     root,

@@ -15,7 +15,7 @@ import { type Storage } from '../../storage.ts';
 const [root = '', ...args] = process.argv.slice(2);
 let storage: Storage | undefined;
 
-async function perform(operation: string): Promise<unknown> {
+async function performOperation(operation: string): Promise<unknown> {
   const [kind, name = '', count = ''] = operation.split(':');
   storage ??= await openStorage(root);
   switch (kind) {
@@ -34,9 +34,9 @@ async function perform(operation: string): Promise<unknown> {
     case 'now':
       return storage.now().then(() => 'told');
     case 'crowd':
-      return crowd(storage, Number(name));
+      return putManyConcurrently(storage, Number(name));
     case 'mark':
-      return mark(name);
+      return emitTraceMarker(name);
     default:
       throw new Error(`unknown operation ${operation}`);
   }
@@ -54,14 +54,14 @@ async function listAll(from: Storage): Promise<string[]> {
   return names;
 }
 
-async function crowd(into: Storage, count: number): Promise<number> {
+async function putManyConcurrently(into: Storage, count: number): Promise<number> {
   const names = Array.from({ length: count }, (_, at) => `crowd/${at}`);
   await Promise.all(names.map((name) => into.put(name, Buffer.from(name))));
   const all = await Promise.all(names.map((name) => into.get(name)));
   return all.filter((bytes, at) => bytes.toString() === names[at]).length;
 }
 
-function mark(text: string): string {
+function emitTraceMarker(text: string): string {
   try {
     accessSync(`/mark/${text}`);
     return 'there is such a file';
@@ -79,7 +79,7 @@ for (const arg of args) {
     process.setuid?.(Number(user));
     continue;
   }
-  const answer = await perform(arg).then(
+  const answer = await performOperation(arg).then(
     (result) => ({ result }),
     (error: unknown) =>
       isStorageError(error)

@@ -27,7 +27,7 @@ export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDis
   const afterCut = new Map<string, Entry>();
   const torn: string[] = [];
 
-  function watch(handle: DiskFile, file: File): DiskFile {
+  function trackFlushes(handle: DiskFile, file: File): DiskFile {
     const watched = {
       async writev(parts: Uint8Array[]) {
         file.flushed = false;
@@ -49,7 +49,7 @@ export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDis
   }
 
   /** Files that were not created through this disk count as unflushed. */
-  function fileAt(filePath: string): File {
+  function getTrackedFile(filePath: string): File {
     const known = now.get(filePath);
     if (known !== undefined && known !== 'folder') return known;
     const file = { flushed: false };
@@ -64,14 +64,14 @@ export function powerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDis
       const handle = await disk.create(filePath);
       const file = { flushed: false };
       now.set(filePath, file);
-      return watch(handle, file);
+      return trackFlushes(handle, file);
     },
     async open(filePath) {
-      return watch(await disk.open(filePath), fileAt(filePath));
+      return trackFlushes(await disk.open(filePath), getTrackedFile(filePath));
     },
     async link(existing, filePath) {
       await disk.link(existing, filePath);
-      const file = fileAt(existing);
+      const file = getTrackedFile(existing);
       if (!file.flushed) torn.push(filePath);
       now.set(filePath, file);
     },

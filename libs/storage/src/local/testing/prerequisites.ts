@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 
 /** Like `describe`, but skips the suite and shows the reason if a prerequisite is missing. */
-export function describeIf(missing: string | undefined, title: string, body: () => void): void {
+export function describeUnlessMissing(missing: string | undefined, title: string, body: () => void): void {
   if (missing === undefined) describe(title, body);
   else describe.skip(`${title} [skipped: ${missing}]`, body);
 }
 
-function succeeds(command: string, ...args: readonly string[]): boolean {
+function commandSucceeds(command: string, ...args: readonly string[]): boolean {
   return spawnSync(command, args, { stdio: 'ignore' }).status === 0;
 }
 
@@ -21,7 +21,7 @@ export const STRACE = ['strace', '-f', '--seccomp-bpf'] as const;
 
 /** Returns why strace cannot be used, or undefined if it can. */
 export function missingStrace(): string | undefined {
-  return succeeds(...STRACE, '-e', 'trace=fsync', '-o', '/dev/null', 'true')
+  return commandSucceeds(...STRACE, '-e', 'trace=fsync', '-o', '/dev/null', 'true')
     ? undefined
     : 'strace is not installed or not permitted';
 }
@@ -30,8 +30,8 @@ export function missingStrace(): string | undefined {
 export function missingMount(): string | undefined {
   const folder = mkdtempSync(path.join(tmpdir(), 'kloset-mount-'));
   try {
-    if (!succeeds('mount', '-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder)) return 'mounting needs root';
-    succeeds('umount', folder);
+    if (!commandSucceeds('mount', '-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder)) return 'mounting needs root';
+    commandSucceeds('umount', folder);
     return undefined;
   } finally {
     rmdirSync(folder);
@@ -39,5 +39,5 @@ export function missingMount(): string | undefined {
 }
 
 export function missingCommand(command: string, ...args: readonly string[]): string | undefined {
-  return succeeds(command, ...args) ? undefined : `${command} is not installed`;
+  return commandSucceeds(command, ...args) ? undefined : `${command} is not installed`;
 }

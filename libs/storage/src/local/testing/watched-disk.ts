@@ -6,15 +6,15 @@ export type DiskCall = keyof Disk | 'write' | 'chmod' | 'sync' | 'fileStat' | 'r
 type BeforeCall = (call: DiskCall, path: string) => void | Promise<void>;
 
 /** Wraps a disk with a hook that can observe, delay or fail each call. */
-export function watchedDisk(before: BeforeCall, disk: Disk = systemDisk): Disk {
+export function withDiskHook(before: BeforeCall, disk: Disk = systemDisk): Disk {
   return {
     async create(path) {
       await before('create', path);
-      return watchedFile(before, path, await disk.create(path));
+      return withFileHook(before, path, await disk.create(path));
     },
     async open(path) {
       await before('open', path);
-      return watchedFile(before, path, await disk.open(path));
+      return withFileHook(before, path, await disk.open(path));
     },
     async link(existing, path) {
       await before('link', path);
@@ -51,7 +51,7 @@ export function watchedDisk(before: BeforeCall, disk: Disk = systemDisk): Disk {
   };
 }
 
-function watchedFile(before: BeforeCall, path: string, file: DiskFile): DiskFile {
+function withFileHook(before: BeforeCall, path: string, file: DiskFile): DiskFile {
   const watched = {
     async writev(parts: Uint8Array[]) {
       await before('write', path);

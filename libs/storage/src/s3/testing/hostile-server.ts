@@ -39,7 +39,7 @@ export async function startHostileServer(): Promise<HostileServer> {
 }
 
 /** Sends an error in the format of S3's API reference ("Error responses"). */
-export function refuse(
+export function sendS3Error(
   response: ServerResponse,
   status: number,
   code: string,

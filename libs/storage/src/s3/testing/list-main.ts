@@ -5,10 +5,10 @@
  * Usage: node list-main.ts ADDRESS TIMES
  */
 import { isStorageError } from '../../storage-error.ts';
-import { openAs } from './open-as.ts';
+import { openWithCredentials } from './open-as.ts';
 
 const [address = '', times = ''] = process.argv.slice(2);
-const storage = openAs(address);
+const storage = openWithCredentials(address);
 
 async function list(): Promise<string> {
   try {

@@ -13,12 +13,12 @@ export interface KeyPair {
 const ANYBODY: KeyPair = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test-secret' };
 
 /** Opens a storage with the given credentials and limits. */
-export function openAs(url: string, keys: KeyPair = ANYBODY, limits: Partial<HttpLimits> = {}): Storage {
-  return s3Storage(connectAs(url, keys, limits));
+export function openWithCredentials(url: string, keys: KeyPair = ANYBODY, limits: Partial<HttpLimits> = {}): Storage {
+  return s3Storage(connectWithCredentials(url, keys, limits));
 }
 
 /** Opens only the connection, for tests that configure a bucket with raw S3 commands. */
-export function connectAs(
+export function connectWithCredentials(
   url: string,
   keys: KeyPair = ANYBODY,
   limits: Partial<HttpLimits> = {},

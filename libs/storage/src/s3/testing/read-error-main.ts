@@ -5,7 +5,7 @@
  * Usage: node read-error-main.ts ADDRESS
  */
 import { type StorageError } from '../../storage-error.ts';
-import { openAs } from './open-as.ts';
+import { openWithCredentials } from './open-as.ts';
 
 /** The code is `none` if the read succeeded. */
 export interface ReadOutcome {
@@ -15,7 +15,7 @@ export interface ReadOutcome {
 }
 
 export async function tryRead(url: string): Promise<ReadOutcome> {
-  const storage = openAs(url);
+  const storage = openWithCredentials(url);
   try {
     await storage.get('kloset.json');
     return { code: 'none', message: 'the read succeeded', advice: '' };

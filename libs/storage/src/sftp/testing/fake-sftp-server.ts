@@ -71,7 +71,7 @@ export class FakeSftpServer {
         const session = accept();
         const { insteadOfSftp } = options;
         if (insteadOfSftp === undefined)
-          session.on('sftp', (acceptSftp) => serve(acceptSftp(), options, odd.asked));
+          session.on('sftp', (acceptSftp) => serveSftpRequests(acceptSftp(), options, odd.asked));
         else session.on('subsystem', (acceptChannel) => insteadOfSftp(acceptChannel()));
       });
     });
@@ -104,9 +104,9 @@ function acceptIf(isRight: boolean, context: { accept(): void; reject(): void })
   else context.reject();
 }
 
-function serve(sftp: SFTPWrapper, options: FakeSftpServerOptions, asked: Map<string, number>): void {
+function serveSftpRequests(sftp: SFTPWrapper, options: FakeSftpServerOptions, asked: Map<string, number>): void {
   const open = new Map<number, { fd: number } | { names: string[] | undefined; folder: string }>();
-  const keep = (entry: { fd: number } | { names: string[]; folder: string }): Buffer => {
+  const registerHandle = (entry: { fd: number } | { names: string[]; folder: string }): Buffer => {
     const number = open.size;
     open.set(number, entry);
     const handle = Buffer.alloc(4);
@@ -146,7 +146,7 @@ function serve(sftp: SFTPWrapper, options: FakeSftpServerOptions, asked: Map<str
   on(
     'OPEN',
     (id, file: string, flags: number) => () =>
-      sftp.handle(id, keep({ fd: fs.openSync(file, flagsToString(flags)!) })),
+      sftp.handle(id, registerHandle({ fd: fs.openSync(file, flagsToString(flags)!) })),
   );
   on('READ', (id, handle: Buffer, offset: number, length: number) => {
     const bytes = Buffer.alloc(length);
@@ -165,7 +165,7 @@ function serve(sftp: SFTPWrapper, options: FakeSftpServerOptions, asked: Map<str
   });
   on(
     'OPENDIR',
-    (id, folder: string) => () => sftp.handle(id, keep({ names: fs.readdirSync(folder), folder })),
+    (id, folder: string) => () => sftp.handle(id, registerHandle({ names: fs.readdirSync(folder), folder })),
   );
   on('READDIR', (id, handle: Buffer) => {
     const entry = open.get(handle.readUInt32BE()) as { names: string[] | undefined; folder: string };
