@@ -16,8 +16,8 @@ export class BackupClock {
     this.#listening = this.#listen(redis);
   }
 
-  committed(backup: string): Promise<Committed> {
-    return this.#of(backup).promise;
+  waitForCommit(backup: string): Promise<Committed> {
+    return this.#getCommitPromise(backup).promise;
   }
 
   async stop(): Promise<void> {
@@ -29,14 +29,14 @@ export class BackupClock {
     const types = ['backup.committed', 'backup.failed'] as const;
     for await (const { event } of readEvents(redis, { from: '0', types, signal: this.#stop.signal })) {
       if ('result' in event.data) {
-        this.#of(event.data.backup).resolve({ at: performance.now(), result: event.data.result });
+        this.#getCommitPromise(event.data.backup).resolve({ at: performance.now(), result: event.data.result });
       } else if ('error' in event.data && 'backup' in event.data) {
-        this.#of(event.data.backup).reject(new Error(event.data.error.message));
+        this.#getCommitPromise(event.data.backup).reject(new Error(event.data.error.message));
       }
     }
   }
 
-  #of(backup: string): PromiseWithResolvers<Committed> {
+  #getCommitPromise(backup: string): PromiseWithResolvers<Committed> {
     const known = this.#done.get(backup) ?? Promise.withResolvers<Committed>();
     this.#done.set(backup, known);
     return known;

@@ -24,7 +24,7 @@ import { type BrowserContext } from 'playwright-core';
 import { freePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
 import { openBrowser, signIn, visit } from '../console/support/browser.ts';
 import { median } from './measured-run.ts';
-import { numberOption, row } from './report.ts';
+import { numberOption, printMeasurement } from './report.ts';
 
 const CLUSTERS = numberOption('clusters', 300);
 const SNAPSHOTS = numberOption('snapshots', 200_000);
@@ -37,7 +37,7 @@ if (spawnSync(process.execPath, ['tools/build-services.ts', 'embedded'], { stdio
 const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-bench-'));
 const names = Array.from({ length: CLUSTERS }, (_, at) => `cluster-${String(at).padStart(3, '0')}`);
 try {
-  await fill();
+  await writeSyntheticSnapshots();
   await bench();
 } finally {
   rmSync(folder, { recursive: true, force: true });
@@ -46,7 +46,7 @@ try {
 /**
  * Writes hourly snapshots of each cluster directly to disk, because the storage layer would fsync each file.
  */
-async function fill(): Promise<void> {
+async function writeSyntheticSnapshots(): Promise<void> {
   const place = path.join(folder, 'store');
   const identity = await generateIdentity('x25519');
   await writeIdentityFile(path.join(folder, 'identity'), identity);
@@ -107,7 +107,7 @@ async function bench(): Promise<void> {
     const storageState = await visitor.page.context().storageState();
     await visitor.close();
     console.log(`${CLUSTERS} clusters with ${SNAPSHOTS} snapshots, in a new browser`);
-    const secondsOf = async (view: string): Promise<readonly [first: number, again: number]> => {
+    const measureViewSeconds = async (view: string): Promise<readonly [first: number, again: number]> => {
       const [first, again]: [number[], number[]] = [[], []];
       for (let time = 0; time < TIMES; time++) {
         const context = await browser.newContext({ storageState });
@@ -119,16 +119,16 @@ async function bench(): Promise<void> {
     };
     // On first contact with a store, the API reads all records to compute sizes, which competes for the CPU.
     if (!(await storeHas('sizes', address, token)))
-      row('first view while the API computes store sizes, in seconds', (await secondsOf(''))[0]);
+      printMeasurement('first view while the API computes store sizes, in seconds', (await measureViewSeconds(''))[0]);
     while (!(await storeHas('sizes', address, token))) await sleep(500);
     for (const [what, view, bar] of [
       ['first view', '', 1],
       ['cluster page', 'clusters/cluster-007', undefined],
       ['all snapshots', 'snapshots', undefined],
     ] as const) {
-      const [first, again] = await secondsOf(view);
-      row(`${what}, in seconds`, first, bar);
-      row(`${what}, repeat visit, in seconds`, again, bar);
+      const [first, again] = await measureViewSeconds(view);
+      printMeasurement(`${what}, in seconds`, first, bar);
+      printMeasurement(`${what}, repeat visit, in seconds`, again, bar);
     }
   } finally {
     await browser.close();

@@ -23,7 +23,7 @@ import {
 import { parseAllDocuments, stringify } from 'yaml';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { numberOption, row, seconds } from './report.ts';
+import { numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const CLUSTERS = numberOption('clusters', 1000);
 /** Long enough for the controller to read all attached Secrets once more. */
@@ -57,16 +57,16 @@ try {
       throw new Error(`A service has ended:\n${controller.text}\n${api.text}`);
     await sleep(10_000);
   }
-  console.log(`${CLUSTERS} clusters are ready after ${seconds(performance.now() - began)}`);
+  console.log(`${CLUSTERS} clusters are ready after ${formatSeconds(performance.now() - began)}`);
   const cpuBefore = readCpuSeconds(controller);
   await sleep(STEADY_MINUTES * 60_000);
   console.log(`${await countReady()} are ready ${STEADY_MINUTES} minutes later`);
-  row(
+  printMeasurement(
     'controller, cores in use while nothing changes',
     (readCpuSeconds(controller) - cpuBefore) / (STEADY_MINUTES * 60),
   );
-  row('controller, peak memory in MiB', readPeakMib(controller), LIMIT_MIB);
-  row('API, peak memory in MiB', readPeakMib(api), LIMIT_MIB);
+  printMeasurement('controller, peak memory in MiB', readPeakMib(controller), LIMIT_MIB);
+  printMeasurement('API, peak memory in MiB', readPeakMib(api), LIMIT_MIB);
 } finally {
   await controller?.kill();
   await system.stop();

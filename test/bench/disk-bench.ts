@@ -11,8 +11,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { fillRandom } from '../e2e/support/services/fill-random.ts';
-import { measure, median } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 1500);
 const RUNS = numberOption('runs', 3);
@@ -35,15 +35,15 @@ try {
 async function bench(): Promise<void> {
   const client = await cluster.client();
   await fillRandom(client, MEGABYTES * 1e6);
-  console.log(`database ${mb((await client.status()).dbSize)}, one disk for etcd and the spool file`);
+  console.log(`database ${formatMegabytes((await client.status()).dbSize)}, one disk for etcd and the spool file`);
   const identity = path.join(folder, 'identity');
   const ratios: { usual: number; saving: number }[] = [];
   for (let run = 0; run < RUNS; run++) {
     const store = path.join(elsewhere, `store-${run}`);
-    await measure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', `${identity}-${run}`]);
+    await runAndMeasure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', `${identity}-${run}`]);
     const writing = new AbortController();
     const writes = writeSteadily(writing.signal);
-    const usual = await fsyncDuring(() => sleep(QUIET_MS));
+    const usual = await measureFsyncDuring(() => sleep(QUIET_MS));
     // The baseline is the slowdown that any snapshot causes in etcd.
     const saved = [
       '--endpoints',
@@ -52,23 +52,23 @@ async function bench(): Promise<void> {
       'save',
       path.join(elsewhere, 'saved'),
     ];
-    const saving = await fsyncDuring(() => measure(tools.etcdctl, saved, { ETCDCTL_API: '3' }));
+    const saving = await measureFsyncDuring(() => runAndMeasure(tools.etcdctl, saved, { ETCDCTL_API: '3' }));
     let [took, peak] = [0, 0];
-    const busy = await fsyncDuring(async () => {
+    const busy = await measureFsyncDuring(async () => {
       const where = ['--store', store, '--cluster', 'bench', '--endpoints', cluster.endpoints.join(',')];
       const how = ['--identity-file', `${identity}-${run}`, '--spool-dir', folder, '--quiet'];
-      ({ ms: took, peakRss: peak } = await measure(process.execPath, [PROGRAM, 'backup', ...where, ...how]));
+      ({ ms: took, peakRss: peak } = await runAndMeasure(process.execPath, [PROGRAM, 'backup', ...where, ...how]));
     });
     writing.abort();
     await writes;
     ratios.push({ usual: busy / usual, saving: busy / saving });
     console.log(
-      `  idle fsync ${usual.toFixed(2)} ms, during etcdctl snapshot save ${saving.toFixed(2)} ms, during a backup of ${seconds(took)} ${busy.toFixed(2)} ms; peak memory ${mb(peak)}`,
+      `  idle fsync ${usual.toFixed(2)} ms, during etcdctl snapshot save ${saving.toFixed(2)} ms, during a backup of ${formatSeconds(took)} ${busy.toFixed(2)} ms; peak memory ${formatMegabytes(peak)}`,
     );
     rmSync(store, { recursive: true });
   }
-  row('WAL fsync during a backup / without a backup', median(ratios.map((each) => each.usual)), 2);
-  row(
+  printMeasurement('WAL fsync during a backup / without a backup', median(ratios.map((each) => each.usual)), 2);
+  printMeasurement(
     'WAL fsync during a backup / during etcdctl snapshot save',
     median(ratios.map((each) => each.saving)),
     1.2,
@@ -85,16 +85,16 @@ async function writeSteadily(signal: AbortSignal): Promise<void> {
 }
 
 /** Returns the mean WAL fsync time in milliseconds while `work` runs, from the member's metrics. */
-async function fsyncDuring(work: () => Promise<unknown>): Promise<number> {
-  const before = await fsyncs();
+async function measureFsyncDuring(work: () => Promise<unknown>): Promise<number> {
+  const before = await readFsyncMetrics();
   await work();
-  const after = await fsyncs();
+  const after = await readFsyncMetrics();
   return ((after.sum - before.sum) / (after.count - before.count)) * 1000;
 }
 
-async function fsyncs(): Promise<{ sum: number; count: number }> {
+async function readFsyncMetrics(): Promise<{ sum: number; count: number }> {
   const text = await (await fetch(`${cluster.endpoints[0]!}/metrics`)).text();
-  const value = (name: string): number =>
+  const readMetric = (name: string): number =>
     Number(new RegExp(`^etcd_disk_wal_fsync_duration_seconds_${name} (\\S+)$`, 'm').exec(text)?.[1]);
-  return { sum: value('sum'), count: value('count') };
+  return { sum: readMetric('sum'), count: readMetric('count') };
 }

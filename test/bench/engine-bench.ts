@@ -11,8 +11,8 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { churnKubeHour, EtcdCluster, fillKube, requireEtcd, requireRestic } from '@etcd-kloset/testing';
-import { measure, median, type MeasuredRun } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median, type MeasuredRun } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const HOURS = numberOption('hours', 12);
 const FIRSTS = numberOption('firsts', 3);
@@ -44,7 +44,7 @@ async function bench(): Promise<void> {
   const state = await fillKube(client);
   await churnKubeHour(client, state);
   const endpoints = cluster.endpoints.join(',');
-  console.log(`etcd ${tools.version}, database ${mb((await client.status()).dbSize)}`);
+  console.log(`etcd ${tools.version}, database ${formatMegabytes((await client.status()).dbSize)}`);
 
   const identity = path.join(folder, 'identity');
   const resticEnv = { RESTIC_PASSWORD: 'bench', RESTIC_CACHE_DIR: path.join(folder, 'restic-cache') };
@@ -53,20 +53,20 @@ async function bench(): Promise<void> {
 
   const save = async (): Promise<MeasuredRun> => {
     rmSync(saved, { force: true });
-    return measure(tools.etcdctl, ['--endpoints', endpoints, 'snapshot', 'save', saved], {
+    return runAndMeasure(tools.etcdctl, ['--endpoints', endpoints, 'snapshot', 'save', saved], {
       ETCDCTL_API: '3',
     });
   };
-  const resticBackup = () => measure(restic, ['-r', resticRepo, 'backup', '--quiet', saved], resticEnv);
-  const identityOf = (store: string) => `${identity}-${path.basename(store)}`;
+  const resticBackup = () => runAndMeasure(restic, ['-r', resticRepo, 'backup', '--quiet', saved], resticEnv);
+  const identityFilePath = (store: string) => `${identity}-${path.basename(store)}`;
   // As recommended for production, the backup host has only a writer key.
   const init = async (store: string): Promise<void> => {
-    const owner = ['--store', store, '--identity-file', identityOf(store)];
-    await measure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', identityOf(store)]);
-    await measure(process.execPath, [PROGRAM, 'keys', 'writer', ...owner, '--output', `${store}.writer`]);
+    const owner = ['--store', store, '--identity-file', identityFilePath(store)];
+    await runAndMeasure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', identityFilePath(store)]);
+    await runAndMeasure(process.execPath, [PROGRAM, 'keys', 'writer', ...owner, '--output', `${store}.writer`]);
   };
   const backup = async (store: string): Promise<MeasuredRun & { document: BackupDocument }> => {
-    const run = await measure(process.execPath, [
+    const run = await runAndMeasure(process.execPath, [
       ...[PROGRAM, 'backup', '--store', store, '--cluster', 'bench', '--endpoints', endpoints, '--json'],
       ...['--writer-key-file', `${store}.writer`, '--require-proof'],
     ]);
@@ -82,15 +82,15 @@ async function bench(): Promise<void> {
     const plain = await save();
     const ours = await backup(each);
     rmSync(resticRepo, { recursive: true, force: true });
-    await measure(restic, ['-r', resticRepo, 'init'], resticEnv);
+    await runAndMeasure(restic, ['-r', resticRepo, 'init'], resticEnv);
     const kept = await resticBackup();
     firsts.push({ save: plain.ms, ours: ours.ms, saveAndRestic: plain.ms + kept.ms, peak: ours.peakRss });
     console.log(
-      `  etcdctl ${seconds(plain.ms)}, ours ${seconds(ours.ms)}, etcdctl + restic ${seconds(plain.ms + kept.ms)}; ${stages(ours.document)}`,
+      `  etcdctl ${formatSeconds(plain.ms)}, ours ${formatSeconds(ours.ms)}, etcdctl + restic ${formatSeconds(plain.ms + kept.ms)}; ${formatStageTimes(ours.document)}`,
     );
   }
-  row('ours / etcdctl snapshot save', median(firsts.map((f) => f.ours / f.save)), 1.5);
-  row('ours / (etcdctl snapshot save + restic)', median(firsts.map((f) => f.ours / f.saveAndRestic)), 0.5);
+  printMeasurement('ours / etcdctl snapshot save', median(firsts.map((f) => f.ours / f.save)), 1.5);
+  printMeasurement('ours / (etcdctl snapshot save + restic)', median(firsts.map((f) => f.ours / f.saveAndRestic)), 0.5);
 
   console.log('\n## Hourly backups');
   const hours: { save: number; ours: number; added: number; peak: number; defragmented: boolean }[] = [];
@@ -104,11 +104,11 @@ async function bench(): Promise<void> {
     const { rows, bytes } = ours.document;
     hours.push({ save: plain.ms, ours: ours.ms, added: bytes.added, peak: ours.peakRss, defragmented });
     console.log(
-      `  ${hour}: ${writes} writes${defragmented ? ', defragmented' : ''}; etcdctl ${seconds(plain.ms)}, ours ${seconds(ours.ms)}; ` +
-        `${rows.new} of ${rows.total} rows new, ${mb(bytes.added)} added of ${mb(bytes.stream)}; ${stages(ours.document)}`,
+      `  ${hour}: ${writes} writes${defragmented ? ', defragmented' : ''}; etcdctl ${formatSeconds(plain.ms)}, ours ${formatSeconds(ours.ms)}; ` +
+        `${rows.new} of ${rows.total} rows new, ${formatMegabytes(bytes.added)} added of ${formatMegabytes(bytes.stream)}; ${formatStageTimes(ours.document)}`,
     );
   }
-  row('ours / etcdctl snapshot save', median(hours.map((h) => h.ours / h.save)), 1.3);
+  printMeasurement('ours / etcdctl snapshot save', median(hours.map((h) => h.ours / h.save)), 1.3);
   await measureWithDirtyPageCache(async () => {
     await churnKubeHour(client, state);
     const plain = await save();
@@ -117,25 +117,25 @@ async function bench(): Promise<void> {
   const usual = median(hours.filter((h) => !h.defragmented).map((h) => h.added));
   const moved = hours.find((h) => h.defragmented);
   if (moved !== undefined)
-    row('bytes added after defragmentation / in a normal hour', moved.added / usual, 2);
+    printMeasurement('bytes added after defragmentation / in a normal hour', moved.added / usual, 2);
 
   console.log(`\n## Store size after ${HOURS + 1} snapshots, including metadata`);
-  const kept = sizeOf(store);
-  const resticKept = sizeOf(resticRepo);
-  console.log(`  ours ${mb(kept)}, restic ${mb(resticKept)}`);
-  row('ours / restic', kept / resticKept, 0.1);
+  const kept = measureTreeSize(store);
+  const resticKept = measureTreeSize(resticRepo);
+  console.log(`  ours ${formatMegabytes(kept)}, restic ${formatMegabytes(resticKept)}`);
+  printMeasurement('ours / restic', kept / resticKept, 0.1);
 
   console.log('\n## Restore of the latest snapshot to a file (restic always uses a password)');
   const passphrase = path.join(folder, 'passphrase');
   writeFileSync(passphrase, 'bench\n', { mode: 0o600 });
-  await measure(process.execPath, [
-    ...[PROGRAM, 'keys', 'add', '--store', store, '--identity-file', identityOf(store)],
+  await runAndMeasure(process.execPath, [
+    ...[PROGRAM, 'keys', 'add', '--store', store, '--identity-file', identityFilePath(store)],
     ...['--new-passphrase-file', passphrase],
   ]);
   const output = path.join(folder, 'restored.db');
   const restore = async (...key: string[]): Promise<MeasuredRun> => {
     rmSync(output, { force: true });
-    return measure(process.execPath, [
+    return runAndMeasure(process.execPath, [
       ...[PROGRAM, 'restore', 'latest', '--store', store, ...key],
       ...['--output', output],
     ]);
@@ -143,11 +143,11 @@ async function bench(): Promise<void> {
   const dump = async (): Promise<MeasuredRun> => {
     rmSync(output, { force: true });
     const words = ['-c', `exec "$0" -r "$1" dump latest "$2" > "$3"`, restic, resticRepo, saved, output];
-    return measure('/bin/sh', words, resticEnv);
+    return runAndMeasure('/bin/sh', words, resticEnv);
   };
   const restores: { identity: number; passphrase: number; restic: number; peak: number }[] = [];
   for (let i = 0; i < RESTORES; i++) {
-    const byIdentity = await restore('--identity-file', identityOf(store));
+    const byIdentity = await restore('--identity-file', identityFilePath(store));
     const theirs = await dump();
     const byPassphrase = await restore('--passphrase-file', passphrase);
     restores.push({
@@ -157,12 +157,12 @@ async function bench(): Promise<void> {
       peak: Math.max(byIdentity.peakRss, byPassphrase.peakRss),
     });
     console.log(
-      `  ours with an identity ${seconds(byIdentity.ms)}, with a passphrase ${seconds(byPassphrase.ms)}, restic dump ${seconds(theirs.ms)}`,
+      `  ours with an identity ${formatSeconds(byIdentity.ms)}, with a passphrase ${formatSeconds(byPassphrase.ms)}, restic dump ${formatSeconds(theirs.ms)}`,
     );
   }
   rmSync(output);
-  row('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1.2);
-  row('with a passphrase / restic dump', median(restores.map((r) => r.passphrase / r.restic)), 1.6);
+  printMeasurement('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1.2);
+  printMeasurement('with a passphrase / restic dump', median(restores.map((r) => r.passphrase / r.restic)), 1.6);
 
   console.log('\n## Peak memory');
   const peak = Math.max(
@@ -171,9 +171,9 @@ async function bench(): Promise<void> {
     ...restores.map((r) => r.peak),
   );
   console.log(
-    `  first backups ${mb(Math.max(...firsts.map((f) => f.peak)))}, hourly backups ${mb(Math.max(...hours.map((h) => h.peak)))}, restores ${mb(Math.max(...restores.map((r) => r.peak)))}`,
+    `  first backups ${formatMegabytes(Math.max(...firsts.map((f) => f.peak)))}, hourly backups ${formatMegabytes(Math.max(...hours.map((h) => h.peak)))}, restores ${formatMegabytes(Math.max(...restores.map((r) => r.peak)))}`,
   );
-  row('peak / 350 MB', peak / 350e6, 1);
+  printMeasurement('peak / 350 MB', peak / 350e6, 1);
 }
 
 /** Repeats the comparison with a page cache full of dirty data, as after a container image pull. */
@@ -186,22 +186,22 @@ async function measureWithDirtyPageCache(turn: () => Promise<{ save: number; our
     for (let written = 0; written < 1.5e9; written += piece.length)
       writeFileSync(others, piece, { flag: written === 0 ? 'w' : 'a' });
     const { save, ours } = await turn();
-    console.log(`  etcdctl ${seconds(save)}, ours ${seconds(ours)}`);
+    console.log(`  etcdctl ${formatSeconds(save)}, ours ${formatSeconds(ours)}`);
     ratios.push(ours / save);
   }
   rmSync(others);
-  row('ours / etcdctl snapshot save', median(ratios), 1.3);
+  printMeasurement('ours / etcdctl snapshot save', median(ratios), 1.3);
 }
 
-function stages({ stages: times }: BackupDocument): string {
+function formatStageTimes({ stages: times }: BackupDocument): string {
   return Object.entries(times)
     .map(([stage, time]) => `${stage} ${time.toFixed(0)}`)
     .join(' ')
     .concat(' ms');
 }
 
-function sizeOf(place: string): number {
+function measureTreeSize(place: string): number {
   const stat = statSync(place);
   if (!stat.isDirectory()) return stat.size;
-  return readdirSync(place).reduce((sum, name) => sum + sizeOf(path.join(place, name)), 0);
+  return readdirSync(place).reduce((sum, name) => sum + measureTreeSize(path.join(place, name)), 0);
 }

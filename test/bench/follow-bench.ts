@@ -9,7 +9,7 @@ import { lastRuns } from '@etcd-kloset/jobs';
 import { EtcdCluster, type EtcdVersion, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { measureIncrementalSnapshots } from './incremental-snapshots.ts';
-import { mb, numberOption, row } from './report.ts';
+import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
 const OTHERS = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 
@@ -27,13 +27,13 @@ async function followManyClusters(): Promise<void> {
   const redisServer = await requireRedis(console.log);
   const etcds = await Promise.all(Array.from({ length: count }, () => EtcdCluster.start()));
   const names = Array.from({ length: clusters }, (_, index) => `cluster-${index}`);
-  const definitionOf = (index: number) => ({
+  const clusterDefinition = (index: number) => ({
     ...{ store: 'main', endpoints: [...etcds[index % count]!.endpoints], follow: '1m' },
   });
   const system = await TestSystem.start({
     ...{ redisServer, stores: ['main'] },
     redisOptions: { args: ['--appendfsync', 'everysec'] },
-    configuration: { clusters: Object.fromEntries(names.map((name, index) => [name, definitionOf(index)])) },
+    configuration: { clusters: Object.fromEntries(names.map((name, index) => [name, clusterDefinition(index)])) },
   });
   const writing = new AbortController();
   try {
@@ -43,15 +43,15 @@ async function followManyClusters(): Promise<void> {
     await system.runAll(OTHERS);
     // As V8 chooses it in a container of 512 MB.
     const follower = await system.run('follower', { NODE_OPTIONS: '--max-old-space-size=256' });
-    console.log(`  none yet: ${mb(follower.rss())}`);
-    const followed = async (): Promise<number[]> =>
+    console.log(`  none yet: ${formatMegabytes(follower.rss())}`);
+    const readFollowerLags = async (): Promise<number[]> =>
       [...(await lastRuns(system.redis, 'main')).followed.values()].map(
         ({ until }) => (Date.now() - Date.parse(until)) / 1000,
       );
     const begun = performance.now();
-    while ((await followed()).length < clusters) await sleep(1000);
+    while ((await readFollowerLags()).length < clusters) await sleep(1000);
     console.log(
-      `  all begun after ${((performance.now() - begun) / 1000).toFixed(0)} s: ${mb(follower.rss())}`,
+      `  all begun after ${((performance.now() - begun) / 1000).toFixed(0)} s: ${formatMegabytes(follower.rss())}`,
     );
     const written = clients.map(async (client, each) => {
       for (let i = 0; !writing.signal.aborted; i++) {
@@ -63,14 +63,14 @@ async function followManyClusters(): Promise<void> {
       const cpu = follower.cpuSeconds();
       await sleep(60_000);
       const busy = ((follower.cpuSeconds() - cpu) / 60) * 100;
-      const behind = Math.max(...(await followed())).toFixed(0);
+      const behind = Math.max(...(await readFollowerLags())).toFixed(0);
       console.log(
-        `  ${minute} min: ${mb(follower.rss())}, ${busy.toFixed(0)} % of a processor, the last one ${behind} s behind`,
+        `  ${minute} min: ${formatMegabytes(follower.rss())}, ${busy.toFixed(0)} % of a processor, the last one ${behind} s behind`,
       );
     }
     writing.abort();
     await Promise.all(written);
-    row('peak memory / 512 MB', follower.peakRss() / 512e6, 1);
+    printMeasurement('peak memory / 512 MB', follower.peakRss() / 512e6, 1);
   } finally {
     writing.abort();
     await system.stop();

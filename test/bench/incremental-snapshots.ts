@@ -15,7 +15,7 @@ import {
 import { makeTestStore } from '../e2e/support/test-store.ts';
 import { followDuring, type FollowerCost } from './follow-during.ts';
 import { median } from './measured-run.ts';
-import { mb, numberOption, row } from './report.ts';
+import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 400);
 
@@ -24,17 +24,17 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
   const tools = await requireEtcd(version, console.log);
   const at = await makeTestStore();
   const etcd = await EtcdCluster.start({ version, flags: ['--quota-backend-bytes=8000000000'] });
-  const ofEtcd = (): number => processorMs(etcd.members[0]!.pid!);
+  const readEtcdCpuMs = (): number => readCpuMs(etcd.members[0]!.pid!);
   try {
     const client = await etcd.client();
     const state = await fillKube(client, { targetBytes: MEGABYTES * 1e6 });
     await churnKubeHour(client, state);
     const { dbSize } = await client.status();
-    console.log(`\n## Hourly incremental snapshots of a database of ${mb(dbSize)} in etcd ${version}`);
+    console.log(`\n## Hourly incremental snapshots of a database of ${formatMegabytes(dbSize)} in etcd ${version}`);
     const save = (): Cost => {
       const file = path.join(at.folder, 'saved.db');
       rmSync(file, { force: true });
-      const served = ofEtcd();
+      const served = readEtcdCpuMs();
       const begun = performance.now();
       // The second line of `times` is the CPU time of the shell's children.
       const { stdout, status } = spawnSync(
@@ -58,10 +58,10 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
         (sum, [, minutes, seconds]) => sum + Number(minutes) * 60_000 + Number(seconds) * 1000,
         0,
       );
-      return { ms: performance.now() - begun, own, served: ofEtcd() - served, received: dbSize };
+      return { ms: performance.now() - begun, own, served: readEtcdCpuMs() - served, received: dbSize };
     };
     const backUp = async (cluster: string, fullEveryMs?: number): Promise<MadeCost> => {
-      const [served, begun, before] = [ofEtcd(), performance.now(), process.cpuUsage()];
+      const [served, begun, before] = [readEtcdCpuMs(), performance.now(), process.cpuUsage()];
       const connection = { endpoints: etcd.endpoints };
       const summary = await backupCluster({
         ...{ store: at.store, ring: at.owner, cluster, connection, fullEveryMs },
@@ -73,7 +73,7 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       return {
         ms,
         own: (user + system) / 1000,
-        served: ofEtcd() - served,
+        served: readEtcdCpuMs() - served,
         received: summary.bytes.stream,
         summary,
       };
@@ -99,76 +99,76 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       const isLight = light.summary.basis?.full !== undefined;
       console.log(
         `  ${hour}: etcdctl ${formatCost(saved)}\n     full        ${formatCost(whole)}\n     ${isLight ? 'incremental' : 'FULL       '} ${formatCost(light)}; ` +
-          `${light.summary.rows.new} new rows; ${stages.join(', ')}\n     HashKV  ${Math.round(alone.hash)} ms, all keys ${Math.round(alone.list)} ms\n     continuous  ${mb(followed.received)} in ` +
-          `${followed.objects} objects of ${mb(followed.sent)}: CPU ${Math.round(followed.own)} ms`,
+          `${light.summary.rows.new} new rows; ${stages.join(', ')}\n     HashKV  ${Math.round(alone.hash)} ms, all keys ${Math.round(alone.list)} ms\n     continuous  ${formatMegabytes(followed.received)} in ` +
+          `${followed.objects} objects of ${formatMegabytes(followed.sent)}: CPU ${Math.round(followed.own)} ms`,
       );
       hours.push({ save: saved, whole, light, alone, followed });
     }
-    const medianOf = (of: (hour: (typeof hours)[number]) => number): number => median(hours.map(of));
+    const hourlyMedian = (of: (hour: (typeof hours)[number]) => number): number => median(hours.map(of));
     const ratio = (of: (cost: Cost) => number, than: 'save' | 'whole'): number =>
       median(hours.map((hour) => of(hour.light) / of(hour[than])));
-    row(
+    printMeasurement(
       'bytes from etcd / those of etcdctl snapshot save',
       ratio(({ received }) => received, 'save'),
     );
-    row(
+    printMeasurement(
       'time / that of etcdctl snapshot save',
       ratio(({ ms }) => ms, 'save'),
     );
-    row(
+    printMeasurement(
       'time of one HashKV / that of etcdctl snapshot save',
-      medianOf((hour) => hour.alone.hash / hour.save.ms),
+      hourlyMedian((hour) => hour.alone.hash / hour.save.ms),
     );
-    row(
+    printMeasurement(
       'time to list all keys / that of etcdctl snapshot save',
-      medianOf((hour) => hour.alone.list / hour.save.ms),
+      hourlyMedian((hour) => hour.alone.list / hour.save.ms),
     );
-    row(
+    printMeasurement(
       'CPU time, ours / that of etcdctl snapshot save',
       ratio(({ own }) => own, 'save'),
     );
-    row(
+    printMeasurement(
       'CPU time, ours and etcd’s / that of etcdctl snapshot save',
       ratio(({ own, served }) => own + served, 'save'),
     );
-    row(
+    printMeasurement(
       'CPU time, ours and etcd’s / that of a full snapshot',
       ratio(({ own, served }) => own + served, 'whole'),
     );
-    row(
+    printMeasurement(
       'an hour of continuous backup / a full snapshot: CPU time',
-      medianOf(({ followed, whole }) => followed.own / whole.own),
+      hourlyMedian(({ followed, whole }) => followed.own / whole.own),
     );
-    row(
+    printMeasurement(
       'bytes from etcd',
-      medianOf(({ followed, whole }) => followed.received / whole.received),
+      hourlyMedian(({ followed, whole }) => followed.received / whole.received),
     );
-    row(
+    printMeasurement(
       'bytes to the store',
-      medianOf(({ followed, whole }) => followed.sent / whole.summary.bytes.added),
+      hourlyMedian(({ followed, whole }) => followed.sent / whole.summary.bytes.added),
     );
 
     const costs: number[] = [];
-    const anHour = async (): Promise<ChurnReport> => {
-      const before = ofEtcd();
+    const simulateHour = async (): Promise<ChurnReport> => {
+      const before = readEtcdCpuMs();
       const report = await churnKubeHour(client, state);
-      costs.push(ofEtcd() - before);
+      costs.push(readEtcdCpuMs() - before);
       return report;
     };
     const ratios: number[] = [];
     for (let turn = 0; turn < count; turn++) {
-      await followDuring(at, 'light', etcd.endpoints, anHour);
+      await followDuring(at, 'light', etcd.endpoints, simulateHour);
       // An API server asks for the value before each change, too.
       const words = ['--endpoints', etcd.endpoints[0]!, 'watch', '', '--prefix', '--prev-kv'];
       const watcher = spawn(tools.etcdctl, words, { stdio: 'ignore' });
-      await anHour().finally(() => watcher.kill());
+      await simulateHour().finally(() => watcher.kill());
       ratios.push(costs.at(-2)! / costs.at(-1)!);
       await backUp('light', 86_400_000);
     }
     console.log(
       `  etcd’s CPU time for an hour, alternately with a follower and a watcher: ${costs.join(', ')} ms`,
     );
-    row('etcd with a follower / with an API server’s watch', median(ratios), 1);
+    printMeasurement('etcd with a follower / with an API server’s watch', median(ratios), 1);
   } finally {
     await etcd.stop();
     await at.remove();
@@ -214,11 +214,11 @@ interface MadeCost extends Cost {
 }
 
 function formatCost({ ms, own, served, received }: Cost): string {
-  return `${Math.round(ms)} ms, CPU ${Math.round(own)} ms and ${Math.round(served)} ms of etcd, ${mb(received)}`;
+  return `${Math.round(ms)} ms, CPU ${Math.round(own)} ms and ${Math.round(served)} ms of etcd, ${formatMegabytes(received)}`;
 }
 
 /** The CPU time that a process has used. Linux counts it in hundredths of a second. */
-function processorMs(pid: number): number {
+function readCpuMs(pid: number): number {
   const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13);
   return (Number(user) + Number(system)) * 10;
 }

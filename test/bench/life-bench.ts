@@ -26,8 +26,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { countingStorage, openStorage } from '@etcd-kloset/storage';
-import { measure } from './measured-run.ts';
-import { numberOption, row, seconds } from './report.ts';
+import { runAndMeasure } from './measured-run.ts';
+import { numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const SNAPSHOTS = numberOption('snapshots', 10_000);
 const CLUSTERS = numberOption('clusters', 50);
@@ -52,7 +52,7 @@ async function bench(): Promise<void> {
   const passphrase = path.join(folder, 'passphrase');
   writeFileSync(passphrase, 'a passphrase of a bench\n', { mode: 0o600 });
   const { store, ring } = await newStore(storage, { passphrase: 'a passphrase of a bench', workFactor: 4 });
-  for (let cluster = 0; cluster < CLUSTERS; cluster++) fill(store, ring, place, `cluster-${cluster}`);
+  for (let cluster = 0; cluster < CLUSTERS; cluster++) writeSyntheticCluster(store, ring, place, `cluster-${cluster}`);
   console.log(`${SNAPSHOTS} snapshots of ${CLUSTERS} clusters, on this machine's disk`);
 
   const keys = ['--store', place, '--passphrase-file', passphrase];
@@ -62,8 +62,8 @@ async function bench(): Promise<void> {
     ['forget --dry-run', ['forget', '--keep-hourly', '200', '--dry-run', '--json'], 2],
     ['prune, nothing to do', ['prune', '--json'], undefined],
   ] as const) {
-    const { ms } = await measure(process.execPath, [PROGRAM, ...words, ...keys]);
-    row(`${what}, ${seconds(ms)}; in seconds`, ms / 1000, bar);
+    const { ms } = await runAndMeasure(process.execPath, [PROGRAM, ...words, ...keys]);
+    printMeasurement(`${what}, ${formatSeconds(ms)}; in seconds`, ms / 1000, bar);
   }
 
   // Use a disk cache, as the CLI does for remote stores.
@@ -86,14 +86,14 @@ async function bench(): Promise<void> {
     await work();
     const { get, list } = storage.counts;
     console.log(
-      `  ${what}: ${get - before.get} objects read, ${list - before.list} listings, ${seconds(performance.now() - began)}`,
+      `  ${what}: ${get - before.get} objects read, ${list - before.list} listings, ${formatSeconds(performance.now() - began)}`,
     );
   }
   await storage.close();
 }
 
 /** Writes a cluster's objects directly to disk, because the storage layer would fsync each file. */
-function fill(store: Store, ring: Parameters<typeof clusterByName>[1], place: string, name: string): void {
+function writeSyntheticCluster(store: Store, ring: Parameters<typeof clusterByName>[1], place: string, name: string): void {
   const { id: cluster } = clusterByName(store, ring, name);
   const put = (object: string, parts: readonly Uint8Array[]): void => {
     const file = path.join(place, object);
@@ -112,7 +112,7 @@ function fill(store: Store, ring: Parameters<typeof clusterByName>[1], place: st
   for (let at = 0; at < count; at++) {
     const time = new Date(Date.now() - (count - at) * HOUR);
     const id = newTimestampedId(time);
-    const summary = summaryOf(name, id, time);
+    const summary = sampleSummary(name, id, time);
     put(
       snapshotName(cluster, id),
       encryptRecord(
@@ -127,7 +127,7 @@ function fill(store: Store, ring: Parameters<typeof clusterByName>[1], place: st
 }
 
 /** Returns a summary that is typical of a three-member Kubernetes cluster. */
-function summaryOf(cluster: string, id: string, time: Date): SnapshotSummary {
+function sampleSummary(cluster: string, id: string, time: Date): SnapshotSummary {
   const members = ['a', 'b', 'c'].map((name) => ({
     id: name.repeat(16),
     name: `control-plane-${name}`,

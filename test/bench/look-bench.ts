@@ -13,8 +13,8 @@ import { openSnapshot } from '@etcd-kloset/restore';
 import { countingStorage, openStorage } from '@etcd-kloset/storage';
 import { EtcdCluster, fillKube, requireEtcd } from '@etcd-kloset/testing';
 import { writeLargeFile } from '../e2e/support/large-file.ts';
-import { measure } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const KEYS = numberOption('keys', 1_000_000);
 const MEGABYTES = numberOption('megabytes', 400);
@@ -28,16 +28,16 @@ const [identity, store, file] = ['identity', 'store', 'some.db'].map((name) => p
   string,
 ];
 const owner = ['--store', store, '--identity-file', identity];
-const run = (...words: string[]) => measure(process.execPath, [PROGRAM, ...words]);
+const run = (...words: string[]) => runAndMeasure(process.execPath, [PROGRAM, ...words]);
 try {
   await run('init', store, '--generate-identity', identity);
-  await manyKeys();
+  await measureManyKeys();
   await measureRemoteRequests();
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
 
-async function manyKeys(): Promise<void> {
+async function measureManyKeys(): Promise<void> {
   writeLargeFile(file, { rows: KEYS, valueBytes: 96, isScattered: true });
   await run('import', file, ...owner, '--cluster', 'many');
   console.log(`a snapshot of ${KEYS} keys, on this machine's disk`);
@@ -49,7 +49,7 @@ async function manyKeys(): Promise<void> {
     ['get', ['get', 'latest', '/registry/pods/default/pod-000000077'], undefined],
   ] as const) {
     const { ms, peakRss } = await run(...words, ...owner, ...cluster);
-    row(`${what}, ${seconds(ms)}, ${mb(peakRss)} of memory; in seconds`, ms / 1000, bar);
+    printMeasurement(`${what}, ${formatSeconds(ms)}, ${formatMegabytes(peakRss)} of memory; in seconds`, ms / 1000, bar);
   }
 }
 
@@ -71,7 +71,7 @@ async function measureRemoteRequests(): Promise<void> {
   const ring = ownerRing(await openOwnerKeys(far, secrets));
   const { summary, map, cluster } = await openSnapshot(far, ring, 'latest', 'prod');
   console.log(
-    `a snapshot of ${mb(summary.stream.bytes)} in ${map.rowChunks.length} chunks, in a simulated remote store`,
+    `a snapshot of ${formatMegabytes(summary.stream.bytes)} in ${map.rowChunks.length} chunks, in a simulated remote store`,
   );
   for (const time of ['first', 'second']) {
     const before = { ...storage.counts };
@@ -83,8 +83,8 @@ async function measureRemoteRequests(): Promise<void> {
     await view.read([some!], () => undefined);
     const { get, bytesGot } = storage.counts;
     console.log(
-      `  one key, the ${time} time: ${inKeys.get - before.get} requests with ${mb(inKeys.bytesGot - before.bytesGot)} for keys, ` +
-        `${get - inKeys.get} with ${mb(bytesGot - inKeys.bytesGot)} for its value`,
+      `  one key, the ${time} time: ${inKeys.get - before.get} requests with ${formatMegabytes(inKeys.bytesGot - before.bytesGot)} for keys, ` +
+        `${get - inKeys.get} with ${formatMegabytes(bytesGot - inKeys.bytesGot)} for its value`,
     );
   }
   await storage.close();

@@ -12,7 +12,7 @@ export interface MeasuredRun {
 const SAMPLE_MS = 10;
 
 /** Runs a program to completion and measures its time and memory. Rejects if the program fails. */
-export function measure(
+export function runAndMeasure(
   program: string,
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
@@ -29,7 +29,7 @@ export function measure(
     child.stdout.on('data', (data: Buffer) => (stdout += data.toString()));
     child.stderr.on('data', (data: Buffer) => (stderr += data.toString()));
     const sampler = setInterval(() => {
-      peakRss = Math.max(peakRss, peakOf(child.pid));
+      peakRss = Math.max(peakRss, readPeakMemory(child.pid));
     }, SAMPLE_MS);
     child.once('error', reject);
     child.once('close', (code) => {
@@ -42,7 +42,7 @@ export function measure(
 }
 
 /** Reads the peak that the kernel tracks, so only growth after the last sample is missed. */
-function peakOf(pid: number | undefined): number {
+function readPeakMemory(pid: number | undefined): number {
   try {
     const status = readFileSync(`/proc/${pid ?? 0}/status`, 'utf8');
     return Number(/^VmHWM:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1024;

@@ -11,8 +11,8 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { churnKubeHour, EtcdCluster, fillKube, requireEtcd } from '@etcd-kloset/testing';
 import { makeTestStore } from '../e2e/support/test-store.ts';
 import { followDuring } from './follow-during.ts';
-import { measure, median } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const CLUSTER = 'bench';
 
@@ -26,7 +26,7 @@ try {
   await churnKubeHour(client, state);
   const { endpoints } = etcd;
   await backupCluster({ store: at.store, ring: at.owner, cluster: CLUSTER, connection: { endpoints } });
-  console.log(`\n## Point-in-time restores of a database of ${mb((await client.status()).dbSize)}`);
+  console.log(`\n## Point-in-time restores of a database of ${formatMegabytes((await client.status()).dbSize)}`);
   const hours = numberOption('hours', 24);
   for (let hour = 1; hour <= hours; hour++) {
     const isMeasured = hour === 1 || hour === hours;
@@ -52,8 +52,8 @@ async function compareRestores(hour: number): Promise<void> {
   const [output, passphrase] = [path.join(at.folder, 'restored'), path.join(at.folder, 'passphrase')];
   // A test store's passphrase has no key stretching, so it unlocks as fast as an identity.
   writeFileSync(passphrase, 'open sesame', { mode: 0o600 });
-  const restore = async (...options: readonly string[]): ReturnType<typeof measure> => {
-    const run = await measure(process.execPath, [
+  const restore = async (...options: readonly string[]): ReturnType<typeof runAndMeasure> => {
+    const run = await runAndMeasure(process.execPath, [
       ...['apps/cli/dist/etcd-kloset.js', 'restore', 'latest', '--json', '--no-cache'],
       ...['--store', at.storeFolder, '--cluster', CLUSTER, '--passphrase-file', passphrase, ...options],
     ]);
@@ -80,8 +80,8 @@ async function compareRestores(hour: number): Promise<void> {
     }
     const [snapshot, point] = [median(snapshots), median(points)];
     console.log(
-      `  to ${where}: the snapshot in ${seconds(snapshot)}, the restore point in ${seconds(point)}`,
+      `  to ${where}: the snapshot in ${formatSeconds(snapshot)}, the restore point in ${formatSeconds(point)}`,
     );
-    row(`a restore point in hour ${hour} / its snapshot`, point / snapshot, hour === 1 ? 1.5 : undefined);
+    printMeasurement(`a restore point in hour ${hour} / its snapshot`, point / snapshot, hour === 1 ? 1.5 : undefined);
   }
 }

@@ -22,8 +22,8 @@ import {
   startReaper,
 } from '@etcd-kloset/testing';
 import { SimulatedHost } from '../e2e/support/hosts/simulated-host.ts';
-import { measure, median } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 0);
 const RUNS = numberOption('runs', 3);
@@ -56,7 +56,7 @@ const store = path.join(folder, 'store');
 const owner = ['--store', store, '--identity-file', identity];
 const saved = path.join(folder, 'saved.db');
 try {
-  await kloset('init', store, '--generate-identity', identity);
+  await runKloset('init', store, '--generate-identity', identity);
   for (const megabytes of MEGABYTES === 0 ? [400, 2000] : [MEGABYTES]) await bench(megabytes);
 } finally {
   rmSync(folder, { recursive: true, force: true });
@@ -64,17 +64,17 @@ try {
 
 async function bench(megabytes: number): Promise<void> {
   const size = await backUpCluster(megabytes * 1e6);
-  console.log(`\n## Recovery of ${mb(size)} (${RUNS} times)`);
-  const ours = await recoverOften('restore --data-dir', (member) =>
-    kloset('restore', 'latest', ...owner, '--data-dir', member.dataDir, ...identityOf(member)),
+  console.log(`\n## Recovery of ${formatMegabytes(size)} (${RUNS} times)`);
+  const ours = await measureRecoveries('restore --data-dir', (member) =>
+    runKloset('restore', 'latest', ...owner, '--data-dir', member.dataDir, ...memberArguments(member)),
   );
-  const theirs = await recoverOften('etcdutl snapshot restore', (member) =>
-    measure(tools.etcdutl!, [
-      ...['snapshot', 'restore', saved, '--data-dir', member.dataDir, ...identityOf(member)],
+  const theirs = await measureRecoveries('etcdutl snapshot restore', (member) =>
+    runAndMeasure(tools.etcdutl!, [
+      ...['snapshot', 'restore', saved, '--data-dir', member.dataDir, ...memberArguments(member)],
       ...['--bump-revision', '1000000000', '--mark-compacted'],
     ]),
   );
-  row('restore --data-dir / etcdutl with a local snapshot file', ours / theirs);
+  printMeasurement('restore --data-dir / etcdutl with a local snapshot file', ours / theirs);
   await recoverHosts();
 }
 
@@ -93,7 +93,7 @@ async function backUpCluster(targetBytes: number): Promise<number> {
     const kube = await KubeApiserver.start(apiserver, { etcd: cluster.endpoints, certificates });
     await kube.stop();
     const [endpoint] = cluster.endpoints as [string];
-    await kloset('backup', ...owner, '--cluster', 'bench', '--endpoints', endpoint, '--require-proof');
+    await runKloset('backup', ...owner, '--cluster', 'bench', '--endpoints', endpoint, '--require-proof');
     rmSync(saved, { force: true });
     await cluster.etcdctl(['snapshot', 'save', saved]);
     return (await client.status()).dbSize;
@@ -103,12 +103,12 @@ async function backUpCluster(targetBytes: number): Promise<number> {
 }
 
 /** Repeats the recovery, prints the median of each phase, and returns the median total time. */
-async function recoverOften(name: string, restore: Restore): Promise<number> {
+async function measureRecoveries(name: string, restore: Restore): Promise<number> {
   const recoveries: Recovery[] = [];
   for (let run = 0; run < RUNS; run++) recoveries.push(await recover(restore));
-  const of = (part: keyof Recovery): string => seconds(median(recoveries.map((each) => each[part])));
+  const medianPhase = (part: keyof Recovery): string => formatSeconds(median(recoveries.map((each) => each[part])));
   console.log(
-    `  ${name}: ${of('total')} until Kubernetes serves (restore ${of('restore')}, etcd ${of('etcd')}, kube-apiserver ${of('apiserver')})`,
+    `  ${name}: ${medianPhase('total')} until Kubernetes serves (restore ${medianPhase('restore')}, etcd ${medianPhase('etcd')}, kube-apiserver ${medianPhase('apiserver')})`,
   );
   return median(recoveries.map(({ total }) => total));
 }
@@ -117,9 +117,9 @@ async function recoverOften(name: string, restore: Restore): Promise<number> {
 async function recoverHosts(): Promise<void> {
   const runs: { readonly recover: number; readonly apiserver: number }[] = [];
   for (let run = 0; run < RUNS; run++) runs.push(await recoverHost());
-  const of = (part: 'recover' | 'apiserver'): number => median(runs.map((each) => each[part]));
+  const medianPhase = (part: 'recover' | 'apiserver'): number => median(runs.map((each) => each[part]));
   console.log(
-    `  recover: ${seconds(of('recover') + of('apiserver'))} until Kubernetes serves (recover ${seconds(of('recover'))}, kube-apiserver ${seconds(of('apiserver'))})`,
+    `  recover: ${formatSeconds(medianPhase('recover') + medianPhase('apiserver'))} until Kubernetes serves (recover ${formatSeconds(medianPhase('recover'))}, kube-apiserver ${formatSeconds(medianPhase('apiserver'))})`,
   );
 }
 
@@ -134,7 +134,7 @@ async function recoverHost(): Promise<{ recover: number; apiserver: number }> {
   });
   try {
     const start = performance.now();
-    await kloset('recover', 'latest', ...owner, '--host-root', root, '--drop-other-members', '--yes');
+    await runKloset('recover', 'latest', ...owner, '--host-root', root, '--drop-other-members', '--yes');
     const recovered = performance.now();
     const kube = await KubeApiserver.start(apiserver, { etcd: [host.endpoint], certificates });
     await kube.client.list('/api/v1/nodes');
@@ -172,15 +172,15 @@ async function recover(restore: Restore): Promise<Recovery> {
   }
 }
 
-function identityOf({ name, peerUrl }: Member): string[] {
+function memberArguments({ name, peerUrl }: Member): string[] {
   return [
     ...['--name', name, '--initial-cluster', `${name}=${peerUrl}`],
     ...['--initial-advertise-peer-urls', peerUrl],
   ];
 }
 
-function kloset(...words: readonly string[]): Promise<unknown> {
-  return measure(process.execPath, [PROGRAM, ...words], {
+function runKloset(...words: readonly string[]): Promise<unknown> {
+  return runAndMeasure(process.execPath, [PROGRAM, ...words], {
     PATH: `${path.dirname(tools.etcdutl!)}:${process.env['PATH']}`,
   });
 }

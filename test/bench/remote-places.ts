@@ -23,7 +23,7 @@ export interface RemotePlaces {
   stop(): Promise<void>;
 }
 
-export function localPlaces(folder: string): RemotePlaces {
+export function localBackend(folder: string): RemotePlaces {
   const root = path.join(folder, 'local');
   mkdirSync(root);
   return {
@@ -36,7 +36,7 @@ export function localPlaces(folder: string): RemotePlaces {
   };
 }
 
-export async function sshPlaces(): Promise<RemotePlaces> {
+export async function startSftpBackend(): Promise<RemotePlaces> {
   const server = await SshServer.start(await requireSshd(console.log));
   const proxy = await TcpProxy.start(server.port);
   return {
@@ -52,7 +52,7 @@ export async function sshPlaces(): Promise<RemotePlaces> {
     },
     rclone: (name) => ({
       target: `bench:${server.home}/${name}`,
-      env: remote({
+      env: rcloneEnvironment({
         type: 'sftp',
         host: '127.0.0.1',
         port: String(server.port),
@@ -68,15 +68,15 @@ export async function sshPlaces(): Promise<RemotePlaces> {
   };
 }
 
-export async function motoPlaces(): Promise<RemotePlaces> {
-  return s3Places('moto', await MotoServer.start(await requireMoto(console.log)));
+export async function startMotoBackend(): Promise<RemotePlaces> {
+  return createS3Backend('moto', await MotoServer.start(await requireMoto(console.log)));
 }
 
-export async function versityPlaces(): Promise<RemotePlaces> {
-  return s3Places('versitygw', await VersityServer.start(await requireVersitygw(console.log)));
+export async function startVersityBackend(): Promise<RemotePlaces> {
+  return createS3Backend('versitygw', await VersityServer.start(await requireVersitygw(console.log)));
 }
 
-async function s3Places(name: string, server: MotoServer | VersityServer): Promise<RemotePlaces> {
+async function createS3Backend(name: string, server: MotoServer | VersityServer): Promise<RemotePlaces> {
   await server.makeBucket('bench');
   const proxy = await TcpProxy.start(Number(new URL(server.endpoint).port));
   const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;
@@ -93,7 +93,7 @@ async function s3Places(name: string, server: MotoServer | VersityServer): Promi
       // rclone's HTTP transport does not support a custom CA bundle, so clear the variable.
       env: {
         AWS_CA_BUNDLE: '',
-        ...remote({
+        ...rcloneEnvironment({
           type: 's3',
           provider: 'Other',
           endpoint: server.endpoint,
@@ -113,7 +113,7 @@ async function s3Places(name: string, server: MotoServer | VersityServer): Promi
 }
 
 /** Returns the environment variables that define an rclone remote named `bench`. */
-function remote(settings: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
+function rcloneEnvironment(settings: Readonly<Record<string, string>>): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(settings).map(([key, value]) => [`RCLONE_CONFIG_BENCH_${key.toUpperCase()}`, value]),
   );

@@ -2,16 +2,16 @@
  * Prints a measurement and whether it meets its target, if it has one. A missed target does not fail the
  * benchmark, because the machine may be slow.
  */
-export function row(what: string, measured: number, bar?: number): void {
+export function printMeasurement(what: string, measured: number, bar?: number): void {
   const verdict = bar === undefined ? '' : ` (target: at most ${bar}) ${measured <= bar ? 'met' : 'NOT MET'}`;
   console.log(`  → ${what}: ${measured.toFixed(2)}${verdict}`);
 }
 
-export function mb(bytes: number): string {
+export function formatMegabytes(bytes: number): string {
   return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
-export function seconds(ms: number): string {
+export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }
 

@@ -14,8 +14,8 @@ import { callApi } from '../e2e/support/services/api-calls.ts';
 import { triggerSchedules } from '../e2e/support/services/let-time-come.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { BackupClock } from './backup-clock.ts';
-import { measure, median } from './measured-run.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median } from './measured-run.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const ROUNDS = numberOption('rounds', 3);
 const MEGABYTES = numberOption('megabytes', 400);
@@ -35,7 +35,7 @@ const redisServer = await requireRedis(console.log);
 const large = await EtcdCluster.start({ flags: ['--quota-backend-bytes=8000000000'] });
 const middle = await EtcdCluster.start();
 const small = await EtcdCluster.start();
-const names = (prefix: string, count: number): string[] =>
+const numberedNames = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
 const system = await TestSystem.start({
   redisServer,
@@ -44,14 +44,14 @@ const system = await TestSystem.start({
   stores: ['main'],
   configuration: {
     clusters: Object.fromEntries([
-      ...names('first', ROUNDS).map((name) => [name, definitionOf(large)]),
-      ...names('middle', 4 * TOGETHER).map((name) => [name, definitionOf(middle)]),
-      ...names('small', LARGEST_FLEET).map((name) => [name, definitionOf(small)]),
-      ...names('due', DUE_TOGETHER).map((name) => [
+      ...numberedNames('first', ROUNDS).map((name) => [name, clusterDefinition(large)]),
+      ...numberedNames('middle', 4 * TOGETHER).map((name) => [name, clusterDefinition(middle)]),
+      ...numberedNames('small', LARGEST_FLEET).map((name) => [name, clusterDefinition(small)]),
+      ...numberedNames('due', DUE_TOGETHER).map((name) => [
         name,
-        { ...definitionOf(small), schedule: { cron: '0 0 29 2 *' } },
+        { ...clusterDefinition(small), schedule: { cron: '0 0 29 2 *' } },
       ]),
-    ]) as Record<string, ReturnType<typeof definitionOf>>,
+    ]) as Record<string, ReturnType<typeof clusterDefinition>>,
     api: { rateLimit: { requestsPerMinute: 1_000_000 } },
     // Use the default spool folder, as the CLI does.
     limits: { spoolFolder: undefined },
@@ -65,73 +65,73 @@ try {
   await fillKube(await small.client(), { targetBytes: 1024 * 1024 });
   await system.run('api');
   await system.runAll(WORKERS);
-  console.log(`database ${mb((await client.status()).dbSize)}, ${availableParallelism()} processors`);
+  console.log(`database ${formatMegabytes((await client.status()).dbSize)}, ${availableParallelism()} processors`);
 
   console.log(
     `\n## First backup, one worker of each kind (${ROUNDS} times, alternating with the command line)`,
   );
   const firsts: number[] = [];
-  for (const name of names('first', ROUNDS)) {
-    const ours = await throughCommand(`${name}-command`);
-    const services = await throughApi(name);
+  for (const name of numberedNames('first', ROUNDS)) {
+    const ours = await timeCliBackup(`${name}-command`);
+    const services = await timeApiBackup(name);
     firsts.push(services.ms / ours);
-    console.log(`  command line ${seconds(ours)}, services ${seconds(services.ms)}`);
+    console.log(`  command line ${formatSeconds(ours)}, services ${formatSeconds(services.ms)}`);
   }
-  row('services / command line', median(firsts), 1.15);
+  printMeasurement('services / command line', median(firsts), 1.15);
 
   console.log(`\n## Hourly backups (${2 * ROUNDS} times)`);
   const further: number[] = [];
   for (let hour = 0; hour < 2 * ROUNDS; hour++) {
     await churnKubeHour(client, state);
-    const services = await throughApi('first-0');
-    const ours = await throughCommand('first-0-command');
+    const services = await timeApiBackup('first-0');
+    const ours = await timeCliBackup('first-0-command');
     further.push(services.ms / ours);
     console.log(
-      `  command line ${seconds(ours)}, services ${seconds(services.ms)}; ${services.result.rows.new} rows new`,
+      `  command line ${formatSeconds(ours)}, services ${formatSeconds(services.ms)}; ${services.result.rows.new} rows new`,
     );
   }
-  row('services / command line', median(further), 1.3);
+  printMeasurement('services / command line', median(further), 1.3);
 
   console.log('\n## Small unchanged cluster: time from request to event, minus the backup itself');
-  await throughApi('small-0');
+  await timeApiBackup('small-0');
   const overheads: number[] = [];
   for (let i = 0; i < 10; i++) {
-    const { ms, result } = await throughApi('small-0');
+    const { ms, result } = await timeApiBackup('small-0');
     overheads.push(ms - result.durationMs);
   }
-  row('overhead of the queues / 300 ms', median(overheads) / 300, 1);
+  printMeasurement('overhead of the queues / 300 ms', median(overheads) / 300, 1);
 
   console.log(`\n## ${TOGETHER} first backups of 40 MB at once, as workers are added`);
   const throughput: number[] = [];
   for (let workers = 1; workers <= 4; workers++) {
     if (workers > 1) await system.runAll(WORKERS);
-    const clusters = names('middle', 4 * TOGETHER).slice((workers - 1) * TOGETHER, workers * TOGETHER);
+    const clusters = numberedNames('middle', 4 * TOGETHER).slice((workers - 1) * TOGETHER, workers * TOGETHER);
     const start = performance.now();
-    const done = await allThroughApi(clusters);
+    const done = await backUpAllThroughApi(clusters);
     const bytes = done.reduce((sum, { result }) => sum + result.bytes.stream, 0);
     throughput.push(bytes / ((performance.now() - start) / 1000));
-    console.log(`  ${workers} of each kind: ${mb(throughput.at(-1)!)} read from etcd per second`);
+    console.log(`  ${workers} of each kind: ${formatMegabytes(throughput.at(-1)!)} read from etcd per second`);
   }
 
   console.log('\n## Small clusters at once, with four workers of each kind');
-  await allThroughApi(names('small', LARGEST_FLEET));
+  await backUpAllThroughApi(numberedNames('small', LARGEST_FLEET));
   for (const count of FLEETS) {
     const start = performance.now();
-    const done = await allThroughApi(names('small', count));
+    const done = await backUpAllThroughApi(numberedNames('small', count));
     const whole = performance.now() - start;
     const waits = done.map(({ ms }) => ms).sort((a, b) => a - b);
     console.log(
-      `  ${count}: ${(whole / count).toFixed(0)} ms per cluster; done after ${seconds(waits[0]!)} to ${seconds(waits.at(-1)!)}`,
+      `  ${count}: ${(whole / count).toFixed(0)} ms per cluster; done after ${formatSeconds(waits[0]!)} to ${formatSeconds(waits.at(-1)!)}`,
     );
   }
 
   console.log(`\n## ${DUE_TOGETHER} small clusters that are due in the same minute, each for the first time`);
   const start = performance.now();
-  await triggerSchedules(system.redis, names('due', DUE_TOGETHER));
-  await allCommitted(names('due', DUE_TOGETHER));
-  console.log(`  all done after ${seconds(performance.now() - start)}`);
+  await triggerSchedules(system.redis, numberedNames('due', DUE_TOGETHER));
+  await waitForFirstBackups(numberedNames('due', DUE_TOGETHER));
+  console.log(`  all done after ${formatSeconds(performance.now() - start)}`);
 
-  const peaks = system.services.map((service) => `${service.service} ${mb(service.peakRss())}`);
+  const peaks = system.services.map((service) => `${service.service} ${formatMegabytes(service.peakRss())}`);
   console.log(`\n## Peak memory\n  ${peaks.join(', ')}`);
 } finally {
   await clock.stop();
@@ -139,29 +139,29 @@ try {
   await Promise.all([large.stop(), middle.stop(), small.stop()]);
 }
 
-function definitionOf(cluster: EtcdCluster): { store: string; endpoints: string[] } {
+function clusterDefinition(cluster: EtcdCluster): { store: string; endpoints: string[] } {
   return { store: 'main', endpoints: [...cluster.endpoints] };
 }
 
-async function throughCommand(cluster: string): Promise<number> {
+async function timeCliBackup(cluster: string): Promise<number> {
   const { folder, writerKeyFile } = system.stores['main']!;
-  const { ms } = await measure(process.execPath, [
+  const { ms } = await runAndMeasure(process.execPath, [
     ...[PROGRAM, 'backup', '--store', folder, '--writer-key-file', writerKeyFile, '--json'],
     ...['--cluster', cluster, '--endpoints', large.endpoints.join(), '--require-proof'],
   ]);
   return ms;
 }
 
-async function throughApi(cluster: string): Promise<{ ms: number; result: BackupResult }> {
+async function timeApiBackup(cluster: string): Promise<{ ms: number; result: BackupResult }> {
   const start = performance.now();
   const answer = await callApi(system, 'POST', `/v1/clusters/${cluster}/backups`, {});
   const { job } = (await answer.json()) as { job: { id: string } };
-  const { at, result } = await clock.committed(job.id);
+  const { at, result } = await clock.waitForCommit(job.id);
   return { ms: at - start, result };
 }
 
 /** Waits until the first backup of each cluster is committed. */
-async function allCommitted(clusters: readonly string[]): Promise<void> {
+async function waitForFirstBackups(clusters: readonly string[]): Promise<void> {
   const left = new Set(clusters);
   const stop = new AbortController();
   const types = ['backup.committed', 'backup.failed'] as const;
@@ -172,6 +172,6 @@ async function allCommitted(clusters: readonly string[]): Promise<void> {
   }
 }
 
-function allThroughApi(clusters: readonly string[]): Promise<{ ms: number; result: BackupResult }[]> {
-  return Promise.all(clusters.map(throughApi));
+function backUpAllThroughApi(clusters: readonly string[]): Promise<{ ms: number; result: BackupResult }[]> {
+  return Promise.all(clusters.map(timeApiBackup));
 }

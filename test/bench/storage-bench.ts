@@ -12,9 +12,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { EtcdCluster, fillKube, requireEtcd, requireRclone } from '@etcd-kloset/testing';
-import { measure, median } from './measured-run.ts';
-import { localPlaces, motoPlaces, type RemotePlaces, sshPlaces, versityPlaces } from './remote-places.ts';
-import { mb, numberOption, row, seconds } from './report.ts';
+import { runAndMeasure, median } from './measured-run.ts';
+import { localBackend, startMotoBackend, type RemotePlaces, startSftpBackend, startVersityBackend } from './remote-places.ts';
+import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 400);
 const ROUNDS = numberOption('rounds', 3);
@@ -22,10 +22,10 @@ const ROUNDS = numberOption('rounds', 3);
 const LATENCY = numberOption('latency', 50);
 const ONLY = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--only='.length);
 const PLACES: Readonly<Record<string, () => Promise<RemotePlaces>>> = {
-  local: () => Promise.resolve(localPlaces(folder)),
-  sshd: sshPlaces,
-  moto: motoPlaces,
-  versitygw: versityPlaces,
+  local: () => Promise.resolve(localBackend(folder)),
+  sshd: startSftpBackend,
+  moto: startMotoBackend,
+  versitygw: startVersityBackend,
 };
 /** Build into a separate folder, so that another build cannot replace the program during the long run. */
 const BUILT = path.resolve('.cache/storage-bench');
@@ -46,9 +46,9 @@ try {
   const client = await cluster.client();
   await fillKube(client, { targetBytes: MEGABYTES * 1024 * 1024 });
   await run({}, 'init', sealed, '--generate-identity', identity);
-  await run({}, 'keys', 'writer', ...owner(sealed), '--output', writer);
+  await run({}, 'keys', 'writer', ...ownerArguments(sealed), '--output', writer);
   await backup(sealed, {});
-  console.log(`database ${mb((await client.status()).dbSize)}`);
+  console.log(`database ${formatMegabytes((await client.status()).dbSize)}`);
   for (const [name, start] of Object.entries(PLACES)) {
     if (ONLY !== undefined && ONLY !== name) continue;
     const places = await start();
@@ -75,33 +75,33 @@ async function bench(places: RemotePlaces): Promise<void> {
     const url = places.url(`store-${stores++}`, 'straight');
     const backup = await firstBackup({ url, env: places.env });
     const theirs = places.rclone(`rclone-${stores++}`);
-    const there = await measure(rclone, ['copy', sealed, theirs.target], theirs.env);
+    const there = await runAndMeasure(rclone, ['copy', sealed, theirs.target], theirs.env);
     const restore = await restoreFrom(url, places.env);
     const plainRestore = await restoreFrom(nearby, {});
     const fetched = path.join(folder, 'fetched');
-    const back = await measure(rclone, ['copy', theirs.target, fetched], theirs.env);
+    const back = await runAndMeasure(rclone, ['copy', theirs.target, fetched], theirs.env);
     rmSync(fetched, { recursive: true });
     const copied = places.url(`copy-${stores++}`, 'straight');
     await run(places.env, 'init', copied, '--copy-keys-from', sealed);
     const copy = await run(places.env, 'copy', '--from', sealed, '--to', copied);
     rounds.push({ plain, plainRestore, backup, there: there.ms, restore, back: back.ms, copy });
     console.log(
-      `  backup ${seconds(backup)} (to a folder ${seconds(plain)}), rclone upload ${seconds(there.ms)}, our copy ${seconds(copy)}; ` +
-        `restore ${seconds(restore)} (from a folder ${seconds(plainRestore)}), rclone download ${seconds(back.ms)}`,
+      `  backup ${formatSeconds(backup)} (to a folder ${formatSeconds(plain)}), rclone upload ${formatSeconds(there.ms)}, our copy ${formatSeconds(copy)}; ` +
+        `restore ${formatSeconds(restore)} (from a folder ${formatSeconds(plainRestore)}), rclone download ${formatSeconds(back.ms)}`,
     );
   }
   const ratio = (of: (each: (typeof rounds)[number]) => number): number => median(rounds.map(of));
-  row(
+  printMeasurement(
     'first backup / (to a folder, then rclone)',
     ratio((r) => r.backup / (r.plain + r.there)),
     1.3,
   );
-  row(
+  printMeasurement(
     'restore / (rclone, then from a folder)',
     ratio((r) => r.restore / (r.back + r.plainRestore)),
     1.3,
   );
-  row(
+  printMeasurement(
     'copy of the encrypted objects / rclone',
     ratio(({ copy, there }) => copy / there),
   );
@@ -119,10 +119,10 @@ async function benchLatency(places: RemotePlaces, proxy: RemotePlaces['proxy'] &
     proxy.slow({ delayMs: 0 });
     ratios.push(far / near);
     console.log(
-      `  first backup ${seconds(near)}, with ${LATENCY} ms of added round-trip time ${seconds(far)}`,
+      `  first backup ${formatSeconds(near)}, with ${LATENCY} ms of added round-trip time ${formatSeconds(far)}`,
     );
   }
-  row('first backup with added latency / without', median(ratios), 1.33);
+  printMeasurement('first backup with added latency / without', median(ratios), 1.33);
 }
 
 /** Creates a store, calls `before`, and returns the duration of the first backup. */
@@ -137,7 +137,7 @@ async function firstBackup(
 
 async function restoreFrom(url: string, env: NodeJS.ProcessEnv): Promise<number> {
   const output = path.join(folder, 'restored.db');
-  const ms = await run(env, 'restore', 'latest', ...owner(url), '--no-cache', '--output', output);
+  const ms = await run(env, 'restore', 'latest', ...ownerArguments(url), '--no-cache', '--output', output);
   rmSync(output);
   return ms;
 }
@@ -148,11 +148,11 @@ function backup(url: string, env: NodeJS.ProcessEnv): Promise<number> {
   return run(env, 'backup', ...where, '--endpoints', endpoints, '--no-cache');
 }
 
-function owner(url: string): string[] {
+function ownerArguments(url: string): string[] {
   return ['--store', url, '--identity-file', identity];
 }
 
 /** Runs the CLI and returns its duration in milliseconds. */
 async function run(env: NodeJS.ProcessEnv, ...args: string[]): Promise<number> {
-  return (await measure(process.execPath, [PROGRAM, ...args], env)).ms;
+  return (await runAndMeasure(process.execPath, [PROGRAM, ...args], env)).ms;
 }

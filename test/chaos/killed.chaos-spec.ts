@@ -106,7 +106,7 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
     running.process.kill('SIGKILL');
     const { code } = await running.result;
     // The output file must be either complete or absent.
-    if (existsSync(output)) expect((await statusOf(output)).hash).toBe(statusHash);
+    if (existsSync(output)) expect((await readStatus(output)).hash).toBe(statusHash);
     else expect(code).not.toBe(0);
     return code !== 0;
   }
@@ -114,11 +114,11 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
   async function expectRestores(snapshot: string, statusHash: number, revision: number): Promise<void> {
     const output = path.join(folder, `${snapshot}.db`);
     await runJson(['restore', snapshot, '--output', output], env);
-    expect(await statusOf(output)).toMatchObject({ hash: statusHash, revision });
+    expect(await readStatus(output)).toMatchObject({ hash: statusHash, revision });
     rmSync(output);
   }
 
-  async function statusOf(file: string): Promise<{ hash: number; revision: number }> {
+  async function readStatus(file: string): Promise<{ hash: number; revision: number }> {
     const { stdout } = await run(tools.etcdutl!, ['snapshot', 'status', file, '-w', 'json']);
     return JSON.parse(stdout) as { hash: number; revision: number };
   }

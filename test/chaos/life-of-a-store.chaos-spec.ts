@@ -14,7 +14,7 @@ import {
   run,
   VersityServer,
 } from '@etcd-kloset/testing';
-import { earlierRelease } from '../compat/support/earlier-release.ts';
+import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
 import { runCommand } from '../e2e/support/command.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 
@@ -48,7 +48,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
   let freed = 0;
 
   beforeAll(async () => {
-    first = await earlierRelease(FIRST);
+    first = await buildEarlierRelease(FIRST);
     // Build inside the repository, so that the bundle can resolve its native dependency.
     programs = await mkdtemp(path.resolve('.cache/life-'));
     await run(process.execPath, ['apps/cli/build.ts', programs, 'life=test/chaos/support/life-main.ts']);

@@ -7,10 +7,10 @@ import { runJson } from '../e2e/support/command.ts';
 import { backupThroughApi } from '../e2e/support/services/api-calls.ts';
 import { storeArguments } from '../e2e/support/services/test-store.ts';
 import { ChaosSystem } from './support/chaos-system.ts';
-import { eventually, within } from '../e2e/support/eventually.ts';
+import { eventually, withDeadline } from '../e2e/support/eventually.ts';
 import { type Fault, planFaults } from './support/fault-plan.ts';
 import { Ledger, type Reported } from './support/ledger.ts';
-import { expectAllEmpty, expectAllEnd, expectAllStored } from './support/promises.ts';
+import { expectAllEmpty, expectAllRequestsFinish, expectAllStored } from './support/promises.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 import { Traffic } from './support/traffic.ts';
 import { startFault } from './support/victims.ts';
@@ -62,7 +62,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
     await listener;
     const { folder } = system.test;
     await system.stop();
-    await eventually('no process is left', 60_000, () => processesOf(folder));
+    await eventually('no process is left', 60_000, () => describeProcesses(folder));
   }, 300_000);
 
   it(
@@ -81,12 +81,12 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
         if (round % LOOK_EACH_ROUNDS !== 0 && round !== ROUNDS) continue;
         for (const suffered of activeFaults.values()) suffered.end();
         await Promise.all([...activeFaults.values()].map(({ over }) => over));
-        await within('all requests get a response', ANSWERED_WITHIN_MS, traffic.stop());
+        await withDeadline('all requests get a response', ANSWERED_WITHIN_MS, traffic.stop());
         await look();
         if (round < ROUNDS) traffic.start();
       }
       // Make sure that the faults actually interrupted some backups.
-      expect(ledger.readAgain).toBeGreaterThan(ROUNDS / 25);
+      expect(ledger.rereadCount).toBeGreaterThan(ROUNDS / 25);
       await expectSchedule();
       await expectRestores();
       failed = false;
@@ -112,9 +112,9 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
 
   async function look(): Promise<void> {
     const began = Date.now();
-    expect(system.services.filter(({ endedByItself }) => endedByItself).map(({ name }) => name)).toEqual([]);
-    await within('all processes are healthy again', HEALTHY_WITHIN_MS, system.whenHealthy());
-    await expectAllEnd(system.api, ledger);
+    expect(system.services.filter(({ exitedUnexpectedly: endedByItself }) => endedByItself).map(({ name }) => name)).toEqual([]);
+    await withDeadline('all processes are healthy again', HEALTHY_WITHIN_MS, system.whenHealthy());
+    await expectAllRequestsFinish(system.api, ledger);
     const ended = Date.now();
     await expectAllEmpty(system.test);
     const emptied = Date.now();
@@ -141,7 +141,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
     const proofs = [...ledger.reported.values()].filter(({ proof }) => proof === 'proven').length;
     return (
       `${ledger.accepted.size} requests (${[...count].map(([what, n]) => `${n} ${what}`).join(', ')}), ` +
-      `${ledger.readAgain} restarted; ${ledger.reported.size} snapshots, ${proofs} of them verified`
+      `${ledger.rereadCount} restarted; ${ledger.reported.size} snapshots, ${proofs} of them verified`
     );
   }
 
@@ -152,7 +152,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
         ? undefined
         : `The last one came at ${new Date(ledger.lastScheduledAt).toISOString()}.`,
     );
-    await expectAllEnd(system.api, ledger);
+    await expectAllRequestsFinish(system.api, ledger);
   }
 
   /** Restores random snapshots with etcd's own tools and compares their HashKV with the live cluster. */
@@ -192,7 +192,7 @@ function seconds(ms: number): string {
 }
 
 /** Describes the processes whose command line mentions this folder. Returns undefined if there are none. */
-function processesOf(folder: string): string | undefined {
+function describeProcesses(folder: string): string | undefined {
   const found = readdirSync('/proc').filter((pid) => {
     if (!/^\d+$/.test(pid)) return false;
     try {

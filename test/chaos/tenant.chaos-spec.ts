@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { measure } from '../bench/measured-run.ts';
+import { runAndMeasure } from '../bench/measured-run.ts';
 import { PROGRAM, runCommand, runJson, startCommand } from '../e2e/support/command.ts';
 import { MIB } from '../e2e/support/peak-memory.ts';
 
@@ -14,7 +14,7 @@ const ROUNDS = 3;
 const MOST = 380 * MIB;
 const TENANT = '/tenant-a/';
 
-const keyOf = (at: number): string => `${TENANT}${String(at).padStart(7, '0')}`;
+const keyFor = (at: number): string => `${TENANT}${String(at).padStart(7, '0')}`;
 
 await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
   let folder: string;
@@ -49,14 +49,14 @@ await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
 
   async function putAll(value: string): Promise<void> {
     for (let at = 0; at < KEYS; at += IN_ONE) {
-      const keys = Array.from({ length: IN_ONE }, (_, i) => keyOf(at + i));
+      const keys = Array.from({ length: IN_ONE }, (_, i) => keyFor(at + i));
       await client.txn(keys.map((key) => ({ key, value: `${value} ${key} ${'x'.repeat(200)}` })));
     }
   }
   async function spoil(): Promise<void> {
     await putAll('bad');
-    await client.delete(keyOf(KEYS / 2));
-    await client.delete(keyOf(KEYS * 0.7), keyOf(KEYS * 0.8));
+    await client.delete(keyFor(KEYS / 2));
+    await client.delete(keyFor(KEYS * 0.7), keyFor(KEYS * 0.8));
     await client.put(`${TENANT}other`, 'bad');
   }
   async function keysAt(at?: bigint): Promise<Map<string, string>> {
@@ -74,7 +74,7 @@ await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
   ];
 
   it('is restored in place by write-back with bounded memory', async () => {
-    const { peakRss, ms } = await measure(process.execPath, [PROGRAM, ...words()], env);
+    const { peakRss, ms } = await runAndMeasure(process.execPath, [PROGRAM, ...words()], env);
     process.stderr.write(`${Math.round(peakRss / MIB)} MiB, ${Math.round(ms / 1000)} s\n`);
     expect(await keysAt()).toEqual(await keysAt(revision));
     expect(peakRss).toBeLessThan(MOST);
@@ -98,7 +98,7 @@ await describeWith(requireEtcd('3.5'), 'a tenant of 100,000 keys', () => {
         const { stderr } = await runCommand([...words(), '--dry-run'], env);
         goOn = /--resume \S+(?=:)/.exec(stderr)![0].split(' ');
       }
-      const key = keyOf(Math.floor(Math.random() * KEYS));
+      const key = keyFor(Math.floor(Math.random() * KEYS));
       await client.put(key, 'theirs');
       expected.set(key, 'theirs');
     }

@@ -12,24 +12,24 @@ import { describeWith, type EtcdClient, EtcdCluster, requireEtcd } from '@etcd-k
 import { interceptStorage } from './support/held-storage.ts';
 import { type Random, createSeededRandom } from '../e2e/support/random.ts';
 import {
-  backup,
-  check,
-  copy,
-  damage,
+  backupOperation,
+  checkOperation,
+  copyOperation,
+  damageRandomObject,
   forgetById,
   forgetByRules,
   pinOrUnpin,
   pruneOne,
   repairInRounds,
-  rotate,
+  rotateKeysOperation,
   undoForget,
 } from './support/store-operations.ts';
 import {
   Fault,
   type Known,
-  must,
+  assertInvariant,
   type Operation,
-  otherOf,
+  otherStoreIndex,
   PACE,
   type Place,
   PLACES,
@@ -60,8 +60,8 @@ class Life {
 
   async begin(): Promise<void> {
     await this.#write();
-    await this.#do(backup(this.#two, this.#etcd.endpoints));
-    await this.#do(copy(this.#two, 1));
+    await this.#do(backupOperation(this.#two, this.#etcd.endpoints));
+    await this.#do(copyOperation(this.#two, 1));
   }
 
   async step(): Promise<void> {
@@ -80,7 +80,7 @@ class Life {
       for (const at of PLACES) await this.#do(repairInRounds(this.#two, at, true));
     }
     for (const at of PLACES) {
-      await this.#do(check(this.#two, at));
+      await this.#do(checkOperation(this.#two, at));
       await this.#do(forgetByRules(this.#two, at, { last: 1 }));
       for (let times = 0; times < 4; times++) {
         await this.#do(pruneOne(this.#two, at));
@@ -91,16 +91,16 @@ class Life {
       const standIns = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {
-        const { needs, replaced } = applyReplacementsToNeeds(await this.#two.needsOf(at, id), standIns);
+        const { needs, replaced } = applyReplacementsToNeeds(await this.#two.readNeededObjects(at, id), standIns);
         for (const { digest } of [...needs, ...replaced]) needed.add(digest);
       }
       const idle = [...chunks.keys(), ...tables.keys()].filter((digest) => !needed.has(digest));
-      must(idle.length === 0, `${idle.length} unreferenced objects remain in ${'AB'[at]!}: ${idle[0]}`);
+      assertInvariant(idle.length === 0, `${idle.length} unreferenced objects remain in ${'AB'[at]!}: ${idle[0]}`);
     }
   }
 
   #pass(hours: number): void {
-    this.#two.pass(hours * HOUR);
+    this.#two.advanceClock(hours * HOUR);
     this.#two.log.push(`${hours} h`);
   }
 
@@ -119,7 +119,7 @@ class Life {
       );
     }
     const { revision, kvs } = await this.#client.range('\0', { rangeEnd: '\0' });
-    this.#two.holds(Number(revision), kvs);
+    this.#two.recordContent(Number(revision), kvs);
     if (chance.chance(0.2)) await this.#client.compact(revision, true);
   }
 
@@ -132,23 +132,23 @@ class Life {
     const some = pick();
     const forgotten = pick(({ isForgotten }) => isForgotten);
     const theirs = chance.pick(
-      [undefined, undefined, ...this.#two.sides[otherOf(at)].snapshots.keys()].sort(),
+      [undefined, undefined, ...this.#two.sides[otherStoreIndex(at)].snapshots.keys()].sort(),
     );
     const rules = chance.pick([{ last: 2 }, { last: 4 }, { daily: 3 }, { hourly: 2, weekly: 2 }]);
     const operations: readonly (readonly [number, () => Operation | Promise<Operation>])[] = [
-      [at === 0 ? 8 : 0, () => backup(this.#two, this.#etcd.endpoints)],
-      [5, () => copy(this.#two, at, chance.chance(0.3) ? theirs : undefined)],
+      [at === 0 ? 8 : 0, () => backupOperation(this.#two, this.#etcd.endpoints)],
+      [5, () => copyOperation(this.#two, at, chance.chance(0.3) ? theirs : undefined)],
       [3, () => forgetByRules(this.#two, at, rules)],
       [4, () => pruneOne(this.#two, at)],
-      [2, () => check(this.#two, at)],
+      [2, () => checkOperation(this.#two, at)],
       [3, () => repairInRounds(this.#two, at, chance.chance(0.5))],
-      [at === 0 ? 0.5 : 0, () => rotate(this.#two)],
+      [at === 0 ? 0.5 : 0, () => rotateKeysOperation(this.#two)],
       ...(some === undefined
         ? []
         : ([
             [1, () => forgetById(this.#two, at, some)],
             [2, () => pinOrUnpin(this.#two, at, some)],
-            [4, () => damage(this.#two, chance, at, some)],
+            [4, () => damageRandomObject(this.#two, chance, at, some)],
           ] as const)),
       ...(forgotten === undefined ? [] : ([[2, () => undoForget(this.#two, at, forgotten)]] as const)),
     ];
@@ -165,7 +165,7 @@ class Life {
         ? error
         : new Fault(`${operation.text} failed: ${describeError(error)}`, { cause: error });
     }
-    await this.#two.look([operation]);
+    await this.#two.verifyAgainstModel([operation]);
   }
 
   /** Picks the storage request at which an operation is interrupted. */
@@ -189,7 +189,7 @@ class Life {
       isDead ||= isNow(request);
       return isDead ? Promise.reject(new Error('killed')) : Promise.resolve();
     });
-    await this.#two.look([operation]);
+    await this.#two.verifyAgainstModel([operation]);
   }
 
   /**
@@ -229,15 +229,15 @@ class Life {
       if (meanwhile === undefined && isNow(request)) {
         // Do not advance the clock just before a delete: a prune that is paused there would still delete when
         // it resumes.
-        if (request !== 'delete') this.#two.pass(hours * HOUR);
+        if (request !== 'delete') this.#two.advanceClock(hours * HOUR);
         meanwhile = doSecond();
       }
       if (meanwhile !== undefined) await Promise.race([meanwhile, isWaited.promise]);
     });
-    this.#two.pass(PACE.settledMs);
+    this.#two.advanceClock(PACE.settledMs);
     hasEnded.resolve(undefined);
     await meanwhile;
-    await this.#two.look(meanwhile === undefined ? [first] : [first, second]);
+    await this.#two.verifyAgainstModel(meanwhile === undefined ? [first] : [first, second]);
   }
 
   /**

@@ -22,9 +22,9 @@ import { runJson } from '../e2e/support/command.ts';
 import { type ApiAddress, backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { earlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease } from './support/earlier-release.ts';
 import { Kubelet } from './support/kubelet.ts';
-import { openDefinition } from './support/open-definition.ts';
+import { schemalessCrd } from './support/open-definition.ts';
 
 const NAMESPACE = 'etcd-kloset';
 const GROUP = '/apis/etcd-kloset.io/v1alpha1';
@@ -136,7 +136,7 @@ await describeWith(
           },
         }),
       );
-      oldRelease = await earlierRelease('d27b61a4');
+      oldRelease = await buildEarlierRelease('d27b61a4');
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer', 'drill-worker']);
     });
     afterAll(async () => {
@@ -213,7 +213,7 @@ await describeWith(
       await startController();
     }
 
-    const placeOf = (kind: string, namespace: string): string => `${GROUP}/namespaces/${namespace}/${kind}`;
+    const resourcePath = (kind: string, namespace: string): string => `${GROUP}/namespaces/${namespace}/${kind}`;
 
     async function addSecret(namespace: string, { client } = kube): Promise<void> {
       const { cert, key } = tenant.clientCertificate!;
@@ -233,7 +233,7 @@ await describeWith(
       { client } = kube,
     ): Promise<void> {
       const secretName = 'etcd-client';
-      await client.create(`${placeOf('backuptargets', namespace)}?fieldValidation=Strict`, {
+      await client.create(`${resourcePath('backuptargets', namespace)}?fieldValidation=Strict`, {
         ...{ apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupTarget', metadata: { name } },
         spec: {
           ...{ store: 'main', endpoints: tenant.endpoints, objectiveSeconds: 7200 },
@@ -246,7 +246,7 @@ await describeWith(
 
     /** Creates a BackupRun and returns its API path. */
     async function createBackupRun(name: string, spec: object): Promise<string> {
-      const runs = placeOf('backupruns', 'shop-1');
+      const runs = resourcePath('backupruns', 'shop-1');
       await kube.client.create(`${runs}?fieldValidation=Strict`, {
         ...{ apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupRun', metadata: { name } },
         spec,
@@ -273,7 +273,7 @@ await describeWith(
     /** Waits until the Ready condition of every BackupTarget in the namespace has this reason. */
     async function untilAll(namespace: string, reason: string): Promise<void> {
       await eventually(`all in ${namespace} are ${reason}`, 3 * MINUTE, async () => {
-        const { items } = await kube.client.list(placeOf('backuptargets', namespace));
+        const { items } = await kube.client.list(resourcePath('backuptargets', namespace));
         const others = (items as readonly Resource[]).filter(
           ({ status }) =>
             !status?.conditions?.some((each) => each.type === 'Ready' && each.reason === reason),
@@ -282,7 +282,7 @@ await describeWith(
       });
     }
 
-    const viewOf = (cluster: string) =>
+    const readClusterView = (cluster: string) =>
       bodyOf(api.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } }));
 
     async function registered(): Promise<Map<string, number>> {
@@ -301,10 +301,10 @@ await describeWith(
       });
     }
 
-    const first = `${placeOf('backuptargets', 'shop-1')}/web`;
+    const first = `${resourcePath('backuptargets', 'shop-1')}/web`;
 
     it('migrates a cluster from the controller of an earlier release without failing a backup', async () => {
-      const [resource, cluster] = [`${placeOf('backuptargets', 'legacy')}/old`, 'hq.legacy.old'];
+      const [resource, cluster] = [`${resourcePath('backuptargets', 'legacy')}/old`, 'hq.legacy.old'];
       const { controller } = parse(await readFile(at('controller.yaml'), 'utf8')) as { controller: object };
       const rules = [{ namespaces: ['legacy'], stores: ['main'] }];
       await writeFile(at('old.yaml'), stringify({ controller: { ...controller, rules } }));
@@ -320,12 +320,12 @@ await describeWith(
         await kubelet.stop();
       }
       const protectedBefore = await untilCondition(resource, 'Protected', 'Proven');
-      expect((await viewOf(cluster)).storedCredentials === undefined).toBe(oldRelease !== undefined);
+      expect((await readClusterView(cluster)).storedCredentials === undefined).toBe(oldRelease !== undefined);
 
       await restart();
       await eventually('the cluster is migrated', 2 * MINUTE, async () => {
         await backupThroughApi(admin, cluster);
-        const { storedCredentials, schedule } = await viewOf(cluster);
+        const { storedCredentials, schedule } = await readClusterView(cluster);
         expect(schedule?.paused).toBe(false);
         return storedCredentials === undefined ? 'Its definition still refers to files.' : undefined;
       });
@@ -352,7 +352,7 @@ await describeWith(
       });
       const ready = await untilCondition(first, 'Ready', 'Reached');
       expect(ready.message).toContain('are not backed up: none.');
-      expect(await viewOf(WEB)).toMatchObject({
+      expect(await readClusterView(WEB)).toMatchObject({
         ...{ store: 'main', objectiveSeconds: 7200, schedule: { paused: false } },
         labels: { team: 'shop', 'etcd-kloset.io/declared-by': 'controller' },
         storedCredentials: { fields: ['ca', 'cert', 'key'] },
@@ -435,18 +435,18 @@ await describeWith(
           ['shop-1', 'wrong', 'Invalid'],
           ['shop-1', 'foreign-etcd', 'NotAllowed'],
         ].map(([namespace, name, reason]) =>
-          untilCondition(`${placeOf('backuptargets', namespace!)}/${name!}`, 'Ready', reason!),
+          untilCondition(`${resourcePath('backuptargets', namespace!)}/${name!}`, 'Ready', reason!),
         ),
       );
       expect(reasons[3]!.message).toContain('cron');
       await untilRegistered([WEB]);
       for (const name of ['elsewhere', 'of-others', 'wrong', 'foreign-etcd'])
-        await kube.client.delete(`${placeOf('backuptargets', 'shop-1')}/${name}`);
+        await kube.client.delete(`${resourcePath('backuptargets', 'shop-1')}/${name}`);
     });
 
     it('reports the status of runs and targets by the kstatus conventions, from their creation on', async () => {
       const run = { apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupRun', metadata: { name: 'new' } };
-      const runs = placeOf('backupruns', 'shop-1');
+      const runs = resourcePath('backupruns', 'shop-1');
       const created = await kube.client.create(`${runs}?dryRun=All`, { ...run, spec: { target: 'web' } });
       expect(created['status']).toEqual({ observedGeneration: -1, phase: 'Pending' });
       const summarize = async (resource: string): Promise<unknown[]> => {
@@ -457,7 +457,7 @@ await describeWith(
       expect(await summarize(`${runs}/before-upgrade`)).toEqual([1, 'Complete']);
       expect(await summarize(`${runs}/nobody`)).toEqual([1, 'Failed', 'Stalled']);
       expect(await summarize(first)).toEqual([1, 'Ready', 'Protected']);
-      expect(await summarize(`${placeOf('backuptargets', 'strangers')}/web`)).toEqual([1, 'Stalled']);
+      expect(await summarize(`${resourcePath('backuptargets', 'strangers')}/web`)).toEqual([1, 'Stalled']);
     });
 
     it('sends a renewed certificate to the API', async () => {
@@ -478,8 +478,8 @@ await describeWith(
       await declare('shop-1', 'web', { store: 'other' }, berlin);
       await untilCondition(first, 'Ready', 'Reached', { of: berlin });
       const ofBerlin = { store: 'other', labels: { team: 'berlin' } };
-      expect(await viewOf('berlin.shop-1.web')).toMatchObject(ofBerlin);
-      expect(await viewOf(WEB)).toMatchObject({ store: 'main', labels: { team: 'shop' } });
+      expect(await readClusterView('berlin.shop-1.web')).toMatchObject(ofBerlin);
+      expect(await readClusterView(WEB)).toMatchObject({ store: 'main', labels: { team: 'shop' } });
     });
 
     it('reconciles all targets despite restarts, and with two replicas running', async () => {
@@ -499,7 +499,7 @@ await describeWith(
       await untilOnly(names);
       await untilAll('shop-2', 'Reached');
 
-      const targets = placeOf('backuptargets', 'shop-2');
+      const targets = resourcePath('backuptargets', 'shop-2');
       const [gone, changed] = [names.slice(0, 25), names.slice(25)];
       await Promise.all([
         ...gone.map((name) => kube.client.delete(`${targets}/${name}`)),
@@ -557,7 +557,7 @@ await describeWith(
       const { apiVersion, kind } = dataStore;
       await kube.client.create(
         PLACES['CustomResourceDefinition']!,
-        openDefinition(apiVersion, kind, 'Cluster'),
+        schemalessCrd(apiVersion, kind, 'Cluster'),
       );
       await eventually('the DataStore kind is served', MINUTE, () =>
         kube.client.create(`/apis/${apiVersion}/datastores`, dataStore).then(() => undefined, String),
@@ -570,15 +570,15 @@ await describeWith(
       expect(stdout).toContain('hosted-1-2.hosted-1.strangers.svc:2379');
       // Discovery runs at startup and then once a minute. Restart to avoid the wait.
       await restart();
-      await untilCondition(`${placeOf('backuptargets', 'shop-1')}/shared`, 'Ready', 'Reached', {
+      await untilCondition(`${resourcePath('backuptargets', 'shop-1')}/shared`, 'Ready', 'Reached', {
         minutes: 3,
       });
-      const { items } = await kube.client.list(placeOf('backuptargets', 'strangers'));
+      const { items } = await kube.client.list(resourcePath('backuptargets', 'strangers'));
       expect(items.map(({ metadata }) => metadata.name).sort()).toEqual(['hosted-1', 'web']);
       await kube.client.change(`${sets}/hosted-1`, { spec: { replicas: 5 } });
       await restart();
       await eventually('the target has the endpoints of five members', MINUTE, async () => {
-        const { spec } = await kube.client.get(`${placeOf('backuptargets', 'strangers')}/hosted-1`);
+        const { spec } = await kube.client.get(`${resourcePath('backuptargets', 'strangers')}/hosted-1`);
         return (spec as { endpoints: unknown[] }).endpoints.length === 5 ? undefined : JSON.stringify(spec);
       });
     });
@@ -598,12 +598,12 @@ await describeWith(
       const schedule = { cron: '17 3 1 1 *' };
       await declare('shop-1', 'web', { schedule: { ...schedule, paused: true } });
       await untilCondition(first, 'Ready', 'Reached');
-      const { newestProven: old } = (await viewOf(WEB)).status;
+      const { newestProven: old } = (await readClusterView(WEB)).status;
       expect(old).toBeDefined();
       await untilCondition(first, 'Protected', 'NoProvenBackup');
       await kube.client.change(first, { spec: { schedule: { ...schedule, paused: false } } });
       await untilCondition(first, 'Protected', 'Proven');
-      expect((await viewOf(WEB)).status.newestProven!.id).not.toBe(old!.id);
+      expect((await readClusterView(WEB)).status.newestProven!.id).not.toBe(old!.id);
     });
 
     it('has used every permission that the chart grants, and requested no other', async () => {

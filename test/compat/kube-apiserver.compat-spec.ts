@@ -123,8 +123,8 @@ async function backUpAndDamageCluster(tools: EtcdTools, program: string, setting
     for (const informer of informers) await informer.follow(client);
 
     const objects = await allObjects(client);
-    await runJson(['init', storeOf(folder), '--generate-identity', identityOf(folder)]);
-    const backup = ['backup', ...ownerOf(folder), '--cluster', 'kube', '--endpoints', cluster.endpoints[0]!];
+    await runJson(['init', storePath(folder), '--generate-identity', identityPath(folder)]);
+    const backup = ['backup', ...ownerArguments(folder), '--cluster', 'kube', '--endpoints', cluster.endpoints[0]!];
     await runJson([...backup, '--require-proof']);
 
     await client.change(`${CONFIG_MAPS}/web`, { data: { greeting: 'wrong' } });
@@ -147,7 +147,7 @@ async function backUpAndDamageCluster(tools: EtcdTools, program: string, setting
 function toDataDir(tools: EtcdTools, folder: string): Promise<RestoredEtcd> {
   return RestoredEtcd.from(tools, async ({ name, peerUrl, dataDir }) => {
     const restored = await runJson([
-      ...['restore', 'latest', ...ownerOf(folder), '--data-dir', dataDir, '--etcdutl', tools.etcdutl!],
+      ...['restore', 'latest', ...ownerArguments(folder), '--data-dir', dataDir, '--etcdutl', tools.etcdutl!],
       ...['--name', name, '--initial-cluster', `${name}=${peerUrl}`],
     ]);
     // The restore detects Kubernetes and bumps the revision by default. Otherwise clients would wait for
@@ -158,20 +158,20 @@ function toDataDir(tools: EtcdTools, folder: string): Promise<RestoredEtcd> {
 
 async function throughFile(tools: EtcdTools, folder: string): Promise<RestoredEtcd> {
   const file = path.join(folder, 'snapshot.db');
-  await runJson(['restore', 'latest', ...ownerOf(folder), '--output', file]);
+  await runJson(['restore', 'latest', ...ownerArguments(folder), '--output', file]);
   return RestoredEtcd.fromFile(tools, file, ['--bump-revision=1000000000', '--mark-compacted']);
 }
 
-function storeOf(folder: string): string {
+function storePath(folder: string): string {
   return path.join(folder, 'store');
 }
 
-function identityOf(folder: string): string {
+function identityPath(folder: string): string {
   return path.join(folder, 'identity');
 }
 
-function ownerOf(folder: string): string[] {
-  return ['--store', storeOf(folder), '--identity-file', identityOf(folder)];
+function ownerArguments(folder: string): string[] {
+  return ['--store', storePath(folder), '--identity-file', identityPath(folder)];
 }
 
 /**

@@ -138,7 +138,7 @@ await describeWith(
     it('decodes to the same objects that the Kubernetes API returns', async () => {
       let compared = 0;
       for (const { place, object, modRevision } of await stored()) {
-        const shown = await kube.client.get(pathOf(place, object)).catch(() => undefined);
+        const shown = await kube.client.get(objectPath(place, object)).catch(() => undefined);
         // Skip objects that have changed since, and internal objects that the API does not serve.
         if (shown?.metadata.resourceVersion !== modRevision) continue;
         const { resourceVersion: _, ...metadata } = shown.metadata;
@@ -201,7 +201,7 @@ await describeWith(
       await untilGarbageIsCollected();
 
       for (const { place, object } of wanted) {
-        const now = (await kube.client.get(pathOf(place, object))) as unknown as JsonObject;
+        const now = (await kube.client.get(objectPath(place, object))) as unknown as JsonObject;
         expect(toManifest(now).manifest).toEqual(toManifest(object).manifest);
       }
     });
@@ -260,7 +260,7 @@ await describeWith(
       const size = { storage: '1Gi' };
       const common = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
       const isBound = async (): Promise<boolean> => {
-        const { status } = await kube.client.get(pathOf(place, claim));
+        const { status } = await kube.client.get(objectPath(place, claim));
         return (status as { phase?: string }).phase === 'Bound';
       };
       await apply([
@@ -281,8 +281,8 @@ await describeWith(
       );
       const { manifest, remarks } = toManifest(before!.object);
 
-      await kube.client.delete(pathOf(place, claim));
-      await until(async () => !(await isThere(kube.client, pathOf(place, claim))));
+      await kube.client.delete(objectPath(place, claim));
+      await until(async () => !(await isThere(kube.client, objectPath(place, claim))));
       await apply([manifest]);
       const [, command] = /: kubectl (.*)$/.exec(remarks[0]!)!;
       const words = command!.match(/'[^']*'|\S+/g)!.map((word) => word.replaceAll("'", ''));
@@ -319,7 +319,7 @@ function isThere(client: KubeClient, path: string): Promise<boolean> {
 }
 
 /** Returns the object's path in the Kubernetes API. */
-function pathOf({ resource, namespace, name }: ObjectKey, { apiVersion }: JsonObject): string {
+function objectPath({ resource, namespace, name }: ObjectKey, { apiVersion }: JsonObject): string {
   const version = apiVersion as string;
   const within = namespace === undefined ? '' : `/namespaces/${namespace}`;
   return `${version.includes('/') ? '/apis' : '/api'}/${version}${within}/${resource}/${name}`;
@@ -344,11 +344,11 @@ function encryption(): object {
 function things(): readonly JsonObject[] {
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE } },
-    ...['a', 'b', 'c'].flatMap(kindsOf),
+    ...['a', 'b', 'c'].flatMap(listKinds),
   ];
 }
 
-function kindsOf(name: string): readonly JsonObject[] {
+function listKinds(name: string): readonly JsonObject[] {
   const labels = { app: name };
   const metadata = { name, namespace: NAMESPACE, labels };
   const selector = { matchLabels: labels };

@@ -5,7 +5,7 @@ import { chartVariants } from '../shipping/support/chart.ts';
 import { buildKustomizations } from '../shipping/support/kustomize.ts';
 import { listPods } from '../shipping/support/pods.ts';
 import { text } from '../shipping/support/repository.ts';
-import { openDefinition } from './support/open-definition.ts';
+import { schemalessCrd } from './support/open-definition.ts';
 
 /**
  * Custom resources of third-party operators. They have no schema here.
@@ -45,14 +45,14 @@ await describeWith(
         flags: ['--allow-privileged'],
       });
       for (const definition of Object.entries(CUSTOM).flatMap(([version, kinds]) =>
-        kinds.map((kind) => openDefinition(version, kind)),
+        kinds.map((kind) => schemalessCrd(version, kind)),
       ))
         await kube.client.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', definition);
       const all = given.flatMap(({ objects }) => objects);
       for (const version of new Set(all.map(({ apiVersion }) => apiVersion))) {
         const place = version.includes('/') ? `/apis/${version}` : `/api/${version}`;
         const kinds = new Set(all.filter(({ apiVersion }) => apiVersion === version).map(({ kind }) => kind));
-        for (const { kind, name } of await resourcesOf(place, kinds.size))
+        for (const { kind, name } of await listResources(place, kinds.size))
           if (!name.includes('/')) places.set(`${version} ${kind}`, `${place}/NAMESPACE${name}`);
       }
       // The API server rejects namespaced objects until their namespace exists.
@@ -66,7 +66,7 @@ await describeWith(
     });
 
     /** Waits until at least `least` kinds are served, which takes a moment after a CRD is created. */
-    async function resourcesOf(place: string, least: number): Promise<{ kind: string; name: string }[]> {
+    async function listResources(place: string, least: number): Promise<{ kind: string; name: string }[]> {
       for (;;) {
         const found = await kube.client
           .get<{ resources: { kind: string; name: string }[] }>(place)

@@ -5,7 +5,7 @@ import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
 import { EtcdCluster, requireEtcd, RestoredEtcd, run } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
-import { earlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease } from './support/earlier-release.ts';
 
 /**
  * The last commit without a change log, and the last one without joined segments and incremental snapshots.
@@ -13,7 +13,7 @@ import { earlierRelease } from './support/earlier-release.ts';
 const BEFORE = ['f7ee213e', 'a04feeb7'];
 
 for (const release of BEFORE) {
-  const before = await earlierRelease(release);
+  const before = await buildEarlierRelease(release);
   const suite = before === undefined ? describe.skip : describe;
 
   suite(`the CLI of ${release}, with a store that has a change log`, () => {

@@ -8,12 +8,12 @@ import { runJson } from '../e2e/support/command.ts';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { type ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { earlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease } from './support/earlier-release.ts';
 
 /** The last release without stored credentials. */
 const OLD = 'd27b61a4';
 
-const old = await earlierRelease(OLD);
+const old = await buildEarlierRelease(OLD);
 const suite = old === undefined ? describe.skip : describe;
 
 suite(`stored credentials while a snapshot worker of ${OLD} runs`, () => {
@@ -93,7 +93,7 @@ suite(`stored credentials while a snapshot worker of ${OLD} runs`, () => {
   it('of a new cluster are used when a new worker retries the backup', async () => {
     await register('new', stored);
     const backup = backUpAndReadAttachment('new');
-    await oldWorker.untilSaid((line) => JSON.stringify(line).includes('need-a-newer-release'));
+    await oldWorker.waitForLogLine((line) => JSON.stringify(line).includes('need-a-newer-release'));
     await oldWorker.stop();
     await system.run('snapshot-worker');
     expect(await backup).toBe('as an attachment');

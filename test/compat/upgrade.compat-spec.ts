@@ -8,13 +8,13 @@ import { runJson } from '../e2e/support/command.ts';
 import { callApi, committed } from '../e2e/support/services/api-calls.ts';
 import { type ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { earlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease } from './support/earlier-release.ts';
 
 /** The first release with services. */
 const FIRST = '724c6f4';
 const WORKERS = ['snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 
-const first = await earlierRelease(FIRST);
+const first = await buildEarlierRelease(FIRST);
 const suite = first === undefined ? describe.skip : describe;
 
 suite(`the services of ${FIRST} and of this version, with queued jobs`, () => {

@@ -53,12 +53,12 @@ await describeWith(requireEtcd('3.5'), 'a live cluster', (tools) => {
 
     const saved = file('etcdctl.db');
     await cluster.etcdctl(['snapshot', 'save', saved]);
-    const original = await statusOf(saved);
+    const original = await readStatus(saved);
     const restored = await restoreToFile(
       await openSnapshot(at.store, at.owner, summary.id),
       file('restored.db'),
     );
-    const ours = await statusOf(restored.file);
+    const ours = await readStatus(restored.file);
     expect({ hash: ours.hash, revision: ours.revision, totalKey: ours.totalKey }).toEqual({
       hash: original.hash,
       revision: original.revision,
@@ -124,7 +124,7 @@ await describeWith(requireEtcd('3.5'), 'a live cluster', (tools) => {
     expect(await backup({ proof: 'source' })).toMatchObject({ proof: 'proven' });
   });
 
-  async function statusOf(snapshot: string): Promise<{ hash: number; revision: number; totalKey: number }> {
+  async function readStatus(snapshot: string): Promise<{ hash: number; revision: number; totalKey: number }> {
     const { stdout } = await run(tools.etcdutl!, ['snapshot', 'status', snapshot, '-w', 'json']);
     return JSON.parse(stdout) as { hash: number; revision: number; totalKey: number };
   }

@@ -15,7 +15,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { AlarmAction, AlarmType } from 'etcd3';
-import { type CommandResult, cutOffAt, runCommand, runJson } from './support/command.ts';
+import { type CommandResult, runUntilOutput, runCommand, runJson } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
@@ -37,7 +37,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     runCommand(['recover', ...words, '--yes', '--host-root', host.root], host.environment);
   /** Interrupts a recovery when the step begins. Returns false if the recovery ended before that step. */
   const isCutOffAt = (step: number, ...words: string[]): Promise<boolean> =>
-    cutOffAt(`step ${step} of `, ['recover', ...words, '--yes', '--host-root', host.root], host.environment);
+    runUntilOutput(`step ${step} of `, ['recover', ...words, '--yes', '--host-root', host.root], host.environment);
 
   beforeAll(async () => {
     reaper = startReaper(folder);

@@ -10,7 +10,7 @@ import {
   startReaper,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { type CommandResult, cutOffAt, runCommand, runJson } from './support/command.ts';
+import { type CommandResult, runUntilOutput, runCommand, runJson } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
@@ -73,7 +73,7 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
   });
 
   it('rises when a recovery is undone, even if the undo is interrupted at each step', async () => {
-    for (let step = 1; await cutOffAt(`step ${step} of `, words('--undo'), host.environment); step++);
+    for (let step = 1; await runUntilOutput(`step ${step} of `, words('--undo'), host.environment); step++);
     await expectAboveSeen('between the recoveries');
   });
 

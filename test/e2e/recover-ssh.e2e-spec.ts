@@ -8,7 +8,7 @@ import {
   startReaper,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { type CommandResult, cutOffAt, runCommand, runJson } from './support/command.ts';
+import { type CommandResult, runUntilOutput, runCommand, runJson } from './support/command.ts';
 import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
@@ -105,7 +105,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
   });
 
   it('undoes a recovery that was interrupted after the swap', async () => {
-    expect(await cutOffAt('step 5 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
+    expect(await runUntilOutput('step 5 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
     expect((await recover('--from-member', ...ALL, '--yes')).stderr).toContain(
       'this command asks for a different recovery',
     );
@@ -117,7 +117,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
   });
 
   it('resumes a recovery, and undoes it without lowering the revision', async () => {
-    expect(await cutOffAt('step 4 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
+    expect(await runUntilOutput('step 4 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
     const withoutOne = await recover('latest', '--ssh', 'cp1,cp2', '--yes');
     expect([withoutOne.code, withoutOne.stderr]).toEqual([1, expect.stringContaining('it needs cp3')]);
     const { code, stdout } = await recover('latest', ...ALL, '--yes');
@@ -125,7 +125,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     expect(await hosts[2].get(KEY)).toBe('backed up');
 
     const seen = await hosts[0].put('probe', '');
-    expect(await cutOffAt('step 3 of ', words(...ALL, '--undo', '--yes'), environment)).toBe(true);
+    expect(await runUntilOutput('step 3 of ', words(...ALL, '--undo', '--yes'), environment)).toBe(true);
     expect(await recover(...ALL, '--undo', '--yes')).toMatchObject({ code: 0 });
     expect(await hosts[1].get(KEY)).toBe('written since');
     expect(await hosts[1].put('probe', '')).toBeGreaterThan(seen);
@@ -144,7 +144,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
 
     three.switchOn();
     const rejoin = ['--ssh', 'cp1', '--rejoin', 'cp3', '--yes'];
-    expect(await cutOffAt('step 3 of ', words(...rejoin), environment)).toBe(true);
+    expect(await runUntilOutput('step 3 of ', words(...rejoin), environment)).toBe(true);
     expect(await recover(...rejoin)).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/ok +etcd +3 members/) as string,

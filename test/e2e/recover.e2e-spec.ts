@@ -12,7 +12,7 @@ import {
   withoutEtcdVariables,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { type CommandResult, cutOffAt, runCommand, runJson, startCommand } from './support/command.ts';
+import { type CommandResult, runUntilOutput, runCommand, runJson, startCommand } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
@@ -144,7 +144,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     // Each run is interrupted when the next step begins, so every step is once the last finished one.
     let steps = 0;
     const isCutOffAt = (step: number, ...more: string[]): Promise<boolean> =>
-      cutOffAt(`step ${step} of `, words(one, 'latest', ...earlier, ...more, '--yes'), one.environment);
+      runUntilOutput(`step ${step} of `, words(one, 'latest', ...earlier, ...more, '--yes'), one.environment);
     while (await isCutOffAt(steps + 1, ...(steps === 0 ? tool : []))) {
       container.kill();
       steps += 1;
@@ -239,7 +239,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(asked.stderr).toContain("from a member's data: a new cluster of node-1, node-2, node-3\n");
     // Simulate the journal of an earlier release, which did not record the members.
     const begun = words(one, '--from-member', '--cluster', 'prod', '--yes');
-    expect(await cutOffAt('step 2 of ', begun, one.environment)).toBe(true);
+    expect(await runUntilOutput('step 2 of ', begun, one.environment)).toBe(true);
     const journal = path.join(one.root, 'var/lib/etcd-kloset/recovery.json');
     const {
       members: _,

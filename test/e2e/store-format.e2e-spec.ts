@@ -31,7 +31,7 @@ const DOCS = path.resolve(import.meta.dirname, '../../docs');
 const RELEASED = path.resolve(import.meta.dirname, '../released');
 const formats = readdirSync(RELEASED).filter((name) => name.startsWith('format-'));
 
-interface Told {
+interface JsonOutput {
   readonly id: string;
   readonly encoding: string;
   readonly statusHash?: number;
@@ -47,8 +47,8 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
     const { stdout } = await run(python, [path.join(DOCS, 'store-format.py'), ...words]);
     return stdout.trim().split('\n');
   };
-  const told = async (...words: string[]): Promise<Told[]> =>
-    (await read(...words)).map((line) => JSON.parse(line) as Told);
+  const told = async (...words: string[]): Promise<JsonOutput[]> =>
+    (await read(...words)).map((line) => JSON.parse(line) as JsonOutput);
 
   it.each(formats)(
     'computes the recorded hashes of every snapshot in a released store: %s',
@@ -106,10 +106,10 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
     afterAll(() => at.remove());
 
     /** Returns the reader's description of a snapshot, and the snapshot's keys and values. */
-    async function contentOf(
+    async function readContent(
       id: string,
       ...words: string[]
-    ): Promise<{ about: Told[]; content: Record<string, string> }> {
+    ): Promise<{ about: JsonOutput[]; content: Record<string, string> }> {
       const about = await told(...owner(), id, '--keys', file(id), ...words);
       const lines = readFileSync(file(id), 'utf8').trim().split('\n');
       const content = lines.map((line) => {
@@ -131,7 +131,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       ]);
       const { store, owner: ring } = at;
       const { id, statusHash } = await importFile({ store, ring, cluster: 'odd', file: file('odd.db') });
-      const { about, content } = await contentOf(id);
+      const { about, content } = await readContent(id);
       expect(about).toMatchObject([{ encoding: 'rows', rows: 4, statusHash }]);
       expect(content).toEqual({ b: 'v', odd: 'odd' });
     });
@@ -238,7 +238,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
         // This backup is an incremental snapshot.
         const summary = await backUp();
         expect(summary).toMatchObject({ proof: 'proven', basis: { full } });
-        const { about, content } = await contentOf(summary.id, '--output', file('restored.db'));
+        const { about, content } = await readContent(summary.id, '--output', file('restored.db'));
         expect(about).toMatchObject([
           { statusHash: summary.statusHash, hashKV: summary.hashKV.map(({ hash }) => hash) },
         ]);

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { describeWith, requireEtcd, requireSchemathesis } from '@etcd-kloset/testing';
-import { labelsOf, operationsOf, servedDocument } from '../e2e/support/fuzz/document.ts';
+import { listOperationLabels, listOperations, fetchOpenApiDocument } from '../e2e/support/fuzz/document.ts';
 import { type FuzzSystem, startFuzzSystem } from '../e2e/support/fuzz/fuzz-system.ts';
-import { livelyDocument } from '../e2e/support/fuzz/lively-document.ts';
+import { restrictToExistingResources } from '../e2e/support/fuzz/lively-document.ts';
 import { fuzz } from '../e2e/support/fuzz/schemathesis.ts';
 
 /**
@@ -39,14 +39,14 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
     viewer: 'Any API key is sufficient.',
     nobody: undefined,
   };
-  const keyOf = (key: (typeof who)[number]): object => (key === undefined ? {} : { key: fuzzed.keys[key] });
+  const keyFor = (key: (typeof who)[number]): object => (key === undefined ? {} : { key: fuzzed.keys[key] });
 
   it.each(who)(
     'does what its document says, for %s',
     async (key) => {
-      const document = await livelyDocument(fuzzed, key);
+      const document = await restrictToExistingResources(fuzzed, key);
       const phases = ['coverage', 'fuzzing', 'stateful'] as const;
-      const common = { url: fuzzed.url, document, seed, ...keyOf(key) };
+      const common = { url: fuzzed.url, document, seed, ...keyFor(key) };
       const { tested, requests, accepted } = await fuzz(schemathesis, {
         ...common,
         mode: 'positive',
@@ -54,11 +54,11 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
         examples,
       });
       requested += requests;
-      expect(tested).toBe(operationsOf(document).length);
+      expect(tested).toBe(listOperations(document).length);
       const name = key ?? 'nobody';
       if (!(name in allowed)) return;
       const words = allowed[name];
-      const may = labelsOf(
+      const may = listOperationLabels(
         document,
         ({ security, description = '' }) =>
           security?.length === 0 || (words !== undefined && description.includes(words)),
@@ -71,9 +71,9 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
   it.each(who)(
     'refuses what its document does not say, from %s',
     async (key) => {
-      const document = await servedDocument(fuzzed);
+      const document = await fetchOpenApiDocument(fuzzed);
       const phases = ['coverage', 'fuzzing'] as const;
-      const common = { url: fuzzed.url, document, seed, ...keyOf(key) };
+      const common = { url: fuzzed.url, document, seed, ...keyFor(key) };
       const { tested, requests } = await fuzz(schemathesis, {
         ...common,
         mode: 'negative',
@@ -81,7 +81,7 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
         examples,
       });
       requested += requests;
-      expect(tested).toBe(operationsOf(document).length);
+      expect(tested).toBe(listOperations(document).length);
     },
     HOUR_MS,
   );

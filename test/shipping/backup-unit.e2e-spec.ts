@@ -10,7 +10,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { inRepository, text } from './support/repository.ts';
-import { environmentFileOf, environmentOf, parseUnit, type Unit } from './support/systemd-unit.ts';
+import { readEnvironmentFile, unitEnvironment, parseUnit, type Unit } from './support/systemd-unit.ts';
 
 const folder = temporaryFolder();
 
@@ -69,8 +69,8 @@ await describeWith(
 
       const { cert, key: clientKey } = cluster.clientCertificate!;
       const variables = {
-        ...environmentOf(service, credentials!, cache!),
-        ...environmentFileOf('kubeadm'),
+        ...unitEnvironment(service, credentials!, cache!),
+        ...readEnvironmentFile('kubeadm'),
         ETCD_KLOSET_STORE: store,
         ETCD_KLOSET_ATTACH_ROOT: host!,
         ETCDCTL_ENDPOINTS: cluster.endpoints[0]!,
@@ -114,7 +114,7 @@ await describeWith(
       mkdirSync(at('cache'));
       const { cert, key } = cluster.clientCertificate!;
       const env = {
-        ...environmentOf(service, folder, at('cache')),
+        ...unitEnvironment(service, folder, at('cache')),
         ETCD_KLOSET_WRITER_KEY_FILE: at('writer.key'),
         ...{ ETCD_KLOSET_STORE: at('store'), ETCD_KLOSET_CLUSTER: 'prod' },
         ...{ ETCDCTL_ENDPOINTS: cluster.endpoints[0]!, ETCDCTL_CACERT: cluster.certificates!.ca },

@@ -28,7 +28,7 @@ await describeWith(
     const everything = variants.find(({ name }) => name === 'the chart with everything')!.objects;
     const of = (kind: string, name: string): KubeObject =>
       everything.find((object) => object.kind === kind && object.metadata.name === `unnamed-${name}`)!;
-    const specOf = (service: string): PodSpec => listPods([of('Deployment', service)])[0]!.spec;
+    const podSpec = (service: string): PodSpec => listPods([of('Deployment', service)])[0]!.spec;
 
     it('matches the manifests in k8s/ (run npx node tools/render-manifests.ts)', async () => {
       const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-manifests-'));
@@ -167,7 +167,7 @@ await describeWith(
 
     it('applies global pod settings to every service, and service settings only to that service', () => {
       for (const service of ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']) {
-        const spec = specOf(service);
+        const spec = podSpec(service);
         const [container] = spec.containers;
         expect(container!.image).toBe(`registry.example.net/kloset/${service}:1.2.3`);
         expect(container!.env!.map(({ name }) => name)).toContain('NODE_EXTRA_CA_CERTS');
@@ -191,7 +191,7 @@ await describeWith(
 
     it('mounts the Redis certificates that the configuration expects beside the URL file', () => {
       for (const service of ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']) {
-        const { secret } = specOf(service).volumes!.find(({ name }) => name === 'redis')!;
+        const { secret } = podSpec(service).volumes!.find(({ name }) => name === 'redis')!;
         expect(secret!.items!.map(({ key }) => key)).toEqual(['url', 'ca.crt']);
       }
     });

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
 import { parseAllDocuments } from 'yaml';
-import { commandsOf } from './support/commands.ts';
+import { findCommands } from './support/commands.ts';
 import { type KubeObject } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { listPods } from './support/pods.ts';
 import { inRepository, text } from './support/repository.ts';
-import { environmentFileOf, environmentOf, parseUnit } from './support/systemd-unit.ts';
+import { readEnvironmentFile, unitEnvironment, parseUnit } from './support/systemd-unit.ts';
 
 const pages = globSync('docs/kubernetes/*.md', { cwd: inRepository() }).sort();
 /** Also includes the page on hosted control planes. */
@@ -43,7 +43,7 @@ describe('the page of a distribution', () => {
     // Each page leads to the same first step.
     expect(text(page)).toContain('](../backup.md#1-create-the-store)');
     const [, step] = /## 1\. Create the store\n([\s\S]*?)\n## /.exec(text('docs/backup.md'))!;
-    const commands = commandsOf(step! + text(page));
+    const commands = findCommands(step! + text(page));
     const stores = commands.flatMap((line) => [...line.matchAll(/(?:--store|^init) '?([^\s']+)/g)]);
     expect(stores.length).toBeGreaterThan(2);
     for (const [, store] of stores) expect(store).toMatch(/^s3:/);
@@ -60,7 +60,7 @@ describe('the page of a distribution', () => {
   });
 
   it.each(ON_HOSTS)('sets only variables that `backup` accepts: %s', (name) => {
-    const variables = environmentFileOf(name);
+    const variables = readEnvironmentFile(name);
     expect(variables['ETCD_KLOSET_ATTACH_PRESET']).toBe(name);
     for (const variable of Object.keys(variables)) expect(known).toContain(`backup ${variable}=`);
   });
@@ -82,7 +82,7 @@ describe('the units in the archive', () => {
     const timer = parseUnit(text(units, 'etcd-backup.timer'));
     expect(timer['Timer']?.['OnCalendar']).toEqual(['hourly']);
     expect(timer['Install']?.['WantedBy']).toEqual(['timers.target']);
-    const variables = Object.keys(environmentOf(service, '/credentials', '/cache'));
+    const variables = Object.keys(unitEnvironment(service, '/credentials', '/cache'));
     for (const variable of variables.filter((name) => !name.startsWith('AWS_')))
       expect(known).toContain(`backup ${variable}=`);
   });

@@ -8,7 +8,7 @@ const documents = globSync(['*.md', 'docs/**/*.md', '{apps,libs}/*/**/*.md'], {
 });
 
 /** Returns the anchors that GitHub generates for the headings. */
-function anchorsOf(markdown: string): string[] {
+function listAnchors(markdown: string): string[] {
   return [...markdown.matchAll(/^#+ (.+)$/gm)].map(([, heading]) =>
     heading!
       .toLowerCase()
@@ -34,7 +34,7 @@ describe('a document', () => {
         const [file = '', anchor] = target.split('#');
         const linked = file === '' ? document : path.join(path.dirname(document), file);
         if (!existsSync(inRepository(linked))) return true;
-        return anchor !== undefined && linked.endsWith('.md') && !anchorsOf(text(linked)).includes(anchor);
+        return anchor !== undefined && linked.endsWith('.md') && !listAnchors(text(linked)).includes(anchor);
       });
     expect(broken).toEqual([]);
   });

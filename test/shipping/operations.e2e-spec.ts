@@ -1,7 +1,7 @@
 import { existsSync, globSync } from 'node:fs';
 import { parse } from 'yaml';
 import { configurationJsonSchema } from '@etcd-kloset/platform';
-import { commandsOf, helpOf, subcommandOf } from './support/commands.ts';
+import { findCommands, readHelp, parseSubcommand } from './support/commands.ts';
 import { type KubeObject } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { inRepository, text } from './support/repository.ts';
@@ -99,10 +99,10 @@ describe('pages', () => {
     ...globSync('docs/{,kubernetes/,stores/,services/,reference/}*.md', { cwd: inRepository() }),
   ];
 
-  it.each([...new Set(pages.flatMap((page) => commandsOf(text(page))))])(
+  it.each([...new Set(pages.flatMap((page) => findCommands(text(page))))])(
     'use only existing commands and options: etcd-kloset %s',
     async (line) => {
-      const help = await helpOf(subcommandOf(line));
+      const help = await readHelp(parseSubcommand(line));
       for (const option of line.split(/\s+/).filter((word) => word.startsWith('--'))) {
         expect(help).toMatch(new RegExp(`\\s${option}\\b`));
       }

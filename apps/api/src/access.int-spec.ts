@@ -3,7 +3,7 @@ import { hasRole, ROLES } from '@etcd-kloset/platform';
 import { ROUTES } from './contract/route-table.ts';
 import { type Route } from './contract/route.ts';
 import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
-import { checkAnswer } from './spec-support/contract-check.ts';
+import { assertMatchesContract } from './spec-support/contract-check.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { type KeyName, startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
@@ -66,7 +66,7 @@ await describeWith(tools, 'access', ([program]) => {
       headers: { ...headers, ...(route.body === undefined ? {} : { 'content-type': 'application/json' }) },
       ...(route.body === undefined ? {} : { body: JSON.stringify(route.body.example) }),
     });
-    const body = (await checkAnswer(route, answer)) as { code: string };
+    const body = (await assertMatchesContract(route, answer)) as { code: string };
     return { status: answer.status, code: body.code };
   }
   const as = (key: KeyName): Record<string, string> => ({ authorization: `Bearer ${api.tokens[key]}` });

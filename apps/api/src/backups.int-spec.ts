@@ -16,7 +16,7 @@ import {
   waitForChildren,
 } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { resultOf, takeBackups } from './spec-support/backup-worker.ts';
+import { sampleBackupResult, startFakeSnapshotWorker } from './spec-support/backup-worker.ts';
 import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
@@ -24,7 +24,7 @@ import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
 const SNAPSHOT = '20261124t193145123z-9f86d081';
 
-const putJobOf = (backup: string): PutJob => ({
+const putJobFor = (backup: string): PutJob => ({
   version: 1,
   chunk: { backup, attempt: randomUUID(), sequence: 0 },
   store: 'main',
@@ -60,8 +60,8 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     store.remove();
   });
 
-  const work = (processor: Parameters<typeof takeBackups>[2]) => {
-    const worker = takeBackups(api.boot, 'main', processor);
+  const work = (processor: Parameters<typeof startFakeSnapshotWorker>[2]) => {
+    const worker = startFakeSnapshotWorker(api.boot, 'main', processor);
     workers.push(worker);
     return worker;
   };
@@ -79,7 +79,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
       () => api.boot.redis.client.exists(keys.running(api.boot.redis.prefix, 'main', cluster)),
       (count) => count === 0,
     );
-  const eventsOf = async (backup: string): Promise<string[]> => {
+  const listBackupEvents = async (backup: string): Promise<string[]> => {
     const entries = await api.boot.redis.client.xrange(keys.events(api.boot.redis.prefix), '-', '+');
     // A worker can emit its events before `backup.requested` is emitted.
     return entries.flatMap(([, fields]) => (fields[5]!.includes(backup) ? [fields[1]!] : [])).sort();
@@ -110,7 +110,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     const worker = work(async (job) => {
       await job.updateProgress(progress);
       await mayEnd;
-      return resultOf('a', SNAPSHOT);
+      return sampleBackupResult('a', SNAPSHOT);
     });
     const running = await until(
       () => read(id),
@@ -123,7 +123,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     end(undefined);
     expect(await ended(id)).toMatchObject({ state: 'committed', result: { snapshot: SNAPSHOT } });
     await settled('a');
-    expect(await eventsOf(id)).toEqual(['backup.committed', 'backup.requested']);
+    expect(await listBackupEvents(id)).toEqual(['backup.committed', 'backup.requested']);
     expect(
       (await call(api, 'readCluster', 200, { params: { cluster: 'a' } })).body.status.running,
     ).toBeUndefined();
@@ -141,7 +141,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     ] as const) {
       const worker = work(async () => {
         await recordArrival(api.boot.redis, { store: 'main', cluster: 'i', snapshot });
-        return resultOf('i', snapshot);
+        return sampleBackupResult('i', snapshot);
       });
       const { id } = (await backUp('i')).body.job;
       expect((await ended(id)).result).toMatchObject({ snapshot, proof });
@@ -222,7 +222,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     expect(await ended(id)).toMatchObject({ state: 'cancelled', error: { code: 'backup.cancelled' } });
     expect((await call(api, 'cancelJob', 409, { params: { job: id } })).body.code).toBe('job.finished');
     await settled('d');
-    expect(await eventsOf(id)).toEqual(['backup.failed', 'backup.requested']);
+    expect(await listBackupEvents(id)).toEqual(['backup.failed', 'backup.requested']);
     await worker.stop();
 
     const later = (await backUp('e')).body.job.id;
@@ -243,7 +243,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
       // Fail the jobs that other tests left behind.
       if (job.id !== id) throw new JobsError('staging.too-large', 'It is in the way.');
       const parent = { id, queue: job.queueQualifiedName };
-      await addChild(parent, queue, putJobOf(id), { delay: 3_600_000 });
+      await addChild(parent, queue, putJobFor(id), { delay: 3_600_000 });
       await waitForChildren(redis, job, token);
       throw new Error('It has not waited.');
     });
@@ -299,7 +299,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     // This worker emits its event before the API finalizes the job.
     const worker = work(async (job) => {
       const { backup, cluster } = job.data;
-      const result = resultOf(cluster, SNAPSHOT, 'unproven');
+      const result = sampleBackupResult(cluster, SNAPSHOT, 'unproven');
       await emitEvent(api.boot.redis, 'backup.started', {
         backup,
         cluster,
@@ -312,10 +312,10 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     await ended(id);
     await settled('g');
     await until(
-      () => eventsOf(id),
+      () => listBackupEvents(id),
       (types) => types.includes('backup.unproven'),
     );
-    expect(await eventsOf(id)).toEqual([
+    expect(await listBackupEvents(id)).toEqual([
       'backup.committed',
       'backup.requested',
       'backup.started',

@@ -12,10 +12,10 @@ import {
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { type CopyView } from './contract/routes/snapshots.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
-import { takeCopies } from './spec-support/copy-worker.ts';
+import { startFakeCopyWorker } from './spec-support/copy-worker.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
-import { makeStoreLike, makeTestStore, type TestStore } from './spec-support/test-store.ts';
+import { makeStoreWithSameKeys, makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 const LAG_AFTER_MS = 1000;
@@ -34,7 +34,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       EtcdCluster.start({ fsync: false }),
       makeTestStore(),
     ]);
-    offsite = await makeStoreLike(main);
+    offsite = await makeStoreWithSameKeys(main);
     api = await startTestApi({
       redisUrl: redis.url,
       stores: { offsite, main: { ...main, replicateTo: ['offsite'] } },
@@ -54,29 +54,29 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     await etcd.etcdctl(['put', '/registry/pods/x', new Date().toISOString()]);
     return main.backUp('prod', etcd.endpoints);
   }
-  async function copyOf(id: string): Promise<CopyView | undefined> {
+  async function readCopy(id: string): Promise<CopyView | undefined> {
     const { body } = await call(api, 'listSnapshots', 200, { query: { store: 'main' } });
     return body.items.find((each) => each.id === id)?.copies[0];
   }
   const becomes = (id: string, state: CopyView['state'] | undefined): Promise<CopyView | undefined> =>
     until(
-      () => copyOf(id),
+      () => readCopy(id),
       (copy) => copy?.state === state,
     );
-  async function eventsOf(kind: 'copy' | 'snapshot'): Promise<CloudEvent[]> {
+  async function listEvents(kind: 'copy' | 'snapshot'): Promise<CloudEvent[]> {
     const { client, prefix } = api.boot.redis;
     const entries = await client.xrange(keys.events(prefix), '-', '+');
     return entries
       .map(([, fields]) => parseEvent(JSON.parse(fields[fields.indexOf('event') + 1]!)))
       .filter(({ type }) => type.startsWith(`${kind}.`));
   }
-  const copyEvents = (): Promise<CloudEvent[]> => eventsOf('copy');
-  const typesOf = (events: readonly CloudEvent[]): string[] => events.map(({ type }) => type);
+  const copyEvents = (): Promise<CloudEvent[]> => listEvents('copy');
+  const eventTypes = (events: readonly CloudEvent[]): string[] => events.map(({ type }) => type);
 
   it('queues a copy of every snapshot from any source, and reports when it is copied', async () => {
     const id = await backUp();
     expect(await becomes(id, 'waiting')).toMatchObject({ store: 'offsite' });
-    worker = takeCopies(api.boot, 'offsite');
+    worker = startFakeCopyWorker(api.boot, 'offsite');
     expect(await becomes(id, 'copied')).toMatchObject({ store: 'offsite', at: expect.any(String) as string });
     const { body } = await call(api, 'readSnapshot', 200, {
       params: { snapshot: id },
@@ -118,7 +118,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
   it('copies nothing that the retention policy of the target would remove', async () => {
     const hours = [5, 4, 3, 2, 1].map((ago) => ({ time: new Date(Date.now() - ago * 3_600_000) }));
     const ids = await putRecords(main, 'old', hours);
-    const third = await makeStoreLike(main);
+    const third = await makeStoreWithSameKeys(main);
     const other = await startTestApi({
       redisUrl: redis.url,
       stores: { third, main: { ...main, replicateTo: ['third'] } },
@@ -158,7 +158,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       ({ body }) => body.items.some((each) => each.id === id),
     );
     const found = async (): Promise<string[]> =>
-      (await eventsOf('snapshot')).map(({ data }) => {
+      (await listEvents('snapshot')).map(({ data }) => {
         const { store, snapshot } = data as EventData<'snapshot.found'>;
         return `${store} ${snapshot}`;
       });
@@ -173,12 +173,12 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       () => api.boot.telemetry.metricsText(),
       (text) => text.includes(`kloset_copies{from="main",store="offsite",state="copied"} ${items.length}\n`),
     );
-    await until(copyEvents, (events) => typesOf(events).at(-1) !== 'copy.lagging');
+    await until(copyEvents, (events) => eventTypes(events).at(-1) !== 'copy.lagging');
     const before = (await copyEvents()).length;
     await rename(offsite.url, `${offsite.url}-away`);
     const id = await backUp();
     const lagging = await until(copyEvents, (events) =>
-      typesOf(events).slice(before).includes('copy.lagging'),
+      eventTypes(events).slice(before).includes('copy.lagging'),
     );
     expect(lagging.at(-1)!.data).toMatchObject({
       store: 'offsite',
@@ -186,7 +186,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       snapshots: 1,
       lagAfterMs: 1000,
     });
-    expect(await copyOf(id)).toMatchObject({ state: expect.not.stringMatching('copied') as string });
+    expect(await readCopy(id)).toMatchObject({ state: expect.not.stringMatching('copied') as string });
     const metrics = await api.boot.telemetry.metricsText();
     expect(metrics).toMatch(/kloset_copy_lag_seconds\{from="main",store="offsite"\} [1-9]/);
     expect(metrics).toContain('kloset_copy_lag_limit_seconds 1');
@@ -194,8 +194,8 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
 
     await rename(`${offsite.url}-away`, offsite.url);
     await becomes(id, 'copied');
-    const all = await until(copyEvents, (events) => typesOf(events).at(-1) === 'copy.recovered');
-    expect(typesOf(all).slice(before)).toEqual(['copy.lagging', 'copy.recovered']);
+    const all = await until(copyEvents, (events) => eventTypes(events).at(-1) === 'copy.recovered');
+    expect(eventTypes(all).slice(before)).toEqual(['copy.lagging', 'copy.recovered']);
     await until(
       () => api.boot.telemetry.metricsText(),
       (text) => text.includes('kloset_copy_lag_seconds{from="main",store="offsite"} 0'),
@@ -207,7 +207,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     const id = await backUp();
     await becomes(id, 'waiting');
     await api.boot.redis.client.flushall();
-    worker = takeCopies(api.boot, 'offsite');
+    worker = startFakeCopyWorker(api.boot, 'offsite');
     await becomes(id, 'copied');
   });
 
@@ -236,19 +236,19 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       ),
     );
     await becomes(id, 'waiting');
-    worker = takeCopies(api.boot, 'offsite');
+    worker = startFakeCopyWorker(api.boot, 'offsite');
     await becomes(id, 'copied');
   });
 
   it('retries a failed copy after an hour', async () => {
     await worker!.stop();
     const id = await backUp();
-    worker = takeCopies(api.boot, 'offsite', () => {
+    worker = startFakeCopyWorker(api.boot, 'offsite', () => {
       throw new KlosetError('storage.full', 'No room.');
     });
     await becomes(id, 'failed');
     await worker.stop();
-    worker = takeCopies(api.boot, 'offsite');
+    worker = startFakeCopyWorker(api.boot, 'offsite');
     await longAgo(id);
     await becomes(id, 'copied');
   });
@@ -259,7 +259,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     const id = await backUp();
     await becomes(id, 'waiting');
     // This worker fails without emitting the event.
-    worker = takeCopies(api.boot, 'offsite', () => {
+    worker = startFakeCopyWorker(api.boot, 'offsite', () => {
       throw new KlosetError('storage.full', 'No room.', { advice: 'Make some.' });
     });
     // The failed state can be visible slightly before its error.
@@ -279,7 +279,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     const params = { snapshot: id, store: 'offsite' };
     const { body } = await call(api, 'retryCopy', 202, { key: 'operator', params });
     expect(body).toMatchObject({ store: 'offsite', state: 'waiting' });
-    worker = takeCopies(api.boot, 'offsite');
+    worker = startFakeCopyWorker(api.boot, 'offsite');
     await becomes(id, 'copied');
   });
 });

@@ -1,16 +1,16 @@
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { OPERATIONS } from './contract/route-table.ts';
 import { call, type OperationId, untilScanned } from './spec-support/call.ts';
-import { checkAnswer } from './spec-support/contract-check.ts';
+import { assertMatchesContract } from './spec-support/contract-check.ts';
 import { makeDefinitionFiles, type DefinitionFiles } from './spec-support/definition-files.ts';
 import {
-  exampleOf,
+  getBodyExample,
   type Given,
   type Operation,
   operations,
-  schemaOf,
+  getBodySchema,
   invalidVariants,
-  withEachParameter,
+  iterateParameterValues,
 } from './spec-support/documented-requests.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
@@ -100,7 +100,7 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
         else headers[name] = Buffer.from(value).toString('latin1');
       }
     }
-    const sent = body ?? (requestBody?.required === true ? exampleOf(requestBody) : undefined);
+    const sent = body ?? (requestBody?.required === true ? getBodyExample(requestBody) : undefined);
     if (sent !== undefined) headers['content-type'] = 'application/json';
     const stop = new AbortController();
     const answer = await fetch(`${api.url}${address}?${query.toString()}`, {
@@ -109,7 +109,7 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
       signal: stop.signal,
       ...(sent === undefined ? {} : { body: JSON.stringify(sent) }),
     });
-    const checked = (await checkAnswer(route, answer)) as { readonly code?: string } | undefined;
+    const checked = (await assertMatchesContract(route, answer)) as { readonly code?: string } | undefined;
     // For a stream or a download, the start of the response is enough.
     if (!answer.bodyUsed) stop.abort();
     return answer.status < 400 ? undefined : checked!.code;
@@ -138,8 +138,8 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
     const answers = await askAll(
       [
         ...operations.map((operation) => [operation, {}] as const),
-        ...withEachParameter('good'),
-        ...withBody.map((operation) => [operation, {}, exampleOf(operation.requestBody!)] as const),
+        ...iterateParameterValues('good'),
+        ...withBody.map((operation) => [operation, {}, getBodyExample(operation.requestBody!)] as const),
       ],
       (code) => !MALFORMED.includes(code!),
     );
@@ -149,14 +149,14 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
   });
 
   it('are rejected with an invalid value', async () => {
-    const asked = await askAll(withEachParameter('bad'), (code) => code === 'http.bad-parameter');
+    const asked = await askAll(iterateParameterValues('bad'), (code) => code === 'http.bad-parameter');
     expect(asked.length).toBeGreaterThan(50);
   });
 
   it('are rejected if the body has a missing, extra or mistyped field', async () => {
     const spoiltBodies = withBody.flatMap((operation) =>
       Array.from(
-        invalidVariants(exampleOf(operation.requestBody!), schemaOf(operation.requestBody!)),
+        invalidVariants(getBodyExample(operation.requestBody!), getBodySchema(operation.requestBody!)),
         (body) => [operation, {}, body] as const,
       ),
     );

@@ -5,7 +5,7 @@ import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { cloudEventSchema } from './contract/routes/events.ts';
 import { MAX_BUFFERED_EVENTS } from './events/event-feed.ts';
 import { call, until } from './spec-support/call.ts';
-import { type EventStream, openEvents } from './spec-support/read-events.ts';
+import { type EventStream, openEventStream } from './spec-support/read-events.ts';
 import { type KeyName, startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
@@ -45,7 +45,7 @@ await describeWith(requireRedis(), 'events over the API', (program) => {
     key: KeyName = 'viewer',
     { url, tokens } = api,
   ) => {
-    const stream = await openEvents(`${url}/v1/events${query}`, {
+    const stream = await openEventStream(`${url}/v1/events${query}`, {
       authorization: `Bearer ${tokens[key]}`,
       ...headers,
     });
@@ -206,7 +206,7 @@ await describeWith(requireRedis(), 'events over the API', (program) => {
 
   it('end when the service shuts down', async () => {
     const other = await startTestApi({ redisUrl: redis.url, stores: { main: store } });
-    const stream = await openEvents(`${other.url}/v1/events`, {
+    const stream = await openEventStream(`${other.url}/v1/events`, {
       authorization: `Bearer ${other.tokens.viewer}`,
     });
     await other.close();

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { resolveConnection } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { takeBackups } from './spec-support/backup-worker.ts';
+import { startFakeSnapshotWorker } from './spec-support/backup-worker.ts';
 import { call, until } from './spec-support/call.ts';
 import { type KeyName, startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
@@ -56,7 +56,7 @@ await describeWith(requireRedis(), 'paths of secret files', (program) => {
     'appear in the errors of the cluster %s only for administrators',
     async (cluster) => {
       const params = { cluster };
-      const worker = takeBackups(api.boot, 'main', async () => {
+      const worker = startFakeSnapshotWorker(api.boot, 'main', async () => {
         await resolveConnection((await api.boot.registry.get(cluster))!, api.boot.config.secrets.folder);
         throw new Error('the file is there');
       });

@@ -5,7 +5,7 @@ import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { problemSchema, PROBLEMS } from './contract/problems.ts';
 import { ROUTES } from './contract/route-table.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
-import { checkAnswer } from './spec-support/contract-check.ts';
+import { assertMatchesContract } from './spec-support/contract-check.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
@@ -229,7 +229,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
 
   it('serves its OpenAPI document', async () => {
     const answer = await fetch(`${api.url}/openapi.json`);
-    const document = (await checkAnswer(
+    const document = (await assertMatchesContract(
       ROUTES.find(({ path }) => path === '/openapi.json')!,
       answer,
     )) as { openapi: string; paths: object };

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { emitEvent, keys, openQueue, webhookQueue } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
-import { resultOf } from './spec-support/backup-worker.ts';
+import { sampleBackupResult } from './spec-support/backup-worker.ts';
 import { call, until } from './spec-support/call.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
@@ -84,7 +84,7 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     emitEvent(api.boot.redis, 'backup.committed', {
       ...of,
       backup: randomUUID(),
-      result: resultOf('fresh', 's'),
+      result: sampleBackupResult('fresh', 's'),
     });
   /** Waits for `count` requests to a path, and removes and returns all that arrived. */
   async function take(name: string, count: number, suffix = ''): Promise<string[]> {

@@ -1,8 +1,8 @@
 import { requestBackup } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { takeBackups, resultOf } from './spec-support/backup-worker.ts';
+import { startFakeSnapshotWorker, sampleBackupResult } from './spec-support/backup-worker.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
-import { openEvents } from './spec-support/read-events.ts';
+import { openEventStream } from './spec-support/read-events.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
@@ -70,11 +70,11 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
       () => fetch(`${api.url}/v1/jobs`, { headers: { authorization: `Bearer ${api.tokens.viewer}` } }),
       ({ status }) => status === 200,
     );
-    const stream = await openEvents(`${api.url}/v1/events?type=backup.committed`, {
+    const stream = await openEventStream(`${api.url}/v1/events?type=backup.committed`, {
       authorization: `Bearer ${api.tokens.viewer}`,
     });
-    const worker = takeBackups(api.boot, 'main', () =>
-      Promise.resolve(resultOf('prod', '20261124t193145123z-9f86d081')),
+    const worker = startFakeSnapshotWorker(api.boot, 'main', () =>
+      Promise.resolve(sampleBackupResult('prod', '20261124t193145123z-9f86d081')),
     );
     try {
       await requestBackup(api.boot.redis, { cluster: 'prod' });

@@ -7,32 +7,32 @@ import { verifyChunkMac } from '@etcd-kloset/backup';
 import { StorageError } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { encryptChunkAndQueuePut, type SealResult } from './seal-chunk.ts';
-import { SealBench } from './spec-support/seal-bench.ts';
+import { ChunkWorkerFixture } from './spec-support/seal-bench.ts';
 
 await describeWith(requireRedis(), 'a plain chunk', (program) => {
-  let bench: SealBench;
-  beforeAll(async () => (bench = await SealBench.start(program)));
+  let bench: ChunkWorkerFixture;
+  beforeAll(async () => (bench = await ChunkWorkerFixture.start(program)));
   afterAll(() => bench.stop());
 
   const seal = (data: SealJob): Promise<SealResult> =>
     encryptChunkAndQueuePut(bench.context, { data }, new AbortController().signal);
-  const putJobOf = ({ chunk }: SealJob) => bench.puts.getJob(`${chunk.attempt}-${chunk.sequence}`);
-  const dependenciesOf = async ({ chunk }: SealJob): Promise<number> => {
+  const putJobFor = ({ chunk }: SealJob) => bench.puts.getJob(`${chunk.attempt}-${chunk.sequence}`);
+  const countDependencies = async ({ chunk }: SealJob): Promise<number> => {
     const backup = await bench.backups.getJob(chunk.backup);
     return (await backup!.getDependenciesCount()).unprocessed ?? 0;
   };
 
   it('is encrypted in the staging area, and gets a put job that its backup waits for', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     const before = (await bench.staging.usage()).total;
     expect(await seal(job)).toEqual({ outcome: 'sealed' });
-    const { data } = (await putJobOf(job))!;
+    const { data } = (await putJobFor(job))!;
     const bytes = (await bench.staging.getSealed(job.chunk, data.digest))!;
     expect(data).toMatchObject({ chunk: job.chunk, store: 'main', cluster: job.cluster, size: bytes.length });
     expect(hash('sha256', bytes)).toBe(data.digest);
     expect(await bench.staging.getPlain(job.chunk)).toBeUndefined();
     expect((await bench.staging.usage()).total).toBeLessThan(1.5 * before);
-    expect(await dependenciesOf(job)).toBe(1);
+    expect(await countDependencies(job)).toBe(1);
 
     const { owner } = bench.parts;
     const place = { store: owner.store, cluster: job.cluster };
@@ -46,9 +46,9 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
       chunk,
       cluster: id,
       epoch,
-    } = await bench.plain().then(async (job) => {
+    } = await bench.stagePlainChunk().then(async (job) => {
       await seal(job);
-      const { digest, size } = (await putJobOf(job))!.data;
+      const { digest, size } = (await putJobFor(job))!.data;
       await bench.staging.stored(job.chunk, { digest, size });
       return job;
     });
@@ -58,28 +58,28 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   });
 
   it('is encrypted once, however often its job runs', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     await seal(job);
-    const { digest } = (await putJobOf(job))!.data;
+    const { digest } = (await putJobFor(job))!.data;
     // Simulate a worker that died before it added the put job.
-    await (await putJobOf(job))!.remove();
+    await (await putJobFor(job))!.remove();
     expect(await seal(job)).toEqual({ outcome: 'sealed' });
     expect(await seal(job)).toEqual({ outcome: 'sealed' });
-    expect((await putJobOf(job))!.data.digest).toBe(digest);
-    expect(await dependenciesOf(job)).toBe(1);
+    expect((await putJobFor(job))!.data.digest).toBe(digest);
+    expect(await countDependencies(job)).toBe(1);
     await bench.staging.stored(job.chunk, { digest, size: 1 });
     expect(await seal(job)).toEqual({ outcome: 'stored' });
   });
 
   it('is skipped if its attempt was superseded', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     await bench.staging.endAttempt(job.chunk.backup, job.chunk.attempt);
     expect(await seal(job)).toEqual({ outcome: 'superseded' });
-    expect(await putJobOf(job)).toBeUndefined();
+    expect(await putJobFor(job)).toBeUndefined();
   });
 
   it('ends its attempt if it is missing from the staging area', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     const { redis } = bench.parts;
     await redis.client.del(`${redis.prefix}:staging:data:${job.chunk.backup}/${job.chunk.attempt}/0`);
     expect(await seal(job)).toEqual({ outcome: 'lost' });
@@ -87,20 +87,20 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   });
 
   it('fails with a retryable error if it was staged for another position', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     const moved = { ...job, cluster: bench.parts.owner.clusterIdOf('other') };
     await expect(seal(moved)).rejects.toMatchObject({ code: 'staging.does-not-open', retryable: true });
   });
 
   it('is not encrypted if its backup was cancelled', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     await requestCancel(bench.parts.redis, job.chunk.backup);
     await expect(seal(job)).rejects.toMatchObject({ code: 'backup.cancelled', retryable: false });
-    expect(await putJobOf(job)).toBeUndefined();
+    expect(await putJobFor(job)).toBeUndefined();
   });
 
   it('is encrypted while its store is unavailable', async () => {
-    const job = await bench.plain();
+    const job = await bench.stagePlainChunk();
     const folder = path.join(bench.parts.folder, 'store');
     await rename(folder, `${folder}-away`);
     try {
@@ -113,7 +113,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   it('is retried while the store key is unavailable, however long it has waited', async () => {
     const missing = new StorageError('storage.missing', 'The store is away.');
     const stores = { ...bench.context.stores, keyOf: () => Promise.reject(missing) };
-    const job = { data: await bench.plain(), timestamp: 0 };
+    const job = { data: await bench.stagePlainChunk(), timestamp: 0 };
     await expect(
       encryptChunkAndQueuePut({ ...bench.context, stores }, job, new AbortController().signal),
     ).rejects.toMatchObject({ code: 'storage.missing', retryable: true });
@@ -122,7 +122,7 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
   it('is encrypted by new threads after one has died', async () => {
     const before = bench.threads.get();
     await before.close();
-    expect(await seal(await bench.plain())).toEqual({ outcome: 'sealed' });
+    expect(await seal(await bench.stagePlainChunk())).toEqual({ outcome: 'sealed' });
     expect(bench.threads.get()).not.toBe(before);
   });
 });

@@ -225,10 +225,10 @@ describe('the keys of a store', () => {
   });
 
   describe('after a rotation,', () => {
-    const keyOf = (name: string): string[] => ['--identity-file', at(`${name}.key`)];
+    const keyFor = (name: string): string[] => ['--identity-file', at(`${name}.key`)];
     const rotated = (): string[] => ['--store', at('rotated')];
     const file = (name: string): string => at(`of-${name}`);
-    const publicKeyOf = (name: string): string =>
+    const readPublicKey = (name: string): string =>
       /age1pq1\S+/.exec(readFileSync(at(`${name}.key`), 'utf8'))![0];
     const rotate = (...words: string[]) => program.run(['keys', 'rotate', ...rotated(), ...words, '--json']);
     const listKeys = async (...words: string[]): Promise<string> =>
@@ -238,12 +238,12 @@ describe('the keys of a store', () => {
       const people = ['ann', 'ben', 'cat'].flatMap((name) => ['--generate-identity', at(`${name}.key`)]);
       await program.json(['init', at('rotated'), ...people, '--passphrase-file', at('safe')]);
       for (const role of ['writer', 'keeper'])
-        await program.json(['keys', role, ...rotated(), ...keyOf('ann'), '-o', file(`${role}-1`)]);
+        await program.json(['keys', role, ...rotated(), ...keyFor('ann'), '-o', file(`${role}-1`)]);
     });
 
     it('every owner has access to the new epoch, and old writer keys are listed as replaced', async () => {
-      expect(await rotate(...keyOf('ann'), '--overlap', '2h')).toMatchObject({ code: 0 });
-      await program.json(['keys', 'writer', ...rotated(), ...keyOf('cat'), '-o', file('writer-2')]);
+      expect(await rotate(...keyFor('ann'), '--overlap', '2h')).toMatchObject({ code: 0 });
+      await program.json(['keys', 'writer', ...rotated(), ...keyFor('cat'), '-o', file('writer-2')]);
       const listed = await listKeys('--credential', file('writer-1'), '--credential', file('writer-2'));
       expect(listed).toMatch(/epoch-2-\S+ +the key of any remaining owner +intact, from 20/);
       expect(listed).toMatch(/writer-1 +writer key, epoch 1, created 20.* REPLACED/);
@@ -254,7 +254,7 @@ describe('the keys of a store', () => {
         code: 0,
         stderr: expect.stringContaining('maintenance key is valid until') as string,
       });
-      const removing = await program.run(['keys', 'remove', 'epoch-2', ...rotated(), ...keyOf('ann')]);
+      const removing = await program.run(['keys', 'remove', 'epoch-2', ...rotated(), ...keyFor('ann')]);
       expect(removing).toMatchObject({
         code: 1,
         stderr: expect.stringContaining('does not belong to an owner') as string,
@@ -262,7 +262,7 @@ describe('the keys of a store', () => {
     });
 
     it('an expired maintenance key deletes nothing, and the error says why', async () => {
-      expect(await rotate(...keyOf('ann'))).toMatchObject({ code: 0 });
+      expect(await rotate(...keyFor('ann'))).toMatchObject({ code: 0 });
       for (const words of [['forget', '--keep-last', '1'], ['prune']]) {
         const refused = await program.run([...words, ...rotated(), '--keeper-key-file', file('keeper-1')]);
         expect([refused.code, refused.stderr]).toEqual([
@@ -275,26 +275,26 @@ describe('the keys of a store', () => {
     });
 
     it('no owner is revoked by accident, and a revoked owner cannot create keys', async () => {
-      const words = ['--revoke', 'cat', ...keyOf('ann')];
+      const words = ['--revoke', 'cat', ...keyFor('ann')];
       const refused = await rotate(...words);
       expect(refused.code).toBe(1);
       expect(refused.stderr).toMatch(/would lose access as well: ben-\S+, safe-\S+\. Nothing was changed/);
-      expect(await rotate(...keyOf('ann'), '--recipient', `ben=${publicKeyOf('ben')}`)).toMatchObject({
+      expect(await rotate(...keyFor('ann'), '--recipient', `ben=${readPublicKey('ben')}`)).toMatchObject({
         code: 2,
       });
-      const ben = ['--recipient', `ben=${publicKeyOf('ben')}`];
+      const ben = ['--recipient', `ben=${readPublicKey('ben')}`];
       const done = await rotate(...words, ...ben, '--new-passphrase-file', at('safe'));
       expect(JSON.parse(done.stdout)).toMatchObject({
         epoch: 4,
         shutOut: [expect.stringMatching(/^cat-/) as string],
       });
-      for (const key of [keyOf('ann'), keyOf('ben'), ['--passphrase-file', at('safe')]]) {
+      for (const key of [keyFor('ann'), keyFor('ben'), ['--passphrase-file', at('safe')]]) {
         const made = await program.json<{ epoch: number }>([
           ...['keys', 'keeper', ...rotated(), ...key, '-o', file(`keeper-${key[1]!.replaceAll('/', '-')}`)],
         ]);
         expect(made.epoch).toBe(4);
       }
-      const shutOut = await program.run(['keys', 'writer', ...rotated(), ...keyOf('cat'), '-o', file('cat')]);
+      const shutOut = await program.run(['keys', 'writer', ...rotated(), ...keyFor('cat'), '-o', file('cat')]);
       expect(shutOut.code).toBe(1);
     });
   });

@@ -42,7 +42,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  async function statusOf(file: string) {
+  async function readStatus(file: string) {
     const { stdout } = await run(tools.etcdutl!, ['snapshot', 'status', file, '--write-out', 'json']);
     return JSON.parse(stdout) as { hash: number; revision: number };
   }
@@ -155,7 +155,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
         '--cluster',
         cluster,
       ]);
-      const original = await statusOf(file);
+      const original = await readStatus(file);
       expect(imported).toMatchObject({
         statusHash: original.hash,
         revision: original.revision,
@@ -181,7 +181,7 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       });
       expect(hash('sha256', readFileSync(output), 'hex')).toBe(restored.sha256);
       expect(statSync(output).mode & 0o777).toBe(0o600);
-      expect(await statusOf(output)).toMatchObject({ hash: original.hash, revision: original.revision });
+      expect(await readStatus(output)).toMatchObject({ hash: original.hash, revision: original.revision });
     }
   });
 

@@ -16,7 +16,7 @@ interface Restored {
 
 const DELETED = '/registry/pods/default/db';
 
-interface Told {
+interface JsonOutput {
   readonly command: string;
 }
 
@@ -131,7 +131,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     expect((await program.run(moments)).stdout).toMatch(/^CLUSTER .*\nprod .*\nprod /);
 
     // The first snapshot's time is just after its last revision.
-    const [found] = await program.json<Told[]>([...moments, '--at', first.time]);
+    const [found] = await program.json<JsonOutput[]>([...moments, '--at', first.time]);
     expect(found).toMatchObject({
       before: { snapshot: first.snapshot, revision: first.revision },
       after: { snapshot: last.snapshot, from: first.revision + 3, to: last.revision },
@@ -146,7 +146,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     expect(versions.at(-1)).toMatchObject({ revision: last.revision, deleted: true });
 
     const wanted = String(last.revision - 1);
-    const [holder] = await program.json<Told[]>([...moments, '--revision', wanted]);
+    const [holder] = await program.json<JsonOutput[]>([...moments, '--revision', wanted]);
     const words = holder!.command.replace('snapshot.db', at('told.db')).split(' ').slice(1);
     expect(await program.json(words)).toMatchObject({ snapshot: last.snapshot, revision: last.revision - 1 });
     const lost = await program.run([...moments, '--revision', String(first.revision + 1)]);

@@ -20,7 +20,7 @@ const A = '/tenant-a/';
 /** Shares the prefix `/tenant-a` with tenant A. */
 const B = '/tenant-ab/';
 
-const keyOf = (tenant: string, at: number): string => `${tenant}registry/${String(at).padStart(6, '0')}`;
+const keyFor = (tenant: string, at: number): string => `${tenant}registry/${String(at).padStart(6, '0')}`;
 
 await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
   let program: Program;
@@ -44,7 +44,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     [from, to]: readonly [number, number],
   ): Promise<void> {
     for (let at = from; at < to; at += 128) {
-      const keys = Array.from({ length: Math.min(128, to - at) }, (_, i) => keyOf(tenant, at + i));
+      const keys = Array.from({ length: Math.min(128, to - at) }, (_, i) => keyFor(tenant, at + i));
       await etcd.txn(keys.map((key) => ({ key, value: `${value} of ${key}` })));
     }
   }
@@ -54,7 +54,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     const writing = (async () => {
       const written: bigint[] = [];
       for (let at = 0; !end.signal.aborted; at++) {
-        written.push(await etcd.put(keyOf(B, at % 50), `write ${at}`));
+        written.push(await etcd.put(keyFor(B, at % 50), `write ${at}`));
         await sleep(2);
       }
       return written;
@@ -77,7 +77,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     stopWriting = keepWriting();
     await putMany(A, 'good', [0, KEYS]);
     ({ revision } = await etcd.range('/'));
-    await etcd.delete(keyOf(A, 0), keyOf(A, KEYS / 2));
+    await etcd.delete(keyFor(A, 0), keyFor(A, KEYS / 2));
     await putMany(A, 'bad', [KEYS / 2, KEYS + 500]);
     await program.json(['backup', ...live]);
   });
@@ -147,7 +147,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
       },
     });
     // Deleted keys are recreated last.
-    const isBegun = async (): Promise<boolean> => (await etcd.range(keyOf(A, 100))).kvs.length > 0;
+    const isBegun = async (): Promise<boolean> => (await etcd.range(keyFor(A, 100))).kvs.length > 0;
     while (!(await isBegun())) await sleep(5);
     child!.kill('SIGINT');
     const { code, stderr } = await ended;
@@ -156,7 +156,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     expect(await keysBelow(etcd, A)).not.toEqual(past);
 
     // Change both keys that were already written back and keys that were not.
-    const theirs = [keyOf(A, 5), keyOf(A, KEYS - 5), keyOf(A, KEYS + 1000)];
+    const theirs = [keyFor(A, 5), keyFor(A, KEYS - 5), keyFor(A, KEYS + 1000)];
     for (const key of theirs) await etcd.put(key, 'theirs');
     const [, goOn] = /To resume:\n +etcd-kloset (.*)/.exec(stderr)!;
     const { stdout, ...rest } = await program.run(goOn!.split(' '));
@@ -185,7 +185,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     }
     expect(found).toEqual(written.map((_, at) => `write ${at}`));
     const { revision: last } = await etcd.range(B);
-    const { kvs } = await etcd.range(keyOf(B, (written.length - 1) % 50), { revision: last });
+    const { kvs } = await etcd.range(keyFor(B, (written.length - 1) % 50), { revision: last });
     expect(kvs[0]!.modRevision).toBe(written.at(-1));
   });
 });

@@ -7,7 +7,7 @@ import { describeWith, EtcdCluster, requireEtcd, type EtcdClient } from '@etcd-k
 import { makeTestStore, listOpenFiles, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
-import { stagedSink, type StagedSink } from './spec-support/staged-sink.ts';
+import { createStagingSink, type StagedSink } from './spec-support/staged-sink.ts';
 import { backupCluster } from './backup.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
 import { draftSnapshot, type DraftOptions } from './draft-snapshot.ts';
@@ -49,7 +49,7 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
     let sink: StagedSink | undefined;
     const made = await draftSnapshot({
       ...options(),
-      makeSink: (threads, at) => (sink = stagedSink(at, threads, { workers })),
+      makeSink: (threads, at) => (sink = createStagingSink(at, threads, { workers })),
       ...more,
     });
     return { draft: made, sink: sink! };

@@ -5,26 +5,26 @@ import {
   bindStorageMethods,
   buildEtcdFile,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { unprovenVerdict } from './3-prove/compare-hashes.ts';
 import { draftFile } from './spec-support/drafted-file.ts';
-import { stagedSink, type StagedSink } from './spec-support/staged-sink.ts';
+import { createStagingSink, type StagedSink } from './spec-support/staged-sink.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
 import { importFile } from './import/import-file.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { type MakeDraftOptions } from './make-draft.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 /** `packers` have access to the spool file. `workers` encrypt what they packed. */
 let packers: PipelineThreads;
 let workers: PipelineThreads;
 let test: TestStore;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   packers = new PipelineThreads(1);
   workers = new PipelineThreads(1);
 });
@@ -47,7 +47,7 @@ interface Drafted extends MadeDraft {
 }
 
 async function draft(file: Uint8Array, options: Partial<MakeDraftOptions> = {}): Promise<Drafted> {
-  const sink = stagedSink(test.cluster, packers, { workers });
+  const sink = createStagingSink(test.cluster, packers, { workers });
   return { ...(await draftFile(test.cluster, scratch, file, sink, options)), sink };
 }
 
@@ -156,7 +156,7 @@ describe('a database whose chunks are stored by other workers', () => {
 
   it('is not drafted if the sink rejects its chunks', async () => {
     const put = () => Promise.reject(new Error('staging is gone'));
-    const sink = { ...stagedSink(test.cluster, packers, { workers }), put };
+    const sink = { ...createStagingSink(test.cluster, packers, { workers }), put };
     await expect(draftFile(test.cluster, scratch, buildEtcdFile(makeWrites(9000)), sink)).rejects.toThrow(
       'staging is gone',
     );

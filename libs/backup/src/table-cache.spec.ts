@@ -1,12 +1,12 @@
 import { openStore } from '@etcd-kloset/kloset';
 import { countingStorage } from '@etcd-kloset/storage';
-import { buildBboltFile, makeTestStore, OTHER_BUCKETS, encodeRow, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildBboltFile, makeTestStore, OTHER_BUCKETS, encodeRow, ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { FULL_TABLE_ROWS } from './4-store/store-tables.ts';
 import { importFile } from './import/import-file.ts';
 
 describe('the backup after a large first one', () => {
   it('reads no table from the store, because the first backup cached them', async () => {
-    const scratch = new Scratch();
+    const scratch = new ScratchFolder();
     const test = await makeTestStore();
     const counted = countingStorage(test.storage);
     const warn = (sentence: string): void => {

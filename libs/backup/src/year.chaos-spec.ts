@@ -17,12 +17,12 @@ import { withTestClock, newStore, type TestClock } from '@etcd-kloset/kloset/tes
 import { StatusHash } from '@etcd-kloset/mvcc';
 import { countingStorage, openStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { restoreToFile } from '@etcd-kloset/restore';
-import { encodeRow, sampleSummary, Scratch, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import { encodeRow, sampleSummary, ScratchFolder, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { selectReusableParts, readParent } from './4-store/parent.ts';
 import { commitSnapshotRecord } from './5-commit/commit.ts';
 import { SimulatedCluster } from './spec-support/simulated-cluster.ts';
-import { encodeWrites, storedContent, storeWrites } from './spec-support/row-store.ts';
+import { encodeWrites, readStoredRows, storeWrites } from './spec-support/row-store.ts';
 
 const HOUR = 3_600_000;
 /** Set the variable for a shorter run while working on this test. Growth is checked only from 180 days on. */
@@ -44,7 +44,7 @@ export interface Day {
   readonly deadShare: number;
 }
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let threads: PipelineThreads;
 let storage: CountingStorage;
 let test: TestStore;
@@ -52,7 +52,7 @@ const clock: TestClock = { now: new Date(BEGIN) };
 const days: Day[] = [];
 
 beforeAll(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   threads = new PipelineThreads(1);
   const folder = path.join(scratch.folder, 'store');
   mkdirSync(folder);
@@ -151,7 +151,7 @@ describe('a year of hourly backups, with forget and prune every day', () => {
       let spent = 0;
       for (let hour = 0; hour < HOURS; hour++) {
         clock.now = new Date(BEGIN + hour * HOUR);
-        prod.passHour();
+        prod.simulateHour();
         // Every two months, roll the cluster back by five days.
         if (hour % (61 * 24) === 0) older = [...prod.rows];
         if (hour % (61 * 24) === 5 * 24) prod.restore(older);
@@ -204,7 +204,7 @@ async function requireContent(expected: ReadonlyMap<string, string>): Promise<st
   const ids = snapshots.map(({ summary }) => summary.id);
   for (const id of ids) {
     const { map } = await readSnapshot(test.cluster, id);
-    expect([id, hashRows(await storedContent(test, map))]).toEqual([id, expected.get(id)]);
+    expect([id, hashRows(await readStoredRows(test, map))]).toEqual([id, expected.get(id)]);
   }
   return ids;
 }

@@ -68,7 +68,7 @@ await describeWith(requireEtcd(), 'the bbolt integrity check of etcdutl', ({ etc
 
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  async function statusOf(bytes: Uint8Array): Promise<Status> {
+  async function readStatus(bytes: Uint8Array): Promise<Status> {
     const file = path.join(folder, 'file.db');
     writeFileSync(file, bytes);
     const { stdout } = await run(etcdutl!, ['snapshot', 'status', file, '--write-out', 'json']);
@@ -97,7 +97,7 @@ await describeWith(requireEtcd(), 'the bbolt integrity check of etcdutl', ({ etc
       'with %s',
       async (name, buckets) => {
         const file = writeFile(pageSize, buckets);
-        const status = await statusOf(file);
+        const status = await readStatus(file);
         expect(status).toMatchObject({
           hash: hashes.get(name),
           totalKey: rowCount(buckets),
@@ -115,7 +115,7 @@ await describeWith(requireEtcd(), 'the bbolt integrity check of etcdutl', ({ etc
         makeBucket(`z-${String(i).padStart(5, '0')}`, i % 3, () => 50),
       );
       const buckets = [revisions(10, () => 100), meta, ...many];
-      expect(await statusOf(writeFile(4096, buckets))).toMatchObject({
+      expect(await readStatus(writeFile(4096, buckets))).toMatchObject({
         hash: statusHash(buckets),
         totalKey: rowCount(buckets),
       });
@@ -131,7 +131,7 @@ await describeWith(requireEtcd(), 'the bbolt integrity check of etcdutl', ({ etc
       const root = Buffer.from(file.buffer).readBigUInt64LE(2 * 4096 + 16 + 2 * 16 + 3);
       const branch = Buffer.from(file.buffer, Number(root) * 4096);
       branch.writeBigUInt64LE(branch.readBigUInt64LE(16 + 8), 16 + 16 + 8);
-      await expect(statusOf(file)).rejects.toThrow(/multiple references|integrity/);
+      await expect(readStatus(file)).rejects.toThrow(/multiple references|integrity/);
     },
     TIMEOUT_MS,
   );

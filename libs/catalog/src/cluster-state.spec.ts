@@ -49,7 +49,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
-const nameOf = ({ kind, digest }: NeededObject): string =>
+const objectName = ({ kind, digest }: NeededObject): string =>
   (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
 
 /** A snapshot of `hours` ago that needs a chunk and a table of its own. */
@@ -59,7 +59,7 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
     { kind: 'chunk', digest: `${hours}c`.padStart(64, '0'), size: 10 },
     { kind: 'table', digest: `${hours}f`.padStart(64, '0'), size: 5 },
   ];
-  for (const object of needs) await storage.put(nameOf(object), Buffer.alloc(object.size));
+  for (const object of needs) await storage.put(objectName(object), Buffer.alloc(object.size));
   const summary: SnapshotSummary = {
     ...{ format: 1, id: newTimestampedId(time), cluster: 'prod', time: time.toISOString(), source: 'file', proof },
     ...{
@@ -78,7 +78,7 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
     snapshotName(cluster.id, summary.id),
     encryptRecord(cluster.ring, cluster.id, summary, map, needs),
   );
-  return { id: summary.id, chunk: nameOf(needs[0]!), table: nameOf(needs[1]!) };
+  return { id: summary.id, chunk: objectName(needs[0]!), table: objectName(needs[1]!) };
 }
 
 async function state(maxAgeHours: number, more: HealthPolicy = {}) {

@@ -9,7 +9,7 @@ import {
   buildEtcdFile,
   makeTestStore,
   encodeRow,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -32,12 +32,12 @@ const writes = Array.from({ length: 60 }, (_, i): Write => ({
 }));
 
 describe('replaying a change log without timeline numbers', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let test: TestStore;
   let snapshot: OpenedSnapshot;
 
   beforeEach(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     test = await makeTestStore();
     const file = scratch.writeNamedFile('30.db', buildEtcdFile(writes.filter(({ main }) => main <= 30)));
     const { store, ring } = test.cluster;

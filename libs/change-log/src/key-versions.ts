@@ -13,7 +13,7 @@ const MAX_SLOTS = 4096;
 export class KeyVersions {
   readonly #fields = emptyFields();
   readonly #hasher: KeyHasher;
-  #slots = new Slots(MIN_SLOTS);
+  #slots = new VersionHashTable(MIN_SLOTS);
 
   constructor(hasher: KeyHasher) {
     this.#hasher = hasher;
@@ -42,7 +42,7 @@ export class KeyVersions {
   }
 }
 
-class Slots {
+class VersionHashTable {
   readonly count: number;
   readonly hashes: Uint32Array;
   /** Version 0 stands for a deleted key. */
@@ -76,8 +76,8 @@ class Slots {
     this.revisions[slot] = revision;
   }
 
-  withDoubledSize(): Slots {
-    const doubled = new Slots(2 * this.count);
+  withDoubledSize(): VersionHashTable {
+    const doubled = new VersionHashTable(2 * this.count);
     for (const [slot, revision] of this.revisions.entries()) {
       if (revision === 0) continue;
       doubled.put(this.hashes[2 * slot]!, this.hashes[2 * slot + 1]!, this.versions[slot]!, revision);

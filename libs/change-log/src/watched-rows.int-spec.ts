@@ -106,11 +106,11 @@ for (const version of ETCD_VERSIONS) {
       for (const followed of await Promise.all([atOnce, later])) {
         const keys = [...followed.keys()];
         expect(keys).toEqual(keys.toSorted());
-        const hexOf = ([key]: Row): string => Buffer.from(key).toString('hex');
-        expect(stored.filter((row) => followed.get(hexOf(row))?.equals(row[1]) !== true)).toEqual([]);
+        const keyAsHex = ([key]: Row): string => Buffer.from(key).toString('hex');
+        expect(stored.filter((row) => followed.get(keyAsHex(row))?.equals(row[1]) !== true)).toEqual([]);
         const isThere = (key: Uint8Array): boolean => readMainRevision(key, 0) > Number(compacted);
         const kept = keys.filter((key) => isThere(Buffer.from(key, 'hex')));
-        expect(kept).toEqual(stored.filter(([key]) => isThere(key)).map(hexOf));
+        expect(kept).toEqual(stored.filter(([key]) => isThere(key)).map(keyAsHex));
         expect(kept.length).toBeGreaterThan(100);
       }
     });

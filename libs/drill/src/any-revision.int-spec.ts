@@ -28,7 +28,7 @@ interface State {
   readonly keys: readonly (readonly [key: string, value: string])[];
 }
 
-async function stateOf(client: EtcdClient): Promise<State> {
+async function readState(client: EtcdClient): Promise<State> {
   const { kvs, revision } = await client.range('\0', { rangeEnd: '\0' });
   const { hash, compactRevision } = await client.hashKV(revision);
   const keys = kvs.map(({ key, value }) => [String(key), String(value)] as const);
@@ -68,7 +68,7 @@ for (const version of testedEtcdVersions()) {
           let state: State | undefined;
           for (let i = 0; i < times; i++) {
             await writes.write(1);
-            state = await stateOf(writer);
+            state = await readState(writer);
             if (!states.has(state.revision)) states.set(state.revision, state);
           }
           return state!.revision;
@@ -148,7 +148,7 @@ for (const version of testedEtcdVersions()) {
           await view.close();
           const served = await RestoredEtcd.fromFile(tools, file);
           try {
-            expect(await stateOf(served.client)).toEqual(state);
+            expect(await readState(served.client)).toEqual(state);
             // etcd derives a key's version from the rows that it finds, so none may be missing in between.
             const { kvs } = await served.client.range('\0', { rangeEnd: '\0' });
             for (const { key } of kvs) await served.client.put(key, '');

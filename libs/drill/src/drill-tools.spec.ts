@@ -1,12 +1,12 @@
 import { chmodSync } from 'node:fs';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { Scratch } from '@etcd-kloset/pipeline/testing';
+import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { findDrillTools, requireCompatibleEtcd } from './drill-tools.ts';
 
 describe('the programs of a drill', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   beforeAll(() => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
   });
   afterAll(() => scratch.remove());
 

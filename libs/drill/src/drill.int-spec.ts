@@ -37,7 +37,7 @@ import {
   makeTestStore,
   type Row,
   encodeRow,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   walkBuckets,
 } from '@etcd-kloset/pipeline/testing';
@@ -48,14 +48,14 @@ import { decryptOutput } from './drill-output.ts';
 
 for (const version of testedEtcdVersions()) {
   await describeWith(requireEtcd(version), `a drill of etcd ${version}`, (tools: EtcdTools) => {
-    let scratch: Scratch;
+    let scratch: ScratchFolder;
     let test: TestStore;
     let temporaryFolder: string;
     let proven: SnapshotSummary;
     let database: string;
 
     beforeAll(async () => {
-      scratch = new Scratch();
+      scratch = new ScratchFolder();
       temporaryFolder = await mkdtemp(path.join(tmpdir(), 'drills-'));
       test = await makeTestStore();
       const cluster = await EtcdCluster.start({ version, auth: true });

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { buildEtcdFile, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import {
   verifyRestoredData,
   type EtcdAnswer,
@@ -11,11 +11,11 @@ const REVISION = 9;
 type Facts = Parameters<typeof verifyRestoredData>[0];
 
 describe('the answers of a restored etcd', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let rows: RestoredRows;
   let hash: number;
   beforeAll(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     const file = scratch.writeNamedFile(
       'db',
       buildEtcdFile([

@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { Scratch } from '@etcd-kloset/pipeline/testing';
+import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { createDrillWorkspace } from './workspace.ts';
 
 describe('the folder of a drill', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   beforeEach(() => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
   });
   afterEach(() => scratch.remove());
 

@@ -64,7 +64,7 @@ describe('hashKV', () => {
         store.removeCompacted();
         const after = loggedRows(store.rows);
         for (const revision of uncompactedRevisions(store)) {
-          if (store.keep(revision).size === 0) continue;
+          if (store.rowsKeptAt(revision).size === 0) continue;
           const compacted = [store.compactRevision];
           expect(hashKV(after, revision, compacted)).toEqual(hashKV(before, revision, compacted));
         }
@@ -118,7 +118,7 @@ describe('the newest rows of live keys', () => {
     const slots = maxSlots === Infinity ? undefined : maxSlots;
     const rows = loggedRows(many.rows);
     for (const revision of [0, 1, 2, 700, many.revision - 1, many.revision]) {
-      const keep = many.keep(revision);
+      const keep = many.rowsKeptAt(revision);
       const found = runToCompletion(findNewestLiveRows(rows, revision, slots));
       expect(found.count).toBe(keep.size);
       expect(many.rows.filter((_, position) => found.has(position))).toEqual([...keep].sort(byRevision));

@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { compress, createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from './testing/etcd-file.ts';
-import { Scratch } from './testing/scanned-file.ts';
+import { ScratchFolder } from './testing/scanned-file.ts';
 import { decryptStaged, encryptStaged, stagingAad, stagingKey } from './threads/staging-encryption.ts';
 import { PipelineThreads } from './threads/pipeline-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenedChunk } from './threads/thread-messages.ts';
@@ -13,11 +13,11 @@ const target = { publicKey: ring.dataPublicKey(1), store: ring.store, cluster, e
 const key = stagingKey(ring, cluster);
 const aad = stagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' });
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let reader: PipelineThreads;
 let sealer: PipelineThreads;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   reader = new PipelineThreads(1);
   sealer = new PipelineThreads(1);
 });

@@ -25,7 +25,7 @@ describe('the change log in a store with other keys', () => {
     await to!.remove();
   });
 
-  async function rowsOf(cluster: Cluster, id: string): Promise<unknown> {
+  async function collectRows(cluster: Cluster, id: string): Promise<unknown> {
     const { chunk, digest, epoch: _epoch, last, ...head } = await readSegment(cluster, id);
     const { ring, id: folder } = cluster;
     const keys = { store: ring.store, cluster: folder };
@@ -65,7 +65,7 @@ describe('the change log in a store with other keys', () => {
     });
     expect(await reencryptChangeLog(from!.cluster, target, snapshots)).toMatchObject({ objects: 3 });
     expect((await listSegments(target)).map(({ id }) => id)).toEqual(ids.sort());
-    for (const id of ids) expect(await rowsOf(to!.cluster, id)).toEqual(await rowsOf(from!.cluster, id));
+    for (const id of ids) expect(await collectRows(to!.cluster, id)).toEqual(await collectRows(from!.cluster, id));
     expect(await reencryptChangeLog(from!.cluster, target, snapshots)).toMatchObject({ objects: 0 });
   });
 });

@@ -9,7 +9,7 @@ import {
   buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -19,13 +19,13 @@ const writes = (count: number): Write[] =>
   Array.from({ length: count }, (_, i) => ({ main: 10 + i, key: `/k/${i % 50}`, value: `value ${i}` }));
 const TIMES = ['2026-05-01T00:00:00Z', '2026-05-01T01:00:00Z'];
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let here: TestStore;
 let there: TestStore;
 let older: SnapshotSummary;
 let newer: SnapshotSummary;
 beforeAll(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   [here, there] = [await makeTestStore(), await makeTestStore()];
   const attach = scratch.writeNamedFile('config.yaml', Buffer.from('encryption: none'));
   older = await importWrites(writes(900), TIMES[0]!, [attach]);

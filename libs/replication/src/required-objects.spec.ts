@@ -26,12 +26,12 @@ beforeEach(async () => {
 });
 afterEach(() => stores.remove());
 
-const clusterOf = () => stores.test.cluster.id;
+const clusterId = () => stores.test.cluster.id;
 const copy = ({ id }: PutSnapshot, from: Store = stores.from, to: Store = stores.to) =>
-  copySnapshot(from, to, { cluster: clusterOf(), snapshot: id });
+  copySnapshot(from, to, { cluster: clusterId(), snapshot: id });
 const plan = (from: Store = stores.from, to: Store = stores.to) =>
-  planCopy(from, to, clusterOf(), [first.id, second.id]);
-const nameOf = (digest: string): string => chunkName(clusterOf(), digest);
+  planCopy(from, to, clusterId(), [first.id, second.id]);
+const objectName = (digest: string): string => chunkName(clusterId(), digest);
 const marksIn = async ({ storage }: Store): Promise<string[]> =>
   [...(await readAllObjects(storage)).keys()].filter((name) => /\/(replaced|incomplete)\//.test(name));
 const isSame = async (digest: string): Promise<boolean> => {
@@ -39,7 +39,7 @@ const isSame = async (digest: string): Promise<boolean> => {
     readAllObjects(stores.from.storage),
     readAllObjects(stores.to.storage),
   ]);
-  return here.get(nameOf(digest)) !== undefined && here.get(nameOf(digest)) === there.get(nameOf(digest));
+  return here.get(objectName(digest)) !== undefined && here.get(objectName(digest)) === there.get(objectName(digest));
 };
 
 async function change(
@@ -47,10 +47,10 @@ async function change(
   digest: string,
   how: 'gone' | 'cut off' | 'damaged',
 ): Promise<void> {
-  const bytes = await storage.get(nameOf(digest));
-  await storage.delete(nameOf(digest));
+  const bytes = await storage.get(objectName(digest));
+  await storage.delete(objectName(digest));
   bytes[50]! ^= 1;
-  if (how !== 'gone') await storage.put(nameOf(digest), how === 'damaged' ? bytes : bytes.subarray(9));
+  if (how !== 'gone') await storage.put(objectName(digest), how === 'damaged' ? bytes : bytes.subarray(9));
 }
 
 /** Simulates a repair that replaces the lost chunk with another one that has some of its rows. */
@@ -98,12 +98,12 @@ describe('a copy from a repaired store', () => {
 
   it('copies the original if it exists again, and otherwise its replacement', async () => {
     await replace(stores.from);
-    await stores.to.storage.delete(nameOf(lost));
+    await stores.to.storage.delete(objectName(lost));
     await copy(second);
     expect([await isSame(lost), await marksIn(stores.to)]).toEqual([true, []]);
     for (const store of [stores.from, stores.to]) await change(store, lost, 'gone');
     await copy(second);
-    expect(await marksIn(stores.to)).toEqual([markerName(clusterOf(), 'replaced', lost)]);
+    expect(await marksIn(stores.to)).toEqual([markerName(clusterId(), 'replaced', lost)]);
     expect(await plan()).toMatchObject({ missing: [], failed: [] });
   });
 
@@ -114,7 +114,7 @@ describe('a copy from a repaired store', () => {
       await giveUp(stores.from, { isPlain });
       await change(stores.to, lost, 'damaged');
       await copy(second);
-      expect(await marksIn(stores.to)).toContain(markerName(clusterOf(), 'incomplete', second.id));
+      expect(await marksIn(stores.to)).toContain(markerName(clusterId(), 'incomplete', second.id));
       expect((await plan()).missing).not.toContain(second.id);
     },
   );
@@ -163,10 +163,10 @@ describe('a copy to a repaired store', () => {
     expect(await readAllObjects(stores.to.storage)).toEqual(before);
     const [, chunk, , table] = first.needs.map(({ digest, size }) => ({ digest, size }));
     const whole = { kind: 'chunk', chunk, table, rows: 5, plainBytes: 9, firstMain: 1, firstSub: 0 };
-    await stores.from.storage.delete(markerName(clusterOf(), 'replaced', lost));
+    await stores.from.storage.delete(markerName(clusterId(), 'replaced', lost));
     await putMarker(stores.test.cluster, 'replaced', lost, whole, now);
     await copy(first);
-    const mark = markerName(clusterOf(), 'replaced', lost);
+    const mark = markerName(clusterId(), 'replaced', lost);
     expect(await stores.to.storage.get(mark)).toEqual(await stores.from.storage.get(mark));
   });
 });

@@ -1,14 +1,14 @@
 import { type HashAnswer } from '@etcd-kloset/kloset';
 import { hashKV, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
-import { buildEtcdFile, sampleSummary, scanInSlices, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, sampleSummary, scanInSlices, ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { deriveCopyVerdict, requireSameContent } from './reencrypt-snapshot.ts';
 
 const REVISION = 29;
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let rows: RowSequence;
 let hash: number;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   const writes = Array.from({ length: 20 }, (_, i) => ({ main: 10 + i, key: `/k/${i % 5}`, value: `${i}` }));
   const { analysis } = scanInSlices(scratch, buildEtcdFile(writes));
   if (!analysis.decoded) throw new Error(analysis.reason);

@@ -34,7 +34,7 @@ async function nextReservedPort(): Promise<number> {
   for (;;) {
     const port = unused.shift();
     if (port !== undefined) return port;
-    claiming ??= claimBlock().finally(() => {
+    claiming ??= reservePortBlock().finally(() => {
       claiming = undefined;
     });
     await claiming;
@@ -42,7 +42,7 @@ async function nextReservedPort(): Promise<number> {
 }
 
 /** Reserves a block of ports by listening on its first port. The block is released when the process exits. */
-async function claimBlock(): Promise<void> {
+async function reservePortBlock(): Promise<void> {
   for (let attempt = 0; attempt < 2000; attempt++) {
     const first = LOWEST + BLOCK * randomInt(BLOCKS);
     const guard = await listen(first);

@@ -8,7 +8,7 @@ const LIMIT_MS = 30_000;
  * Sends SIGSTOP and blocks until all threads of the process have stopped, which can take a moment on a busy
  * machine.
  */
-export function freeze(child: ChildProcess): void {
+export function pauseProcess(child: ChildProcess): void {
   const { pid } = child;
   if (pid === undefined || !child.kill('SIGSTOP')) return;
   const clock = new Int32Array(new SharedArrayBuffer(4));

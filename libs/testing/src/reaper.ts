@@ -50,7 +50,7 @@ function sendCleanupCommand(): void {
   const pids = all.flatMap((each) => [...each.pids]);
   const folders = all.map(({ folder }) => folder).filter((folder) => folder !== '');
   const kill = pids.length === 0 ? '' : `kill -9 ${pids.join(' ')}; `;
-  shell.stdin!.write(`${kill}rm -rf -- ${folders.map(quoted).join(' ')}\n`);
+  shell.stdin!.write(`${kill}rm -rf -- ${folders.map(shellQuote).join(' ')}\n`);
 }
 
 function startShell(): ChildProcess {
@@ -64,6 +64,6 @@ function startShell(): ChildProcess {
   return child;
 }
 
-function quoted(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

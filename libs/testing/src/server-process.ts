@@ -5,7 +5,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeze } from './freeze.ts';
+import { pauseProcess } from './freeze.ts';
 import { type Reaper, startReaper } from './reaper.ts';
 
 /**
@@ -60,14 +60,14 @@ export class ServerProcess {
       this.#reaper.forget(pid);
       if (this.#child === child) this.#child = undefined;
     });
-    await this.until(typeof ready === 'string' ? () => answers(ready) : ready);
+    await this.pollUntil(typeof ready === 'string' ? () => respondsOk(ready) : ready);
   }
 
   /**
    * Polls until `isReady` returns true. If the server exits or the timeout expires, this kills it and rejects
    * with the end of its log.
    */
-  async until(isReady: () => Promise<boolean>): Promise<void> {
+  async pollUntil(isReady: () => Promise<boolean>): Promise<void> {
     const began = Date.now();
     while (!(await isReady())) {
       const tookMs = Date.now() - began;
@@ -83,7 +83,7 @@ export class ServerProcess {
 
   /** Pauses the process with SIGSTOP. Its connections stay open, but it does not respond. */
   pause(): void {
-    if (this.#child !== undefined) freeze(this.#child);
+    if (this.#child !== undefined) pauseProcess(this.#child);
   }
 
   resume(): void {
@@ -123,7 +123,7 @@ export class ServerProcess {
   }
 }
 
-function answers(url: string): Promise<boolean> {
+function respondsOk(url: string): Promise<boolean> {
   return fetch(url).then(
     ({ ok }) => ok,
     () => false,

@@ -3,7 +3,7 @@ import { mkdtempSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-function succeeds(command: string, ...args: readonly string[]): boolean {
+function commandSucceeds(command: string, ...args: readonly string[]): boolean {
   return spawnSync(command, args, { stdio: 'ignore' }).status === 0;
 }
 
@@ -16,7 +16,7 @@ export interface SmallDisk {
 /** Mounts a tmpfs of the given size. Returns undefined if mounting fails, as it does without root. */
 export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
   const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-disk-'));
-  if (!succeeds('mount', '-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', folder)) {
+  if (!commandSucceeds('mount', '-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'tmpfs', folder)) {
     rmdirSync(folder);
     return undefined;
   }
@@ -24,7 +24,7 @@ export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
     folder,
     remove() {
       // Unmount lazily, because the descriptor of an unlinked file may not be closed yet.
-      succeeds('umount', '-l', folder);
+      commandSucceeds('umount', '-l', folder);
       rmdirSync(folder);
     },
   };

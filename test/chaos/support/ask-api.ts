@@ -31,7 +31,7 @@ const PAUSE_MS = 250;
  * Sends a request to the replicas in turn until one gives a final response. It retries while a replica or
  * Redis is unavailable, and while an earlier request with the same `Idempotency-Key` is in progress.
  */
-export async function askApi<T>(
+export async function requestWithFailover<T>(
   { urls, key }: Replicas,
   method: 'GET' | 'POST',
   path: string,

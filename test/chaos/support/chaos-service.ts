@@ -36,7 +36,7 @@ export class ChaosService {
     const redis = `redis://127.0.0.1:${proxy.port}`;
     const run = new ServiceProcess(service, { configFile, env: { ...env, REDIS_URL: redis } });
     this.#runs.push(run);
-    this.#started = run.untilSaid(({ msg }) => msg === 'Started.');
+    this.#started = run.waitForLogLine(({ msg }) => msg === 'Started.');
     // The promise rejects if the process is killed during startup. That is expected here.
     this.#started.catch(() => undefined);
   }
@@ -47,20 +47,20 @@ export class ChaosService {
 
   async kill(): Promise<void> {
     this.#killed = true;
-    await this.#now.kill();
+    await this.#currentRun.kill();
   }
 
   pause(): void {
-    this.#now.pause();
+    this.#currentRun.pause();
   }
 
   resume(): void {
-    this.#now.resume();
+    this.#currentRun.resume();
   }
 
   /** Whether the process exited although the test did not kill it. */
-  get endedByItself(): boolean {
-    return this.#now.hasEnded && !this.#killed;
+  get exitedUnexpectedly(): boolean {
+    return this.#currentRun.hasEnded && !this.#killed;
   }
 
   /** The combined log of all runs of the service. */
@@ -68,7 +68,7 @@ export class ChaosService {
     return this.#runs.map(({ pid, text }) => `--- process ${pid}\n${text}\n`).join('');
   }
 
-  get #now(): ServiceProcess {
+  get #currentRun(): ServiceProcess {
     return this.#runs.at(-1)!;
   }
 }

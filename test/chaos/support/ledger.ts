@@ -58,7 +58,7 @@ export class Ledger {
   }
 
   /** The number of backups that had to read their cluster more than once. */
-  get readAgain(): number {
+  get rereadCount(): number {
     return [...this.reads.values()].filter(({ size }) => size > 1).length;
   }
 
@@ -87,27 +87,27 @@ export class Ledger {
 
   /** Records all events until the signal is aborted. */
   async listen(redis: RedisHandle, signal: AbortSignal): Promise<void> {
-    for await (const { event } of readEvents(redis, { from: '0', signal })) this.#take(event);
+    for await (const { event } of readEvents(redis, { from: '0', signal })) this.#recordEvent(event);
   }
 
-  #take(event: CloudEvent): void {
-    if (is(event, 'backup.requested')) {
+  #recordEvent(event: CloudEvent): void {
+    if (isEventOfType(event, 'backup.requested')) {
       const at = Date.parse(event.time);
       const { request, cluster, trigger } = event.data;
       if (trigger !== 'schedule' && trigger !== 'catch-up') return;
       this.lastScheduledAt = Math.max(this.lastScheduledAt, at);
       this.accept({ id: request, cluster, via: 'schedule', sentAt: at, answeredAt: at });
-    } else if (is(event, 'backup.started')) {
+    } else if (isEventOfType(event, 'backup.started')) {
       const { backup, attempt } = event.data;
       const attempts = this.reads.get(backup) ?? new Set();
       this.reads.set(backup, attempts.add(attempt));
-    } else if (is(event, 'backup.committed')) {
+    } else if (isEventOfType(event, 'backup.committed')) {
       this.report(event.data.result);
       this.told.add(event.data.backup);
-    } else if (is(event, 'backup.failed')) this.told.add(event.data.backup);
+    } else if (isEventOfType(event, 'backup.failed')) this.told.add(event.data.backup);
   }
 }
 
-function is<Type extends CloudEvent['type']>(event: CloudEvent, type: Type): event is CloudEvent<Type> {
+function isEventOfType<Type extends CloudEvent['type']>(event: CloudEvent, type: Type): event is CloudEvent<Type> {
   return event.type === type;
 }

@@ -55,7 +55,7 @@ async function open(address: string): Promise<Store> {
 const stores = [await open(first), await open(second)] as const;
 const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
 const ring: KeyRing = ownerRing(await openOwnerKeys(stores[0], secrets));
-const tell = (store: Store, id: string): void => {
+const printAcknowledged = (store: Store, id: string): void => {
   console.log(`${stores.indexOf(store)} ${id}`);
 };
 
@@ -67,7 +67,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
       cluster: 'prod',
       connection: { endpoints: [endpoint] },
     });
-    tell(stores[0], id);
+    printAcknowledged(stores[0], id);
   },
   /** Copies in a random direction, so that objects pruned from one store can return from the other. */
   async copy() {
@@ -77,7 +77,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
     const snapshot = snapshots[Math.floor(Math.random() * snapshots.length)];
     if (snapshot === undefined) return;
     await copySnapshot(from, to, { cluster: cluster.id, snapshot });
-    tell(to, snapshot);
+    printAcknowledged(to, snapshot);
   },
   async tidy() {
     for (const store of stores) {

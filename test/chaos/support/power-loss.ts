@@ -25,14 +25,14 @@ export class PowerLoss {
 
   constructor(server: RedisServer) {
     this.#server = server;
-    this.#timer = setInterval(() => this.#look(), LOOK_EACH_MS);
+    this.#timer = setInterval(() => this.#sampleFileSize(), LOOK_EACH_MS);
   }
 
   async simulate(): Promise<Loss> {
     await this.#server.kill();
     const to = Date.now();
     const kept = this.#sizes.findLast(({ at }) => at <= to - UNSYNCED_MS);
-    const last = this.#newest();
+    const last = this.#findNewestAppendFile();
     if (last === undefined || kept === undefined) return { from: to, to };
     // A file that was created within the last second is lost entirely.
     truncateSync(last.file, kept.file === last.file ? kept.size : 0);
@@ -44,15 +44,15 @@ export class PowerLoss {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
-    const newest = this.#newest();
+  #sampleFileSize(): void {
+    const newest = this.#findNewestAppendFile();
     if (newest === undefined) return;
     this.#sizes.push({ at: Date.now(), ...newest });
     if (this.#sizes.length > 1000) this.#sizes.splice(0, 500);
   }
 
   /** The file that Redis appends to: `appendonly.aof.<n>.incr.aof`. */
-  #newest(): { file: string; size: number } | undefined {
+  #findNewestAppendFile(): { file: string; size: number } | undefined {
     const folder = path.join(this.#server.folder, 'appendonlydir');
     try {
       const [last] = readdirSync(folder)

@@ -13,7 +13,7 @@ import {
 import { runJson } from '../../e2e/support/command.ts';
 import { storeArguments } from '../../e2e/support/services/test-store.ts';
 import { type TestSystem } from '../../e2e/support/services/test-system.ts';
-import { askApi, type JobAnswer, type Replicas } from './ask-api.ts';
+import { requestWithFailover, type JobAnswer, type Replicas } from './ask-api.ts';
 import { eventually } from '../../e2e/support/eventually.ts';
 import { type Accepted, type Ledger } from './ledger.ts';
 
@@ -28,18 +28,18 @@ const EMPTIES_WITHIN_MS = 180_000;
  * Asserts that every accepted request finishes, and that waiting clients and the event stream get its
  * outcome.
  */
-export async function expectAllEnd(api: Replicas, ledger: Ledger): Promise<void> {
+export async function expectAllRequestsFinish(api: Replicas, ledger: Ledger): Promise<void> {
   await eventually('all requests end', ENDS_WITHIN_MS, async () => {
     const open = await Promise.all(ledger.unresolved.map((each) => pollRequest(api, ledger, each)));
-    return listed(open);
+    return describeItems(open);
   });
   await eventually('every waiting client gets a result', ENDS_WITHIN_MS, () =>
-    listed([...ledger.following].map(([id, { isTold }]) => (isTold ? undefined : id))),
+    describeItems([...ledger.following].map(([id, { isTold }]) => (isTold ? undefined : id))),
   );
   await Promise.all([...ledger.following.values()].map(({ ended }) => ended));
   ledger.following.clear();
   await eventually('every backup has a final event', ENDS_WITHIN_MS, () =>
-    listed(
+    describeItems(
       [...ledger.outcomes].map(([id, outcome]) =>
         outcome.state === 'lost' || ledger.told.has(outcome.backup) ? undefined : `${id} (${outcome.state})`,
       ),
@@ -50,7 +50,7 @@ export async function expectAllEnd(api: Replicas, ledger: Ledger): Promise<void>
 /** Records the request's outcome if it has finished. Otherwise returns a description of its state. */
 async function pollRequest(api: Replicas, ledger: Ledger, accepted: Accepted): Promise<string | undefined> {
   const { id, via } = accepted;
-  const { status, body } = await askApi<JobAnswer>(api, 'GET', `/v1/jobs/${id}`);
+  const { status, body } = await requestWithFailover<JobAnswer>(api, 'GET', `/v1/jobs/${id}`);
   if (status === 200) return ledger.resolve(id, body) ? undefined : `${id} (${via}) is ${body.state}`;
   if (status === 404 && ledger.mayBeLost(accepted)) {
     ledger.outcomes.set(id, { state: 'lost' });
@@ -68,7 +68,7 @@ export async function expectAllEmpty({ redis, folder }: TestSystem): Promise<voi
   const puts = ['main', 'other'].map((store) => putsQueue({ kind: 'local', store }));
   const names: QueueName[] = [REQUESTS_QUEUE, CHUNKS_QUEUE, ...backups, ...puts];
   await eventually('the queues are empty', EMPTIES_WITHIN_MS, async () =>
-    listed(
+    describeItems(
       (await queueDepths(redis, names)).map(({ queue, waiting, active, delayed, waitingChildren }) => {
         const left = waiting + active + delayed + waitingChildren;
         return left === 0
@@ -85,15 +85,15 @@ export async function expectAllEmpty({ redis, folder }: TestSystem): Promise<voi
   });
   await eventually('staging is empty', EMPTIES_WITHIN_MS, async () => {
     const { total } = await staging.usage();
-    const keys = await keysOf(redis, 'staging:*');
+    const keys = await listRedisKeys(redis, 'staging:*');
     return total === 0 && keys.length === 0 ? undefined : `${total} bytes; ${keys.join(', ')}`;
   });
   staging.close();
   await eventually('no cluster is marked as running a backup', EMPTIES_WITHIN_MS, async () =>
-    listed(await keysOf(redis, 'running:*')),
+    describeItems(await listRedisKeys(redis, 'running:*')),
   );
   await eventually('the spool is empty', EMPTIES_WITHIN_MS, () =>
-    listed(readdirSync(path.join(folder, 'spool'))),
+    describeItems(readdirSync(path.join(folder, 'spool'))),
   );
 }
 
@@ -126,12 +126,12 @@ export async function expectAllStored({ stores }: TestSystem, ledger: Ledger): P
   }
 }
 
-async function keysOf({ client, prefix }: RedisHandle, pattern: string): Promise<string[]> {
+async function listRedisKeys({ client, prefix }: RedisHandle, pattern: string): Promise<string[]> {
   const found = await client.keys(`${prefix}:${pattern}`);
   return found.map((key) => key.slice(prefix.length + 1));
 }
 
-function listed(items: readonly (string | undefined)[]): string | undefined {
+function describeItems(items: readonly (string | undefined)[]): string | undefined {
   const said = items.filter((item) => item !== undefined);
   return said.length === 0 ? undefined : `${said.length} left: ${said.slice(0, 10).join('; ')}`;
 }

@@ -21,12 +21,12 @@ import {
 import { backupCluster } from '@etcd-kloset/backup';
 import { copyKeyFiles, copyPlannedSnapshots, planCopy } from '@etcd-kloset/replication';
 import { type Random } from '../../e2e/support/random.ts';
-import { must, nameOf, type Operation, otherOf, type Place, type TwoStores } from './two-stores.ts';
+import { assertInvariant, neededObjectName, type Operation, otherStoreIndex, type Place, type TwoStores } from './two-stores.ts';
 
 /** More rounds than any repair has needed so far. */
 const MOST_ROUNDS = 10;
 
-export function backup(two: TwoStores, endpoints: readonly string[]): Operation {
+export function backupOperation(two: TwoStores, endpoints: readonly string[]): Operation {
   const [side] = two.sides;
   return {
     ...{ what: 'backup', text: 'backup', at: 0 },
@@ -35,7 +35,7 @@ export function backup(two: TwoStores, endpoints: readonly string[]): Operation 
         ...{ store, ring: two.ring, cluster: 'prod', connection: { endpoints } },
         now: () => two.clock.now,
       });
-      must(revision === two.revision, `the backup has revision ${revision} instead of ${two.revision}`);
+      assertInvariant(revision === two.revision, `the backup has revision ${revision} instead of ${two.revision}`);
       side.snapshots.set(id, { isForgotten: false, isPinned: false });
       two.log.push(`  ${id}`);
       if (isAlone && side.isNoted) side.whole.add(id);
@@ -43,8 +43,8 @@ export function backup(two: TwoStores, endpoints: readonly string[]): Operation 
   };
 }
 
-export function copy(two: TwoStores, to: Place, only?: string): Operation {
-  const from = otherOf(to);
+export function copyOperation(two: TwoStores, to: Place, only?: string): Operation {
+  const from = otherStoreIndex(to);
   return {
     ...{ what: 'copy', text: `copy ${only ?? 'all'} from ${'AB'[from]!}`, at: to },
     run: async (stores, isAlone, onWait) => {
@@ -60,7 +60,7 @@ export function copy(two: TwoStores, to: Place, only?: string): Operation {
       };
       const { copied, failed } = await copyPlannedSnapshots(stores[from], stores[to], plan, { warn });
       for (const { snapshot, error } of isAlone && target.isMended ? [...plan.failed, ...failed] : [])
-        must(
+        assertInvariant(
           !source.whole.has(snapshot),
           `${snapshot} is intact but was not copied: ${describeError(error)}`,
         );
@@ -70,12 +70,12 @@ export function copy(two: TwoStores, to: Place, only?: string): Operation {
         target.snapshots.set(id, { isForgotten, isPinned: false });
       }
       if (!isAlone) return;
-      const isSound = await two.soundIn(to);
+      const isSound = await two.createIntactCheck(to);
       const { chunks, tables } = await listCluster(two.cluster(target.store));
       for (const id of [...plan.present, ...copied]) {
         // A copy does not read objects that the target already has with the right size, so they may be
         // corrupt.
-        const isRotten = (await two.needsOf(from, id)).some(
+        const isRotten = (await two.readNeededObjects(from, id)).some(
           (need) => !isSound(need) && (chunks.has(need.digest) || tables.has(need.digest)),
         );
         if (source.whole.has(id) && !isRotten) target.whole.add(id);
@@ -93,7 +93,7 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
       if (plan.stopped !== undefined) await acceptHistory(cluster, plan.current!, two.clock.now);
       for (const id of await applyForgetPlan({ ...plan, stopped: undefined }, two.clock.now)) {
         const known = two.sides[at].snapshots.get(id)!;
-        must(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
+        assertInvariant(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
         known.isForgotten = true;
       }
     },
@@ -149,7 +149,7 @@ export function pruneOne(two: TwoStores, at: Place): Operation {
   };
 }
 
-export function check(two: TwoStores, at: Place): Operation {
+export function checkOperation(two: TwoStores, at: Place): Operation {
   return {
     ...{ what: 'check', text: `check ${'AB'[at]!}`, at },
     run: async (stores, isAlone) => {
@@ -160,7 +160,7 @@ export function check(two: TwoStores, at: Place): Operation {
         now: () => two.clock.now,
       });
       const [problem] = problems;
-      must(!isAlone || !side.isMended || problem === undefined, `${problem?.object}: ${problem?.message}`);
+      assertInvariant(!isAlone || !side.isMended || problem === undefined, `${problem?.object}: ${problem?.message}`);
       if (isAlone) side.isNoted = true;
     },
   };
@@ -168,12 +168,12 @@ export function check(two: TwoStores, at: Place): Operation {
 
 /** Plans and repairs repeatedly until nothing is left to do, as the `repair` command does. */
 export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean): Operation {
-  const other = otherOf(at);
+  const other = otherStoreIndex(at);
   return {
     ...{ what: 'repair', text: `repair ${'AB'[at]!}${isFromOther ? ` --from ${'AB'[other]!}` : ''}`, at },
     run: async (stores, isAlone) => {
       const side = two.sides[at];
-      const sound = [await two.soundIn(at), ...(isFromOther ? [await two.soundIn(other)] : [])];
+      const sound = [await two.createIntactCheck(at), ...(isFromOther ? [await two.createIntactCheck(other)] : [])];
       const from = isFromOther ? stores[other] : undefined;
       const now = () => two.clock.now;
       let left = 0;
@@ -181,7 +181,7 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
         const plan = await planRepair(stores[at], two.ring, { from, readAll: round === 1, now });
         left = plan.left.length;
         if (plan.steps.length === 0) break;
-        must(
+        assertInvariant(
           !isAlone || round <= MOST_ROUNDS,
           `the repair does not terminate: ${JSON.stringify(plan.steps[0]?.do)}`,
         );
@@ -192,14 +192,14 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
       side.isNoted = true;
       side.isMended = left === 0;
       for (const id of side.snapshots.keys()) {
-        const needs = await two.needsOf(at, id);
+        const needs = await two.readNeededObjects(at, id);
         if (needs.every((need) => sound.some((isSound) => isSound(need)))) side.whole.add(id);
       }
     },
   };
 }
 
-export function rotate(two: TwoStores): Operation {
+export function rotateKeysOperation(two: TwoStores): Operation {
   return {
     ...{ what: 'rotate', text: 'rotate the keys', at: 0 },
     run: async ([store]) => {
@@ -211,7 +211,7 @@ export function rotate(two: TwoStores): Operation {
 }
 
 /** Deletes, corrupts or truncates an object that a snapshot needs. */
-export async function damage(two: TwoStores, chance: Random, at: Place, id: string): Promise<Operation> {
+export async function damageRandomObject(two: TwoStores, chance: Random, at: Place, id: string): Promise<Operation> {
   const side = two.sides[at];
   const cluster = two.cluster(side.store);
   const { map } = await readSnapshot(cluster, id);
@@ -221,7 +221,7 @@ export async function damage(two: TwoStores, chance: Random, at: Place, id: stri
     ...map.rowChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'rows' })),
     ...map.bucketChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'buckets' })),
   ]);
-  const name = nameOf(cluster.id, { kind, digest });
+  const name = neededObjectName(cluster.id, { kind, digest });
   const how = chance.pick(['delete', 'delete', 'spoil', 'cut off'] as const);
   return {
     ...{ what: 'damage', text: `${how} ${of} of ${id} in ${'AB'[at]!}`, at },
@@ -236,9 +236,9 @@ export async function damage(two: TwoStores, chance: Random, at: Place, id: stri
       side.isMended = false;
       side.isNoted &&= how === 'delete';
       // The damaged object may also be a replacement object that other snapshots depend on.
-      const isSound = await two.soundIn(at);
+      const isSound = await two.createIntactCheck(at);
       for (const each of side.whole)
-        if (!(await two.needsOf(at, each)).every(isSound)) side.whole.delete(each);
+        if (!(await two.readNeededObjects(at, each)).every(isSound)) side.whole.delete(each);
     },
   };
 }

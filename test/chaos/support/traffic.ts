@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isJobsError, type RedisHandle, requestBackup, waitForBackup } from '@etcd-kloset/jobs';
 import { type EtcdClient } from '@etcd-kloset/testing';
-import { askApi, type JobAnswer, type Replicas } from './ask-api.ts';
+import { requestWithFailover, type JobAnswer, type Replicas } from './ask-api.ts';
 import { Follower, type Ledger } from './ledger.ts';
 import { type Random } from '../../e2e/support/random.ts';
 
@@ -36,7 +36,7 @@ export class Traffic {
     const stop = new AbortController();
     const { signal } = stop;
     const teams = Promise.all([
-      ...Array.from({ length: TEAMS }, () => this.#team(signal)),
+      ...Array.from({ length: TEAMS }, () => this.#runTeam(signal)),
       ...this.#options.etcds.map((etcd) => this.#write(etcd, signal)),
     ]);
     // `stop` awaits the promise. Prevent an unhandled rejection until then.
@@ -57,11 +57,11 @@ export class Traffic {
     await this.stop().catch(() => undefined);
   }
 
-  async #team(signal: AbortSignal): Promise<void> {
+  async #runTeam(signal: AbortSignal): Promise<void> {
     const { random, clusters } = this.#options;
     while (!signal.aborted) {
       const cluster = random.pick(clusters());
-      const id = random.chance(0.5) ? await this.#overApi(cluster) : await this.#throughQueue(cluster);
+      const id = random.chance(0.5) ? await this.#requestThroughApi(cluster) : await this.#requestThroughQueue(cluster);
       if (random.chance(0.05)) {
         await pause(random.between(0, 3000), signal);
         await this.#cancel(id);
@@ -70,9 +70,9 @@ export class Traffic {
     }
   }
 
-  async #overApi(cluster: string): Promise<string> {
+  async #requestThroughApi(cluster: string): Promise<string> {
     const { api, ledger } = this.#options;
-    const { status, body, sentAt, answeredAt } = await askApi<{ job: JobAnswer }>(
+    const { status, body, sentAt, answeredAt } = await requestWithFailover<{ job: JobAnswer }>(
       api,
       'POST',
       `/v1/clusters/${cluster}/backups`,
@@ -84,7 +84,7 @@ export class Traffic {
   }
 
   /** Retries the same request until Redis accepts it, and then waits for its result in the background. */
-  async #throughQueue(cluster: string): Promise<string> {
+  async #requestThroughQueue(cluster: string): Promise<string> {
     const { redis, ledger } = this.#options;
     const request = randomUUID();
     for (;;) {
@@ -118,7 +118,7 @@ export class Traffic {
   }
 
   async #cancel(id: string): Promise<void> {
-    await askApi(this.#options.api, 'POST', `/v1/jobs/${id}/cancel`, { signal: this.#gaveUp.signal });
+    await requestWithFailover(this.#options.api, 'POST', `/v1/jobs/${id}/cancel`, { signal: this.#gaveUp.signal });
   }
 
   /** Keeps writing new rows, ignoring members that are unavailable. */

@@ -30,7 +30,7 @@ export const PACE: DeletionTimings = { graceMs: 48 * HOUR, backupMs: 24 * HOUR, 
 
 export type Place = 0 | 1;
 export const PLACES = [0, 1] as const;
-export const otherOf = (place: Place): Place => (place === 0 ? 1 : 0);
+export const otherStoreIndex = (place: Place): Place => (place === 0 ? 1 : 0);
 export type Stores = readonly [Store, Store];
 
 export interface Known {
@@ -78,7 +78,7 @@ export interface Operation {
 /** A violation of an invariant. */
 export class Fault extends Error {}
 
-export function must(holds: boolean, otherwise: string): asserts holds {
+export function assertInvariant(holds: boolean, otherwise: string): asserts holds {
   if (!holds) throw new Fault(otherwise);
 }
 
@@ -98,13 +98,13 @@ export class TwoStores {
   readonly #needs = new Map<string, readonly NeededObject[]>();
 
   private constructor(folder: string, stores: Stores, ring: KeyRing, clock: TestClock) {
-    const side = (of: Store): Side => ({
+    const createSide = (of: Store): Side => ({
       store: { ...of, pace: PACE },
       ...{ snapshots: new Map(), latePins: new Set(), whole: new Set() },
       ...{ damaged: new Set(), isNoted: true, isMended: true },
     });
     this.folder = folder;
-    this.sides = [side(stores[0]), side(stores[1])];
+    this.sides = [createSide(stores[0]), createSide(stores[1])];
     this.ring = ring;
     this.clock = clock;
   }
@@ -124,14 +124,14 @@ export class TwoStores {
   }
 
   /** Advances the test clock. */
-  pass(ms: number): void {
+  advanceClock(ms: number): void {
     this.clock.now = new Date(this.clock.now.getTime() + ms);
   }
 
   /** Records the cluster's content at a new revision. */
-  holds(revision: number, keys: readonly KeyValue[]): void {
+  recordContent(revision: number, keys: readonly KeyValue[]): void {
     this.revision = revision;
-    const lines = keys.map((kv) => line(kv.key, kv.createRevision, kv.modRevision, kv.version, kv.value));
+    const lines = keys.map((kv) => formatContentLine(kv.key, kv.createRevision, kv.modRevision, kv.version, kv.value));
     this.#held.set(revision, lines.join('\n'));
   }
 
@@ -139,7 +139,7 @@ export class TwoStores {
     return clusterByName(store, this.ring, 'prod');
   }
 
-  async needsOf(at: Place, id: string): Promise<readonly NeededObject[]> {
+  async readNeededObjects(at: Place, id: string): Promise<readonly NeededObject[]> {
     const known =
       this.#needs.get(id) ?? (await readPlainRecord(this.cluster(this.sides[at].store), id)).needs;
     this.#needs.set(id, known);
@@ -147,7 +147,7 @@ export class TwoStores {
   }
 
   /** Returns a predicate that tells whether the store holds an intact copy of an object. */
-  async soundIn(at: Place): Promise<(need: NeededObject) => boolean> {
+  async createIntactCheck(at: Place): Promise<(need: NeededObject) => boolean> {
     const { store, damaged } = this.sides[at];
     const { id } = this.cluster(store);
     const { chunks, tables } = await listCluster({ store, id });
@@ -166,53 +166,53 @@ export class TwoStores {
    *
    * @param done the operations since the last call, whether they succeeded or not
    */
-  async look(done: readonly Operation[]): Promise<void> {
+  async verifyAgainstModel(done: readonly Operation[]): Promise<void> {
     for (const at of PLACES) {
       const side = this.sides[at];
-      const did = (...whats: readonly Operation['what'][]): boolean =>
+      const ranOperation = (...whats: readonly Operation['what'][]): boolean =>
         done.some((operation) => operation.at === at && whats.includes(operation.what));
       const { snapshots, marks } = await listCluster(this.cluster(side.store));
       for (const id of snapshots) {
         if (side.snapshots.has(id)) continue;
-        must(did('backup', 'copy'), `${id} appeared without a backup or copy in ${'AB'[at]!}`);
+        assertInvariant(ranOperation('backup', 'copy'), `${id} appeared without a backup or copy in ${'AB'[at]!}`);
         const isPinned = side.latePins.has(id) && marks.pinned.includes(id);
         side.snapshots.set(id, { isForgotten: marks.forgotten.includes(id), isPinned });
       }
-      const isSound = await this.soundIn(at);
+      const isSound = await this.createIntactCheck(at);
       const isDamaged = ({ digest }: NeededObject): boolean =>
         [...side.damaged].some((name) => name.endsWith(digest));
       for (const [id, known] of side.snapshots) {
         const where = `${id} in ${'AB'[at]!}`;
         if (!snapshots.includes(id)) {
-          must(known.isForgotten && !known.isPinned && did('prune'), `${where} is gone`);
+          assertInvariant(known.isForgotten && !known.isPinned && ranOperation('prune'), `${where} is gone`);
           side.snapshots.delete(id);
           if (marks.pinned.includes(id)) side.latePins.add(id);
           side.whole.delete(id);
           continue;
         }
         const [isForgotten, isPinned] = [marks.forgotten.includes(id), marks.pinned.includes(id)];
-        must(
-          known.isForgotten || !isForgotten || did('forget'),
+        assertInvariant(
+          known.isForgotten || !isForgotten || ranOperation('forget'),
           `${where} was forgotten without a forget operation`,
         );
-        must(known.isPinned === isPinned || did('pin'), `${where} is ${isPinned ? '' : 'not '}pinned`);
+        assertInvariant(known.isPinned === isPinned || ranOperation('pin'), `${where} is ${isPinned ? '' : 'not '}pinned`);
         Object.assign(known, { isForgotten, isPinned });
-        const needs = await this.needsOf(at, id);
-        if (did('copy')) {
+        const needs = await this.readNeededObjects(at, id);
+        if (ranOperation('copy')) {
           // An object that is damaged in the source cannot have been copied.
-          const isInOther = await this.soundIn(otherOf(at));
+          const isInOther = await this.createIntactCheck(otherStoreIndex(at));
           for (const need of needs)
             if (!isSound(need) && !isInOther(need))
-              side.damaged.add(nameOf(this.cluster(side.store).id, need));
+              side.damaged.add(neededObjectName(this.cluster(side.store).id, need));
         }
         const lost = needs.find((need) => !isSound(need) && !isDamaged(need));
-        must(lost === undefined, `${where} has lost ${lost?.kind} ${lost?.digest}`);
+        assertInvariant(lost === undefined, `${where} has lost ${lost?.kind} ${lost?.digest}`);
         const hasAll = needs.every(isSound);
         if (hasAll) side.whole.add(id);
         const isWhole = side.whole.has(id);
         if (!isWhole && (!side.isMended || marks.incomplete.includes(id))) continue;
         // Skip a repeated restore: only a copy or a repair can change how a snapshot is read.
-        if (hasAll && this.#files.has(id) && !did('copy', 'repair')) continue;
+        if (hasAll && this.#files.has(id) && !ranOperation('copy', 'repair')) continue;
         await this.#restore(at, id);
         side.whole.add(id);
       }
@@ -227,13 +227,13 @@ export class TwoStores {
       const snapshot = await openSnapshot(this.sides[at].store, this.ring, id);
       const { sha256 } = await restoreToFile(snapshot, file);
       if (!this.#files.has(id)) {
-        must(
-          (await contentOf(file)) === this.#held.get(snapshot.summary.revision),
+        assertInvariant(
+          (await readFileContent(file)) === this.#held.get(snapshot.summary.revision),
           `${where} restores to different keys`,
         );
         this.#files.set(id, sha256);
       }
-      must(sha256 === this.#files.get(id), `${where} restores to a different file than before`);
+      assertInvariant(sha256 === this.#files.get(id), `${where} restores to a different file than before`);
     } catch (error) {
       throw error instanceof Fault
         ? error
@@ -244,17 +244,17 @@ export class TwoStores {
   }
 }
 
-export function nameOf(cluster: string, { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>): string {
+export function neededObjectName(cluster: string, { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>): string {
   return (kind === 'chunk' ? chunkName : tableName)(cluster, digest);
 }
 
-function line(key: Uint8Array, ...values: readonly (bigint | number | Uint8Array)[]): string {
+function formatContentLine(key: Uint8Array, ...values: readonly (bigint | number | Uint8Array)[]): string {
   return [key, ...values]
     .map((value) => (value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : value))
     .join(' ');
 }
 
-async function contentOf(file: string): Promise<string> {
+async function readFileContent(file: string): Promise<string> {
   const view = await viewFile(file);
   const lines: string[] = [];
   for await (const entries of view.entries()) {
@@ -262,7 +262,7 @@ async function contentOf(file: string): Promise<string> {
     await view.read(entries, (at, value) => void (values[at] = Buffer.from(value)));
     lines.push(
       ...entries.map((entry, at) =>
-        line(entry.key, entry.createRevision, entry.modRevision, entry.version, values[at]!),
+        formatContentLine(entry.key, entry.createRevision, entry.modRevision, entry.version, values[at]!),
       ),
     );
   }

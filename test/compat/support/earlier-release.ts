@@ -10,7 +10,7 @@ const ROOT = path.resolve(import.meta.dirname, '../../..');
  *
  * @returns the folder that contains `apps/<service>/dist/main.js`, or undefined if the clone lacks the commit
  */
-export async function earlierRelease(commit: string): Promise<string | undefined> {
+export async function buildEarlierRelease(commit: string): Promise<string | undefined> {
   const folder = path.join(ROOT, '.cache/releases', commit);
   if (existsSync(folder)) return folder;
   const isKnown = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).then(

@@ -8,26 +8,26 @@ const container = { name: 'web', image: 'registry.example/web:1' };
 const spec = { containers: [container] };
 const template = { metadata: { labels }, spec };
 
-const core = (resource: string): string => `/api/v1/namespaces/${NAMESPACE}/${resource}`;
-const grouped = (group: string, resource: string): string =>
+const coreResourcePath = (resource: string): string => `/api/v1/namespaces/${NAMESPACE}/${resource}`;
+const groupResourcePath = (group: string, resource: string): string =>
   `/apis/${group}/namespaces/${NAMESPACE}/${resource}`;
 
-export const CONFIG_MAPS = core('configmaps');
-export const SECRETS = core('secrets');
-export const DEPLOYMENTS = grouped('apps/v1', 'deployments');
+export const CONFIG_MAPS = coreResourcePath('configmaps');
+export const SECRETS = coreResourcePath('secrets');
+export const DEPLOYMENTS = groupResourcePath('apps/v1', 'deployments');
 export const DEFINITIONS = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
-export const WIDGETS = grouped('example.com/v1', 'widgets');
+export const WIDGETS = groupResourcePath('example.com/v1', 'widgets');
 
 /** Objects of many API groups, in an order in which they can be created. */
 export const BUILT_IN: readonly Creation[] = [
   ['/api/v1/namespaces', { metadata: { name: NAMESPACE } }],
   [CONFIG_MAPS, { metadata, data: { greeting: 'hello' } }],
   [SECRETS, { metadata, stringData: { password: 'correct horse' } }],
-  [core('serviceaccounts'), { metadata }],
-  [core('pods'), { metadata, spec }],
-  [core('services'), { metadata, spec: { selector: labels, ports: [{ port: 80 }] } }],
+  [coreResourcePath('serviceaccounts'), { metadata }],
+  [coreResourcePath('pods'), { metadata, spec }],
+  [coreResourcePath('services'), { metadata, spec: { selector: labels, ports: [{ port: 80 }] } }],
   [
-    core('events'),
+    coreResourcePath('events'),
     {
       metadata,
       involvedObject: { kind: 'Pod', namespace: NAMESPACE, name: 'web' },
@@ -37,24 +37,24 @@ export const BUILT_IN: readonly Creation[] = [
     },
   ],
   [DEPLOYMENTS, { metadata, spec: { replicas: 3, selector: { matchLabels: labels }, template } }],
-  [grouped('batch/v1', 'cronjobs'), { metadata, spec: { schedule: '17 * * * *', jobTemplate: jobOf() } }],
+  [groupResourcePath('batch/v1', 'cronjobs'), { metadata, spec: { schedule: '17 * * * *', jobTemplate: sampleJob() } }],
   [
-    grouped('coordination.k8s.io/v1', 'leases'),
+    groupResourcePath('coordination.k8s.io/v1', 'leases'),
     { metadata, spec: { holderIdentity: 'web-1', leaseDurationSeconds: 15 } },
   ],
   [
-    grouped('rbac.authorization.k8s.io/v1', 'roles'),
+    groupResourcePath('rbac.authorization.k8s.io/v1', 'roles'),
     { metadata, rules: [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get'] }] },
   ],
   [
-    grouped('rbac.authorization.k8s.io/v1', 'rolebindings'),
+    groupResourcePath('rbac.authorization.k8s.io/v1', 'rolebindings'),
     {
       metadata,
       roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'Role', name: 'web' },
       subjects: [{ kind: 'ServiceAccount', name: 'web', namespace: NAMESPACE }],
     },
   ],
-  [grouped('networking.k8s.io/v1', 'networkpolicies'), { metadata, spec: { podSelector: {} } }],
+  [groupResourcePath('networking.k8s.io/v1', 'networkpolicies'), { metadata, spec: { podSelector: {} } }],
   ['/apis/scheduling.k8s.io/v1/priorityclasses', { metadata, value: 1000 }],
   ['/apis/storage.k8s.io/v1/storageclasses', { metadata, provisioner: 'disk.example.com' }],
 ];
@@ -90,6 +90,6 @@ export const WIDGET: Creation = [
   { apiVersion: 'example.com/v1', kind: 'Widget', metadata, spec: { size: 7, colours: ['red', 'blue'] } },
 ];
 
-function jobOf(): object {
+function sampleJob(): object {
   return { spec: { template: { spec: { containers: [container], restartPolicy: 'Never' } } } };
 }

@@ -3,7 +3,7 @@
  *
  * @param apiVersion group and version
  */
-export function openDefinition(
+export function schemalessCrd(
   apiVersion: string,
   kind: string,
   scope: 'Namespaced' | 'Cluster' = 'Namespaced',

@@ -3,7 +3,7 @@ import { Agent, request as httpRequest } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { hasRole, newApiKey, type Role } from '@etcd-kloset/platform';
 import { describeWith, freePorts, requireRedis } from '@etcd-kloset/testing';
-import { type Document, servedDocument } from '../support/fuzz/document.ts';
+import { type Document, fetchOpenApiDocument } from '../support/fuzz/document.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 
 const METHODS = ['get', 'head', 'post', 'put', 'patch', 'delete', 'options', 'trace', 'propfind'] as const;
@@ -45,7 +45,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
    * Returns the role that an operation requires, or undefined if the OpenAPI document lacks it. HEAD counts
    * as GET.
    */
-  const roleOf = (path: string, method: string): string | undefined => {
+  const requiredRole = (path: string, method: string): string | undefined => {
     const operation = document.paths[path]?.[method === 'head' ? 'get' : method];
     if (operation === undefined) return undefined;
     if (operation.security?.length === 0) return 'public';
@@ -74,7 +74,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
     });
     url = `http://127.0.0.1:${port!}`;
     await system.run('api');
-    document = await servedDocument({ url });
+    document = await fetchOpenApiDocument({ url });
   });
   afterAll(async () => {
     agent.destroy();
@@ -117,7 +117,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
   it.each(['nobody', 'somebody'] as const)('returns 401 without a valid API key: %s', async (who) => {
     let refused = 0;
     await each(METHODS, async (path, method) => {
-      const role = roleOf(path, method);
+      const role = requiredRole(path, method);
       if (role === undefined || role === 'public') return;
       const { status, type, authenticate, body } = await ask(method, path, who);
       const where = `${method} ${path}`;
@@ -138,7 +138,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
     async (who) => {
       let refused = 0;
       await each(METHODS, async (path, method) => {
-        const role = roleOf(path, method);
+        const role = requiredRole(path, method);
         if (role === undefined || role === 'public') return;
         if (hasRole({ name: who, role: who, clusters: undefined }, role as Role)) return;
         const { status, body } = await ask(method, path, who);
@@ -158,7 +158,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
       await each(METHODS, async (path, method) => {
         const operation = document.paths[path]?.[method];
         if (operation === undefined) return;
-        const role = roleOf(path, method);
+        const role = requiredRole(path, method);
         const may =
           role === 'public' ||
           (who !== 'nobody' && hasRole({ name: who, role: who, clusters: undefined }, role as Role));
@@ -178,7 +178,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
   it('hides the resources of one team from the API key of another team', async () => {
     let asked = 0;
     await each(METHODS, async (path, method) => {
-      if (roleOf(path, method) === undefined || !/\{(cluster|job|snapshot|letter)\}/.test(path)) return;
+      if (requiredRole(path, method) === undefined || !/\{(cluster|job|snapshot|letter)\}/.test(path)) return;
       const { status } = await ask(method, path, 'red');
       const where = `${method} ${path}`;
       // 400 is possible because the request has no body, and the body is validated first.
@@ -202,10 +202,10 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
 
   it.each(['nobody', 'admin'] as const)('returns 405 to %s for an undocumented method', async (who) => {
     await each(METHODS, async (path, method) => {
-      if (roleOf(path, method) !== undefined) return;
+      if (requiredRole(path, method) !== undefined) return;
       const { status, type, allow, body } = await ask(method, path, who);
       const where = `${method} ${path}`;
-      const served = METHODS.filter((each) => roleOf(path, each) !== undefined);
+      const served = METHODS.filter((each) => requiredRole(path, each) !== undefined);
       expect([where, status, type, allow]).toEqual([
         where,
         405,

@@ -40,7 +40,7 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
     inside = await WebhookReceiver.start(() => ({ status: 200 }));
     receiver = await WebhookReceiver.start(({ path: asked }) => {
       if (asked === '/redirects') return redirect(inside.port);
-      if (asked === '/fails-once' && receiver.at(asked).length === 1) return { status: 500 };
+      if (asked === '/fails-once' && receiver.receivedAt(asked).length === 1) return { status: 500 };
       return { status: 204 };
     });
     const common = { secretFile: 'webhook.secret', events: ['cluster.registered' as const] };
@@ -82,8 +82,8 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
   }
 
   it('deliver a signed event to a private address if allowPrivate is set', async () => {
-    await until(() => receiver.at('/allowed').length > 0);
-    const [{ headers, body }] = receiver.at('/allowed') as [(typeof receiver.received)[0]];
+    await until(() => receiver.receivedAt('/allowed').length > 0);
+    const [{ headers, body }] = receiver.receivedAt('/allowed') as [(typeof receiver.received)[0]];
     expect(JSON.parse(body.toString())).toMatchObject({ type: 'cluster.registered', subject: 'new' });
     const header = headers['x-kloset-signature'];
     expect(verifyWebhook({ secret: SECRET, header, body })).toBe(true);
@@ -114,13 +114,13 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
       attempts: 1,
       error: { code: 'webhook.refused', message: expect.stringContaining('not followed') as string },
     });
-    expect(receiver.at('/redirects')).toHaveLength(1);
+    expect(receiver.receivedAt('/redirects')).toHaveLength(1);
     expect(inside.connections).toBe(0);
   });
 
   it('retry a failed delivery after a delay, with the same body and delivery id', async () => {
-    await until(() => receiver.at('/fails-once').length > 1);
-    const [first, second, ...more] = receiver.at('/fails-once');
+    await until(() => receiver.receivedAt('/fails-once').length > 1);
+    const [first, second, ...more] = receiver.receivedAt('/fails-once');
     expect(more).toEqual([]);
     expect(second!.body).toEqual(first!.body);
     expect(second!.headers['x-kloset-delivery']).toBe(first!.headers['x-kloset-delivery']);
@@ -132,7 +132,7 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
   it('resend a dead letter on an API request, and return it to the dead letters if it fails again', async () => {
     const letter = (await deadLetters()).find(({ webhook }) => webhook === 'redirected')!;
     await callApi(system, 'POST', `/v1/webhooks/dead-letters/${letter.id}/retry`);
-    await until(() => receiver.at('/redirects').length === 2);
+    await until(() => receiver.receivedAt('/redirects').length === 2);
     await until(async () => (await deadLetters()).some(({ id }) => id === letter.id));
   });
 

@@ -112,8 +112,8 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     await register(own);
     await system.redis.client.hset(registry(), `main/${CLUSTER}`, before!);
     expect(await tryBackup()).toContain('[backup.no-member]');
-    expect(own.heard(PASSWORD)).toBe(true);
-    expect(old.heard(PASSWORD)).toBe(false);
+    expect(own.hasReceived(PASSWORD)).toBe(true);
+    expect(old.hasReceived(PASSWORD)).toBe(false);
   });
 
   it('is picked up by running services when Kubernetes mounts or updates its Secret', async () => {
@@ -122,7 +122,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     for (const password of ['of-the-green-team', 'another-of-the-green-team']) {
       mountSecret(at('secrets/green'), { password });
       expect(await tryBackup('green-1')).toContain('[backup.no-member]');
-      expect(own.heard(password)).toBe(true);
+      expect(own.hasReceived(password)).toBe(true);
     }
   });
 
@@ -137,7 +137,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     const reason = await tryBackup();
     expect(reason).toContain('[cluster.unknown]');
     expect(reason).toContain('etcd-kloset services sign');
-    expect(foreign.heard(PASSWORD)).toBe(false);
+    expect(foreign.hasReceived(PASSWORD)).toBe(false);
   });
 
   it('cannot be read through a symlink in the secrets folder of another team', async () => {
@@ -152,7 +152,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
       );
     });
     expect(await tryBackup()).toContain('[secret.outside-folder]');
-    expect(foreign.heard(PASSWORD)).toBe(false);
+    expect(foreign.hasReceived(PASSWORD)).toBe(false);
   });
 });
 

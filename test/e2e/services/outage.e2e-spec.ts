@@ -86,13 +86,13 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     // Queue the backups in order, so that the worker reads the first one.
     const first = await QueuedBackup.add(system, 'bad-1', 'bad');
     const bad = [first, await QueuedBackup.add(system, 'bad-2', 'bad')];
-    await first.until(async () => (await staging.usage()).total > OF_BACKUP / 2);
+    await first.waitUntil(async () => (await staging.usage()).total > OF_BACKUP / 2);
     await sleep(1000);
     const { total, byBackup } = await staging.usage();
     expect(Math.max(...Object.values(byBackup))).toBeLessThanOrEqual(OF_BACKUP);
     expect(total).toBeLessThanOrEqual(OF_STORE);
     // The slow store did not block etcd: the whole snapshot stream is already in the spool file.
-    await first.until(async () => {
+    await first.waitUntil(async () => {
       const progress = await first.progress();
       return progress?.expectedBytes !== undefined && progress.streamBytes === progress.expectedBytes;
     });
@@ -127,7 +127,7 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     const filler = path.join(disk!.folder, 'filler');
     writeFileSync(filler, Buffer.alloc(14 * MIB));
     const full = await QueuedBackup.add(system, 'full', 'full');
-    await writer.untilSaid(
+    await writer.waitForLogLine(
       ({ store, error }) =>
         store === 'full' && (error as { code?: string } | undefined)?.code === 'storage.full',
     );
@@ -152,13 +152,13 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
 
   /** Lets a delayed backup try again several times, and counts how often etcd was read meanwhile. */
   async function readsDuringRetries(backup: QueuedBackup): Promise<number> {
-    await backup.until((_job, state) => state === 'delayed');
+    await backup.waitUntil((_job, state) => state === 'delayed');
     const before = await snapshotStreams();
     for (let retry = 0; retry < 3; retry++) {
       const job = await backup.job();
       // Its delay may have ended just now.
       await job.promote().catch(() => undefined);
-      await backup.until(
+      await backup.waitUntil(
         ({ attemptsStarted }, state) => attemptsStarted > job.attemptsStarted && state === 'delayed',
       );
     }

@@ -87,7 +87,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
     await untilAllLog(RELOADED, replaceFile({ ...first, limits: { ...first.limits, drain: '7s' } }));
     await expect(callApi(asTeam(), 'GET', '/v1/version')).rejects.toThrow('401');
     await expect(callApi(system, 'GET', '/v1/clusters/added')).rejects.toThrow('404');
-    const warning = await api.untilSaid(
+    const warning = await api.waitForLogLine(
       ({ msg }) => msg === 'Some changes to the configuration need a restart.',
     );
     expect([warning['sections'], await reloadFailed()]).toEqual([['limits'], '0']);

@@ -41,7 +41,7 @@ const MIB = 1024 * 1024;
 const FLEET = Array.from({ length: 10 }, (_, i) => `cluster-${String(i).padStart(2, '0')}`);
 const GREEDY = FLEET[0]!;
 
-const backupOf = ({ data }: CloudEvent): string => ('backup' in data ? data.backup : '');
+const backupId = ({ data }: CloudEvent): string => ('backup' in data ? data.backup : '');
 
 interface Stored {
   readonly snapshot: string;
@@ -172,7 +172,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
       /^etcd-kloset-storage-writer: process puts\.local\.main$/,
       /^etcd-kloset-snapshot-worker: commit$/,
     ]) {
-      while (!traces.spansOf(traceId).some((each) => span.test(each))) await sleep(50);
+      while (!traces.listSpans(traceId).some((each) => span.test(each))) await sleep(50);
     }
   });
 
@@ -272,7 +272,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
     expect(ofType('backup.failed')).toEqual([]);
     // The repeated request arrived while others were waiting, and must have started last. Sort by the jobs'
     // start times, because the start events are emitted slightly later.
-    const ids = new Set(told.filter(({ type }) => type === 'backup.started').map(backupOf));
+    const ids = new Set(told.filter(({ type }) => type === 'backup.started').map(backupId));
     const jobs = await Promise.all(Array.from(ids, async (id) => (await backups.getJob(id))!.data));
     await backups.close();
     const started = jobs
@@ -293,13 +293,13 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
     for (const name of ['single', 'three']) await backupThroughApi(system, name);
     const { writerKeyFile, identityFile } = system.stores['main']!;
     // The key is the longest line of its file. The other lines may be comments or headings.
-    const secretOf = (file: string): string =>
+    const readSecret = (file: string): string =>
       readFileSync(file, 'utf8')
         .split('\n')
         .reduce((longest, line) => (line.length > longest.length ? line : longest));
     const secrets = {
-      ...{ 'writer key': secretOf(writerKeyFile), 'owner key': secretOf(identityFile) },
-      ...{ 'TLS key': secretOf(three.clientCertificate!.key), 'etcd password': ROOT.password },
+      ...{ 'writer key': readSecret(writerKeyFile), 'owner key': readSecret(identityFile) },
+      ...{ 'TLS key': readSecret(three.clientCertificate!.key), 'etcd password': ROOT.password },
       ...{ 'API key': system.apiKey, 'etcd key': key, 'etcd value': 'the-value-of-a-secret' },
     };
     const answers = await Promise.all(

@@ -156,7 +156,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
         await sleep(20);
       }
     };
-    const eventOf = async (fits: (event: CloudEvent) => boolean): Promise<CloudEvent> => {
+    const waitForEvent = async (fits: (event: CloudEvent) => boolean): Promise<CloudEvent> => {
       const stop = new AbortController();
       for await (const { event } of readEvents(system.redis, { from: '0', signal: stop.signal })) {
         if (fits(event)) return event;
@@ -204,11 +204,11 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
 
     it('emits cluster.unreachable and is retried if the cluster is unavailable', async () => {
       const backup = await add('away');
-      const event = await eventOf(
+      const event = await waitForEvent(
         ({ type, subject }) => type === 'cluster.unreachable' && subject === 'away',
       );
       expect(event.data).toMatchObject({ store: 'main', error: { code: 'etcd.unreachable' } });
-      await backup.until((job, state) => state === 'delayed' && job.attemptsMade >= 1);
+      await backup.waitUntil((job, state) => state === 'delayed' && job.attemptsMade >= 1);
       await requestCancel(system.redis, backup.id);
     });
 
@@ -220,7 +220,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       await putMismatchingSegment(await openSnapshot(await openStore(storage), ring, snapshot, 'followed'));
       await storage.close();
       await (await add('followed', 'other')).result();
-      const { data } = await eventOf(({ type }) => type === 'cluster.gap');
+      const { data } = await waitForEvent(({ type }) => type === 'cluster.gap');
       expect(data).toMatchObject({ cluster: 'followed', store: 'other', after: revision - 1 });
     });
 
@@ -229,7 +229,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       const backup = await add('pair');
       await expect(backup.result()).rejects.toThrow('[backup.not-proven]');
       const types: string[] = [];
-      const stored = await eventOf(({ type, subject }) => {
+      const stored = await waitForEvent(({ type, subject }) => {
         if (subject === 'pair') types.push(type);
         return subject === 'pair' && type === 'backup.unproven';
       });
@@ -265,7 +265,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       // Write new data in each case, so that chunks are in flight during the fault.
       await fillRandom(await small.client(), MIB, how);
       const some = await Promise.all(NAMES.map((name) => add(name)));
-      await some[0]!.until((job) => job.data.attempt !== undefined);
+      await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
       await befall();
       for (const backup of some) expect(await backup.result()).toMatchObject({ proof: 'proven' });
       expect(system.services.map(({ hasEnded }) => hasEnded)).toEqual([false, false, false]);
@@ -277,7 +277,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
     // Slow the stream down enough for a replacement worker to start.
     line.slow({ bytesPerSecond: 3 * MIB });
     const some = await Promise.all(HANDED_OVER.map((name) => add(name)));
-    await some[0]!.until((job) => job.data.attempt !== undefined);
+    await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
     const exits: (number | null)[] = [];
     for (const [kind, queue] of [
       ['snapshot-worker', undefined],

@@ -19,7 +19,7 @@ import {
   VersityServer,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { clockAhead } from '../support/clock-ahead.ts';
+import { clockAheadEnvironment } from '../support/clock-ahead.ts';
 import { runCommand, startCommand, type CommandResult, type RunningCommand } from '../support/command.ts';
 import { createStoreDamager } from '../support/damage.ts';
 import { writeEtcdFile } from '../support/etcd-file.ts';
@@ -82,13 +82,13 @@ async function makeStore(url: string, env: NodeJS.ProcessEnv = {}) {
   /** Clusters whose backups succeeded. */
   const committed: string[] = [];
   /** Each backup uses a new cluster name, so it shares no chunk with earlier backups. */
-  const backupOf = (cluster: string, options: CommandOptions) => [
+  const backupArguments = (cluster: string, options: CommandOptions) => [
     ...['import', file(SNAPSHOT), ...words(options), '--cluster', cluster],
   ];
   return {
     async backUp(options: CommandOptions): Promise<CommandResult> {
       const cluster = `c${names++}`;
-      const done = await runCommand(backupOf(cluster, options), env);
+      const done = await runCommand(backupArguments(cluster, options), env);
       if (done.code === 0) committed.push(cluster);
       return done;
     },
@@ -98,7 +98,7 @@ async function makeStore(url: string, env: NodeJS.ProcessEnv = {}) {
      */
     startBackup(options: CommandOptions): RunningCommand {
       const cluster = `c${names++}`;
-      const running = startCommand(backupOf(cluster, options), { ...env, ...options.env });
+      const running = startCommand(backupArguments(cluster, options), { ...env, ...options.env });
       const result = running.result.then((done) => {
         if (done.code === 0) committed.push(cluster);
         return done;
@@ -279,7 +279,7 @@ function failEachFirstTry(met: Set<string>): HttpPlan {
   const faults: HttpFault[] = [SLOW_DOWN, INTERNAL_ERROR, { kind: 'lose-answer' }];
   const made = new Set<string>();
   const turns = new Map<string, number>();
-  const nextOf = (method: string): HttpFault => {
+  const nextFault = (method: string): HttpFault => {
     const turn = turns.get(method) ?? 0;
     turns.set(method, turn + 1);
     return faults[turn % faults.length]!;
@@ -288,7 +288,7 @@ function failEachFirstTry(met: Set<string>): HttpPlan {
     const { method, url } = request;
     if (made.has(`${method} ${url}`)) return undefined;
     made.add(`${method} ${url}`);
-    const fault: HttpFault = isOfChunk(request, 'GET') ? { kind: 'truncate', after: 100 } : nextOf(method);
+    const fault: HttpFault = isOfChunk(request, 'GET') ? { kind: 'truncate', after: 100 } : nextFault(method);
     met.add(`${method} ${fault.kind === 'answer' ? fault.status : fault.kind}`);
     return fault;
   };
@@ -310,7 +310,7 @@ describe('a store in a folder', () => {
   afterAll(() => disk?.remove());
 
   it('rejects a backup from a host whose clock is an hour ahead', async () => {
-    const { result } = store.startBackup({ patience: '1s', env: clockAhead(3_600_000) });
+    const { result } = store.startBackup({ patience: '1s', env: clockAheadEnvironment(3_600_000) });
     expectFailure(await result, /clock is 60 minutes ahead/);
   });
 

@@ -1,5 +1,5 @@
 /** Source code that shifts `Date`. Node.js preloads it in every thread of the program. */
-const code = (ms: number): string => `
+const dateShiftSource = (ms: number): string => `
   const Real = Date;
   globalThis.Date = class extends Real {
     constructor(...given) {
@@ -12,6 +12,6 @@ const code = (ms: number): string => `
   };`;
 
 /** Returns environment variables that make a command's clock run `ms` milliseconds ahead. */
-export function clockAhead(ms: number): NodeJS.ProcessEnv {
-  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(code(ms))}` };
+export function clockAheadEnvironment(ms: number): NodeJS.ProcessEnv {
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(dateShiftSource(ms))}` };
 }

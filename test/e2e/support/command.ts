@@ -26,7 +26,7 @@ export interface RunningCommand {
 /** Starts the CLI in a child process that inherits only a minimal environment. */
 export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {}): RunningCommand {
   const child = spawn(process.execPath, [PROGRAM, ...args], {
-    env: environmentOf(env),
+    env: commandEnvironment(env),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let stdout = '';
@@ -47,7 +47,7 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
  * process.
  */
 export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEnv): Promise<CommandResult> {
-  const here = mayBeHere ? runInProcess(built, args, environmentOf(env)) : undefined;
+  const here = mayBeHere ? runInProcess(built, args, commandEnvironment(env)) : undefined;
   if (here === undefined) return startCommand(args, env).result;
   const { code, ...said } = await here;
   return { code: code ?? undefined, ...said };
@@ -59,7 +59,7 @@ export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEn
  *
  * @returns whether the command printed the text and was aborted
  */
-export async function cutOffAt(
+export async function runUntilOutput(
   says: string,
   args: readonly string[],
   env?: NodeJS.ProcessEnv,
@@ -70,7 +70,7 @@ export async function cutOffAt(
     met.itsEnd = true;
     throw new Error('cut off');
   };
-  const here = mayBeHere ? runInProcess(built, args, environmentOf(env), undefined, onStderr) : undefined;
+  const here = mayBeHere ? runInProcess(built, args, commandEnvironment(env), undefined, onStderr) : undefined;
   if (here !== undefined) {
     const { code, stderr } = await here;
     if (!met.itsEnd && code !== 0) throw new Error(stderr);
@@ -85,7 +85,7 @@ export async function cutOffAt(
   return code === undefined;
 }
 
-function environmentOf(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
+function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { PATH, HOME, XDG_STATE_HOME, NODE_COMPILE_CACHE } = process.env;
   return { PATH, HOME, XDG_STATE_HOME, NODE_COMPILE_CACHE, ...env };
 }

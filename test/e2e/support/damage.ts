@@ -14,21 +14,21 @@ export interface StoreDamager {
 }
 
 export function createStoreDamager(storeFolder: string): StoreDamager {
-  const fileOf = (name: string): string => path.join(storeFolder, name);
+  const objectPath = (name: string): string => path.join(storeFolder, name);
   const before = new Map<string, Buffer>();
   const write = async (name: string, bytes: Uint8Array | undefined): Promise<void> => {
-    await rm(fileOf(name), { force: true });
+    await rm(objectPath(name), { force: true });
     if (bytes === undefined) return;
-    await writeFile(fileOf(name), bytes);
-    await chmod(fileOf(name), 0o444);
+    await writeFile(objectPath(name), bytes);
+    await chmod(objectPath(name), 0o444);
   };
   return {
     async change(name, change) {
-      const bytes = await readFile(fileOf(name));
+      const bytes = await readFile(objectPath(name));
       if (!before.has(name)) before.set(name, bytes);
       await write(name, change(Buffer.from(bytes)));
     },
-    read: (name) => readFile(fileOf(name)),
+    read: (name) => readFile(objectPath(name)),
     async undo() {
       for (const [name, bytes] of before) await write(name, bytes);
       before.clear();

@@ -22,7 +22,7 @@ export async function eventually(
   }
 }
 
-export async function within<Result>(what: string, ms: number, work: Promise<Result>): Promise<Result> {
+export async function withDeadline<Result>(what: string, ms: number, work: Promise<Result>): Promise<Result> {
   const timer = new AbortController();
   const late = sleep(ms, undefined, { signal: timer.signal }).then(() => {
     throw new Error(`${what}: not within ${ms / 1000} s`);

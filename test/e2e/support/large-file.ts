@@ -26,7 +26,7 @@ export function writeLargeFile(
   const row = Buffer.alloc(valueBytes + 128);
   const planner = new BoltPlanner({ pageSize: 4096 });
   planner.startBucket(Buffer.from('key'), 0n);
-  for (let i = 0; i < rows; i++) planner.addRow(REVISION_KEY_SIZE, rowOf(i).length);
+  for (let i = 0; i < rows; i++) planner.addRow(REVISION_KEY_SIZE, encodeRow(i).length);
   planner.startBucket(Buffer.from('meta'), 0n);
   const fd = openSync(file, 'w');
   const digest = createHash('sha256');
@@ -37,22 +37,22 @@ export function writeLargeFile(
   writer.startBucket(Buffer.from('key'));
   for (let i = 0; i < rows; i++) {
     writeRevisionKey(key, 0, i + 2, 0, false);
-    writer.writeRow(key, rowAt(i));
+    writer.writeRow(key, generateRow(i));
   }
   writer.startBucket(Buffer.from('meta'));
   writer.finish();
   writeSync(fd, digest.digest());
   closeSync(fd);
 
-  function rowAt(i: number): Uint8Array {
+  function generateRow(i: number): Uint8Array {
     // Mix changing numbers with constant text, so that the value compresses like real text.
     for (let at = 0; at < (isPlain ? 32 : valueBytes); at += 32)
       value.write(`${i * 7 + at} `.padEnd(32, 'status: running; '), at, 'latin1');
-    return rowOf(i);
+    return encodeRow(i);
   }
 
   /** Encodes row `i` with the current content of the value buffer. */
-  function rowOf(i: number): Uint8Array {
+  function encodeRow(i: number): Uint8Array {
     const numbers = { createRevision: i + 2, modRevision: i + 2, version: 1, lease: 0n };
     const name = Buffer.from(
       `/registry/pods/default/pod-${(isScattered ? (i * STEP) % rows : i).toString().padStart(9, '0')}`,

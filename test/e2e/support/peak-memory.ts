@@ -1,7 +1,7 @@
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { measure } from '../../bench/measured-run.ts';
+import { runAndMeasure } from '../../bench/measured-run.ts';
 import { PROGRAM, runCommand } from './command.ts';
 import { writeLargeFile, type LargeFile } from './large-file.ts';
 
@@ -18,12 +18,12 @@ export async function peakMemory(
     ) as [string, string, string, string];
     writeLargeFile(file, shape);
     expect((await runCommand(['init', store, '--generate-identity', identity])).code).toBe(0);
-    const peakOf = async (...words: readonly string[]): Promise<number> => {
+    const measurePeak = async (...words: readonly string[]): Promise<number> => {
       const where = ['--store', store, '--identity-file', identity, '--quiet'];
-      return (await measure(process.execPath, [PROGRAM, ...words, ...where])).peakRss;
+      return (await runAndMeasure(process.execPath, [PROGRAM, ...words, ...where])).peakRss;
     };
-    const backup = await peakOf('import', file, '--cluster', 'c');
-    const restore = await peakOf('restore', 'latest', '--output', output);
+    const backup = await measurePeak('import', file, '--cluster', 'c');
+    const restore = await measurePeak('restore', 'latest', '--output', output);
     const { size } = await stat(file);
     expect((await stat(output)).size).toBeGreaterThan(size * 0.9);
     return { backup, restore, size };

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type BackedUpCluster } from './backed-up-cluster.ts';
-import { clockAhead } from './clock-ahead.ts';
+import { clockAheadEnvironment } from './clock-ahead.ts';
 import { type Random } from './random.ts';
 
 /** The key that every revision writes. Its value is unique, so it identifies the state. */
@@ -173,7 +173,7 @@ export class RandomHistory {
   async #restartFollower(signal: NodeJS.Signals, clockOffsetMs: number): Promise<void> {
     await this.#cluster.stopFollower(signal);
     await this.#write();
-    await this.#cluster.startFollower(clockAhead(clockOffsetMs));
+    await this.#cluster.startFollower(clockAheadEnvironment(clockOffsetMs));
   }
 
   async #rollBack(token: string | undefined): Promise<void> {

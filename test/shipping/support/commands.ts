@@ -5,7 +5,7 @@ import { inRepository } from './repository.ts';
  * Finds the `etcd-kloset` commands in the code of a page and returns their arguments. Continued lines are
  * joined.
  */
-export function commandsOf(markdown: string): string[] {
+export function findCommands(markdown: string): string[] {
   const code = [...markdown.matchAll(/```\w*\n([\s\S]*?)```|`([^`\n]+)`/g)].map(
     ([, block, inline]) => block ?? inline!,
   );
@@ -21,14 +21,14 @@ export function commandsOf(markdown: string): string[] {
 const told = new Map<string, Promise<string>>();
 
 /** Returns the help text of a command. */
-export function helpOf(subcommand: readonly string[]): Promise<string> {
+export function readHelp(subcommand: readonly string[]): Promise<string> {
   const name = subcommand.join(' ');
-  const help = told.get(name) ?? askForHelp(subcommand);
+  const help = told.get(name) ?? runHelpCommand(subcommand);
   told.set(name, help);
   return help;
 }
 
-async function askForHelp(subcommand: readonly string[]): Promise<string> {
+async function runHelpCommand(subcommand: readonly string[]): Promise<string> {
   const program = inRepository('apps/cli/dist/etcd-kloset.js');
   const { stdout } = await run(process.execPath, [program, ...subcommand, '--help']);
   // For an unknown command, the program prints its general help.
@@ -39,7 +39,7 @@ async function askForHelp(subcommand: readonly string[]): Promise<string> {
 }
 
 /** Returns the command name in a line of arguments, such as `keys writer`. */
-export function subcommandOf(line: string): string[] {
+export function parseSubcommand(line: string): string[] {
   const words = line.split(/\s+/);
   return words.slice(0, ['config', 'definitions', 'keys', 'locks', 'services'].includes(words[0]!) ? 2 : 1);
 }

@@ -60,14 +60,14 @@ export async function chartDeployment(): Promise<ShippedDeployment> {
 
 /** @param folder for the user's own kustomization */
 export async function kustomizeDeployment(folder: string): Promise<ShippedDeployment> {
-  const shipped = (name: string): string => path.relative(folder, inRepository('k8s', name));
+  const manifestPath = (name: string): string => path.relative(folder, inRepository('k8s', name));
   const components = ['store-keeper', 'drill-worker', 'follower'].map((name) =>
-    shipped(`components/${name}`),
+    manifestPath(`components/${name}`),
   );
   mkdirSync(folder, { recursive: true });
   writeFileSync(
     path.join(folder, 'kustomization.yaml'),
-    JSON.stringify({ resources: [shipped('overlays/small')], components }),
+    JSON.stringify({ resources: [manifestPath('overlays/small')], components }),
   );
   const { programs } = await provideTool('kubectl');
   return kubernetesDeployment((await run(programs['kubectl']!, ['kustomize', folder])).stdout);

@@ -20,14 +20,14 @@ export function parseExpression(text: string): Expression {
   const grouping: string[] = [];
   tree.iterate({
     enter: ({ type, from, to, node }) => {
-      const here = (): string => text.slice(from, to);
+      const nodeText = (): string => text.slice(from, to);
       if (type.isError) throw new Error(`not PromQL at ${from}: ${text.slice(from, from + 30)}`);
       if (type.name === 'VectorSelector') {
         const name = node.getChild('Identifier');
         selected.push({ metric: name === null ? '' : text.slice(name.from, name.to), labels: [] });
       } else if (type.name === 'LabelName') {
         const inMatcher = node.parent?.name.includes('Matcher') === true;
-        (inMatcher ? selected.at(-1)!.labels : grouping).push(here());
+        (inMatcher ? selected.at(-1)!.labels : grouping).push(nodeText());
       }
     },
   });

@@ -22,7 +22,7 @@ export function parseUnit(text: string): Unit {
 }
 
 /** Returns the unit's `Environment=` variables, with systemd's credentials and cache folders filled in. */
-export function environmentOf(unit: Unit, credentials: string, cache: string): Record<string, string> {
+export function unitEnvironment(unit: Unit, credentials: string, cache: string): Record<string, string> {
   const words = (unit['Service']?.['Environment'] ?? []).flatMap((line) => line.split(' '));
   return Object.fromEntries(
     words.map((word) => {
@@ -33,7 +33,7 @@ export function environmentOf(unit: Unit, credentials: string, cache: string): R
 }
 
 /** Reads the variables of the backup.env that a distribution's page creates. */
-export function environmentFileOf(name: string): Record<string, string> {
+export function readEnvironmentFile(name: string): Record<string, string> {
   const lines = /> \/etc\/etcd-kloset\/backup\.env <<'END'\n([\s\S]*?)\nEND/.exec(
     text(`docs/kubernetes/${name}.md`),
   )![1]!;

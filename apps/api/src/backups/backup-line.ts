@@ -33,7 +33,7 @@ const MAX_REQUESTERS = 100;
  * The unfinished backups of one cluster, which run one after the other. A Redis key names the last one, and each job names
  * its predecessor in `after`.
  */
-export class BackupLine {
+export class ClusterBackupQueue {
   readonly #redis: RedisHandle;
   readonly #queue: BackupsQueue;
   readonly #place: Pick<BackupJob, 'store' | 'cluster'>;
@@ -169,7 +169,7 @@ export class BackupLine {
 export async function releaseWaitingBackups(redis: RedisHandle, queue: BackupsQueue): Promise<void> {
   for (const job of (await orRedisError(queue.getDelayed())) as (QueuedJob | undefined)[]) {
     if (job !== undefined && waitsForEarlierBackup(job))
-      await new BackupLine(redis, queue, job.data).releaseIfFirst(job);
+      await new ClusterBackupQueue(redis, queue, job.data).releaseIfFirst(job);
   }
 }
 

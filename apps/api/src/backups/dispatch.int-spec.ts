@@ -11,7 +11,7 @@ import { type Job, Worker } from 'bullmq';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
-import { BackupLine, MAX_UNFINISHED_BACKUPS, releaseWaitingBackups } from './backup-line.ts';
+import { ClusterBackupQueue, MAX_UNFINISHED_BACKUPS, releaseWaitingBackups } from './backup-line.ts';
 import { assignRequestToBackup, type Dispatched } from './dispatch.ts';
 import { describeJob } from './job-view.ts';
 
@@ -23,13 +23,13 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
   let started: BackupsQueueOnRedis;
   let redis: RedisHandle;
   let queue: BackupsQueue;
-  let line: BackupLine;
+  let line: ClusterBackupQueue;
   /** Takes a job only when a test asks for one. */
   let worker: Worker<BackupJob>;
   beforeAll(async () => {
     started = await startBackupsQueue(program);
     ({ redis, queue } = started);
-    line = new BackupLine(redis, queue, { store: 'main', cluster: 'a' });
+    line = new ClusterBackupQueue(redis, queue, { store: 'main', cluster: 'a' });
     worker = new Worker(queue.name, undefined, { connection: redis.client, prefix: redis.prefix });
   });
   beforeEach(() => redis.client.flushall());

@@ -16,7 +16,7 @@ import {
 import { ApiError } from '../api-error.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
-import { BackupLine } from './backup-line.ts';
+import { ClusterBackupQueue } from './backup-line.ts';
 import { describeJob } from './job-view.ts';
 
 /** What a request became. */
@@ -44,7 +44,7 @@ export async function assignRequestToBackup(
   if (decided?.state === 'accepted') return decided;
 
   const { name, store } = cluster;
-  const { backup, joined } = await new BackupLine(redis, queue, { store, cluster: name }).enqueueOrJoin(
+  const { backup, joined } = await new ClusterBackupQueue(redis, queue, { store, cluster: name }).enqueueOrJoin(
     request,
     delayMs,
   );

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { createLogger, startTelemetry, type Telemetry } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { resultOf } from '../spec-support/backup-worker.ts';
+import { sampleBackupResult } from '../spec-support/backup-worker.ts';
 import { finalizeBackup } from './finalize-backups.ts';
 
 const QUEUE = backupsQueue('main');
@@ -43,7 +43,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
   afterEach(() => telemetry.shutdown());
 
   /** Runs a job, then finalizes it concurrently as two replicas would, and once more later. */
-  async function settleTwice(work: () => ReturnType<typeof resultOf>): Promise<string> {
+  async function settleTwice(work: () => ReturnType<typeof sampleBackupResult>): Promise<string> {
     const backup = randomUUID();
     const data = {
       ...({ version: 1, backup, cluster: 'prod', store: 'main', step: 'read', trigger: 'schedule' } as const),
@@ -64,14 +64,14 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     await finalizeBackup(parts, queue, job, state);
     return backup;
   }
-  const typesOf = async (backup: string): Promise<string[]> => {
+  const eventTypes = async (backup: string): Promise<string[]> => {
     const entries = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
     return entries.filter(([, fields]) => fields[5]!.includes(backup)).map(([, fields]) => fields[1]!);
   };
 
   it('is reported, counted and logged once, however often it is finalized', async () => {
-    const backup = await settleTwice(() => resultOf('prod', SNAPSHOT, 'unproven'));
-    expect(await typesOf(backup)).toEqual(['backup.committed', 'backup.unproven']);
+    const backup = await settleTwice(() => sampleBackupResult('prod', SNAPSHOT, 'unproven'));
+    expect(await eventTypes(backup)).toEqual(['backup.committed', 'backup.unproven']);
     expect(await telemetry.metricsText()).toMatch(
       /kloset_backups_total\{store="main",outcome="committed",proof="unproven"\} 1\n/,
     );
@@ -88,7 +88,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     const backup = await settleTwice(() => {
       throw new JobsError('staging.too-large', 'It is too large.', { advice: 'Make it smaller.' });
     });
-    expect(await typesOf(backup)).toEqual(['backup.failed']);
+    expect(await eventTypes(backup)).toEqual(['backup.failed']);
     const metrics = await telemetry.metricsText();
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="failed",proof="none"\} 1\n/);
     expect(metrics).toMatch(/kloset_backup_failures_total\{code="staging.too-large"\} 1\n/);

@@ -15,7 +15,7 @@ import {
 import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { type BackupsQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
-import { BackupLine, releaseWaitingBackups } from './backup-line.ts';
+import { ClusterBackupQueue, releaseWaitingBackups } from './backup-line.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 /** Tolerance for the clock of Redis, which assigns the event ids. */
@@ -152,7 +152,7 @@ export async function finalizeBackup(
       }
     }
   }
-  await new BackupLine(redis, queue, job.data).startNextIfReady();
+  await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
   if (attempt !== undefined) await staging.endAttempt(backup, attempt);
 }
 

@@ -16,7 +16,7 @@ import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, includesSorted } from '../store-index/store-state.ts';
-import { BackupLine, waitsForEarlierBackup } from './backup-line.ts';
+import { ClusterBackupQueue, waitsForEarlierBackup } from './backup-line.ts';
 
 /** The API's view of a backup job, or undefined if the job was removed in the meantime. */
 export async function describeJob(
@@ -145,7 +145,7 @@ export function findCurrentBackup(
   store: string,
   cluster: string,
 ): Promise<FoundJob['job'] | undefined> {
-  return new BackupLine(redis, queue, { store, cluster }).findCurrent();
+  return new ClusterBackupQueue(redis, queue, { store, cluster }).findCurrent();
 }
 
 export function noSuchJobError(id: string): ApiError {

@@ -14,7 +14,7 @@ import {
 import { createLogger } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { type BackupsQueue } from '../queues/queues.ts';
-import { resultOf } from '../spec-support/backup-worker.ts';
+import { sampleBackupResult } from '../spec-support/backup-worker.ts';
 import { sweepStagingPeriodically } from './sweep-staging.ts';
 
 const MAIN = backupsQueue('main');
@@ -64,7 +64,7 @@ await describeWith(requireRedis(), 'a staged chunk', (program) => {
 
   it('is kept exactly as long as its backup is unfinished', async () => {
     const ended = await add(main, 'main');
-    const worker = openWorker(redis, MAIN, () => Promise.resolve(resultOf('a', SNAPSHOT)));
+    const worker = openWorker(redis, MAIN, () => Promise.resolve(sampleBackupResult('a', SNAPSHOT)));
     await new Promise((resolve) => worker.once('completed', resolve));
     await drainWorker(worker, 0);
     // Only replicas that know this store can see its queue.

@@ -12,19 +12,19 @@ const document = readFileSync(path.resolve(import.meta.dirname, '../../../../doc
 /** The rows of the Markdown table with these column headings. */
 function table(...columns: readonly string[]): string[][] {
   const lines = document.split('\n');
-  const cellsOf = (line: string): string[] =>
+  const splitCells = (line: string): string[] =>
     line
       .split('|')
       .slice(1, -1)
       .map((cell) => cell.trim().replaceAll('`', ''));
-  const at = lines.findIndex((line) => line.startsWith('|') && cellsOf(line).join() === columns.join());
+  const at = lines.findIndex((line) => line.startsWith('|') && splitCells(line).join() === columns.join());
   const rest = lines.slice(at + 2);
   return rest
     .slice(
       0,
       rest.findIndex((line) => !line.startsWith('|')),
     )
-    .map(cellsOf);
+    .map(splitCells);
 }
 
 describe('docs/reference/api.md', () => {

@@ -2,7 +2,7 @@ import { configurationFrom } from '@etcd-kloset/platform';
 import { holdsOriginal, listReplicationTargets } from './replications.ts';
 
 describe('with replicated stores', () => {
-  const storesOf = (replications: Readonly<Record<string, readonly string[]>>) =>
+  const storeConfigs = (replications: Readonly<Record<string, readonly string[]>>) =>
     configurationFrom({
       stores: Object.fromEntries(
         Object.entries(replications).map(([name, replicateTo]) => [
@@ -13,7 +13,7 @@ describe('with replicated stores', () => {
     });
 
   it('the end of a chain is a target of its start', () => {
-    const config = storesOf({ last: [], middle: ['last'], first: ['middle'] });
+    const config = storeConfigs({ last: [], middle: ['last'], first: ['middle'] });
     expect(listReplicationTargets(config, 'first')).toEqual(['middle', 'last']);
     expect(listReplicationTargets(config, 'last')).toEqual([]);
     const home = undefined;
@@ -22,7 +22,7 @@ describe('with replicated stores', () => {
   });
 
   it('exactly one store of a cycle holds the original', () => {
-    const config = storesOf({ a: ['b'], b: ['c'], c: ['a'] });
+    const config = storeConfigs({ a: ['b'], b: ['c'], c: ['a'] });
     expect(listReplicationTargets(config, 'b')).toEqual(['c', 'a']);
     const stores = ['a', 'b', 'c'];
     const originals = (home: string | undefined): string[] =>
@@ -31,7 +31,7 @@ describe('with replicated stores', () => {
   });
 
   it('two targets of the same source list a snapshot once', () => {
-    const config = storesOf({ main: ['offsite', 'archive'], offsite: [], archive: [], other: [] });
+    const config = storeConfigs({ main: ['offsite', 'archive'], offsite: [], archive: [], other: [] });
     const home = 'main';
     expect(holdsOriginal(config, { store: 'offsite', other: 'archive', home })).toBe(true);
     expect(holdsOriginal(config, { store: 'archive', other: 'offsite', home })).toBe(false);

@@ -59,7 +59,7 @@ export class ExportService {
         try {
           await requireThawed(this.boot, found);
           const opener = await held.opener();
-          const notes = new Notes();
+          const notes = new ExportNotes();
           const readable = showSecrets ? view : withoutSecrets(view, opener, () => notes.secrets++);
           const attributes = { mode: 0o600, mtime: new Date(held.snapshot.summary.time) };
           const below = decodeQueryBytes(prefix, base64);
@@ -126,7 +126,7 @@ async function* batchEntries(
 }
 
 /** Collects the contents of the archive's NOTES.txt. */
-class Notes {
+class ExportNotes {
   secrets = 0;
   readonly #lines: string[] = [];
   readonly #madeAgain = new Map<string, number>();

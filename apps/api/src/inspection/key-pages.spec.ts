@@ -5,7 +5,7 @@ import { restrictView } from './key-view-cache.ts';
 
 const SNAPSHOT = '20261124t193145123z-9f86d081';
 
-function viewOf(keys: readonly string[]): KeyView {
+function sampleView(keys: readonly string[]): KeyView {
   const entries = keys.toSorted().map((latin1): KeyEntry => {
     const written = { createRevision: 1, modRevision: 1, version: 1, lease: 0n, valueSize: 1 };
     return { latin1, key: Buffer.from(latin1, 'latin1'), ...written };
@@ -23,7 +23,7 @@ function viewOf(keys: readonly string[]): KeyView {
   };
 }
 
-async function keysOf(view: KeyView, prefix = '', after?: string): Promise<string[]> {
+async function listKeys(view: KeyView, prefix = '', after?: string): Promise<string[]> {
   const keys: string[] = [];
   const range = { prefix: Buffer.from(prefix), ...(after !== undefined && { after: Buffer.from(after) }) };
   for await (const block of view.entries(range)) keys.push(...block.map(({ latin1 }) => latin1));
@@ -34,15 +34,15 @@ describe('a view that is restricted to key prefixes', () => {
   const reader = { name: 'x', role: 'reader', clusters: undefined } as const;
   const view = restrictView(
     { ...reader, keyPrefixes: ['/b/', '/b/c/', '/d'] },
-    viewOf(['/a', '/b/c/1', '/b/d', '/d', '/e']),
+    sampleView(['/a', '/b/c/1', '/b/d', '/d', '/e']),
   );
 
   it('has each of its keys once, in order', async () => {
-    expect(await keysOf(view)).toEqual(['/b/c/1', '/b/d', '/d']);
-    expect(await keysOf(view, '/b/c')).toEqual(['/b/c/1']);
-    expect(await keysOf(view, '/a')).toEqual([]);
-    expect(await keysOf(view, '', '/b/c/1')).toEqual(['/b/d', '/d']);
-    expect(await keysOf(view, '', '/c')).toEqual(['/d']);
+    expect(await listKeys(view)).toEqual(['/b/c/1', '/b/d', '/d']);
+    expect(await listKeys(view, '/b/c')).toEqual(['/b/c/1']);
+    expect(await listKeys(view, '/a')).toEqual([]);
+    expect(await listKeys(view, '', '/b/c/1')).toEqual(['/b/d', '/d']);
+    expect(await listKeys(view, '', '/c')).toEqual(['/d']);
   });
 
   it('returns no versions of other keys', async () => {
@@ -54,7 +54,7 @@ describe('a view that is restricted to key prefixes', () => {
 it('keys that are too long for a cursor are still paginated', async () => {
   const long = ['x', 'y', 'z'].map((end) => 'b'.repeat(10_000) + end);
   const all = ['a', ...long, 'c'];
-  const view = viewOf(all);
+  const view = sampleView(all);
   const found: string[] = [];
   for (let cursor: string | undefined = ''; cursor !== undefined;) {
     const { items, next }: Awaited<ReturnType<typeof readKeyPage<KeyEntry>>> = await readKeyPage<KeyEntry>(
@@ -74,7 +74,7 @@ it('keys that are too long for a cursor are still paginated', async () => {
 });
 
 it('a list that started at a time continues at the same revision and snapshot', async () => {
-  const view = viewOf(['a', 'b']);
+  const view = sampleView(['a', 'b']);
   const { next } = await readKeyPage<KeyEntry>(new LRUCache({ max: 1 }), {
     ...{ snapshot: SNAPSHOT, revision: 7, name: 'x', limit: 1, prefix: undefined, position: undefined },
     begin: (range) => view.entries(range),

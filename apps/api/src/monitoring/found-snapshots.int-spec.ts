@@ -21,7 +21,7 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     cluster = 'a',
     said: Partial<SnapshotView> = {},
   ): Promise<void> => {
-    const newest = new Map(times.map((time) => [idOf(time), { ...viewOf(time, cluster), ...said }]));
+    const newest = new Map(times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...said }]));
     const contents = new Map([['folder', { cluster, ids: [...newest.keys()], newest }]]);
     const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;
@@ -43,11 +43,11 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     await look([old]);
     expect(await told()).toEqual([]);
     await look([old, ours]);
-    expect(await told()).toEqual([idOf(ours)]);
+    expect(await told()).toEqual([idFor(ours)]);
     await look([old, slow, ours]);
     await look([old, slow, ours, next]);
     await look([old, slow, ours, next]);
-    expect(await told()).toEqual([ours, slow, next].map(idOf));
+    expect(await told()).toEqual([ours, slow, next].map(idFor));
   });
 
   it('flags a snapshot that was made with a rotated key', async () => {
@@ -63,15 +63,15 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
   it('handles cluster names that are also object properties', async () => {
     const time = '2026-11-25T00:00:00.000Z';
     await look([time], 'constructor');
-    expect(await told()).toContain(idOf(time));
+    expect(await told()).toContain(idFor(time));
   });
 });
 
 /** A snapshot id for this time. */
-function idOf(time: string): string {
+function idFor(time: string): string {
   return `${time.toLowerCase().replaceAll(/[-:.]/g, '')}-00000000`;
 }
 
-function viewOf(time: string, cluster: string): SnapshotView {
-  return { id: idOf(time), cluster, store: 'main', time, proof: 'proven' } as SnapshotView;
+function sampleView(time: string, cluster: string): SnapshotView {
+  return { id: idFor(time), cluster, store: 'main', time, proof: 'proven' } as SnapshotView;
 }

@@ -198,8 +198,8 @@ function observeMaintenance(
   names: readonly string[],
   runs: RunHistoryService,
 ): (() => void)[] {
-  type Told = readonly { readonly value: number; readonly labels: { cluster: string; store: string } }[];
-  const collectStoreSamples = async (tell: (its: LastRuns, store: string) => Told): Promise<Told> =>
+  type GaugeSamples = readonly { readonly value: number; readonly labels: { cluster: string; store: string } }[];
+  const collectStoreSamples = async (tell: (its: LastRuns, store: string) => GaugeSamples): Promise<GaugeSamples> =>
     (
       await Promise.all(
         names.map(async (store) => {

@@ -22,7 +22,7 @@ await describeWith(requireRedis(), 'a cluster with continuous backup', (program)
   });
   afterAll(() => started.stop());
 
-  const runsOf = (store: string): ReturnType<typeof lastRuns> => lastRuns(redis, store);
+  const readLastRuns = (store: string): ReturnType<typeof lastRuns> => lastRuns(redis, store);
   const follow = (time: Date): Promise<void> =>
     recordFollowerPosition(redis, 'main', { cluster: 'prod', revision: 5, until: time.toISOString() });
 
@@ -34,7 +34,7 @@ await describeWith(requireRedis(), 'a cluster with continuous backup', (program)
       followSeconds: followSeconds ?? undefined,
     } as RegisteredCluster;
     const before = await redis.client.xlen(keys.events(redis.prefix));
-    await Promise.all([0, 1].map(() => emitContinuousBackupLag(redis, runsOf, [cluster], minute(count))));
+    await Promise.all([0, 1].map(() => emitContinuousBackupLag(redis, readLastRuns, [cluster], minute(count))));
     const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
     return events.slice(before).map(([, fields]) => JSON.parse(fields[5]!) as CloudEvent);
   }
@@ -64,7 +64,7 @@ await describeWith(requireRedis(), 'a cluster with continuous backup', (program)
     await toldAt(100, null);
     expect(await toldAt(200)).toEqual([]);
     const cluster = { name: 'prod', store: 'main', followSeconds: 60 } as RegisteredCluster;
-    expect(await readContinuousBackupProgress(redis, runsOf, [cluster])).toMatchObject([
+    expect(await readContinuousBackupProgress(redis, readLastRuns, [cluster])).toMatchObject([
       { since: minute(200).getTime() },
     ]);
   });

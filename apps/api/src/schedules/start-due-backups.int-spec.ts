@@ -13,7 +13,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
   });
   afterAll(() => started.stop());
 
-  const clusterOf = (name: string, cron: string) =>
+  const clusterFor = (name: string, cron: string) =>
     ({
       name,
       store: 'main',
@@ -31,38 +31,38 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
         ? [(JSON.parse(fields[5]!) as { data: { due: string } }).data.due]
         : [],
     );
-  const backupOf = async (name: string, due: string) => {
+  const backupFor = async (name: string, due: string) => {
     const state = await readRequestState(redis, scheduledRequestId(name, new Date(due)));
     return state?.state === 'accepted' ? started.queue.getJob(state.backup) : undefined;
   };
 
   it('starts one backup, however often it is processed', async () => {
-    const hourly = clusterOf('hourly', '17 * * * *');
+    const hourly = clusterFor('hourly', '17 * * * *');
     await lookAt(hourly, '2026-01-15T10:16:59.999Z');
-    expect(await backupOf('hourly', '2026-01-15T09:17:00Z')).toBeUndefined();
+    expect(await backupFor('hourly', '2026-01-15T09:17:00Z')).toBeUndefined();
     await Promise.all([1, 2, 3].map(() => lookAt(hourly, '2026-01-15T10:17:00Z')));
     await lookAt(hourly, '2026-01-15T10:18:00Z');
-    const job = await backupOf('hourly', '2026-01-15T10:17:00Z');
+    const job = await backupFor('hourly', '2026-01-15T10:17:00Z');
     expect(job!.data).toMatchObject({ cluster: 'hourly', trigger: 'schedule' });
     expect(await started.queue.getDelayedCount()).toBe(1);
     expect(await told('hourly')).toEqual([]);
   });
 
   it('is caught up after an outage, once the store has been scanned', async () => {
-    const often = clusterOf('often', '*/10 * * * *');
+    const often = clusterFor('often', '*/10 * * * *');
     await lookAt(often, '2026-01-15T10:01:00Z');
     await lookAt(often, '2026-01-15T10:46:00Z', false);
     expect(await told('often')).toEqual([]);
     await lookAt(often, '2026-01-15T10:47:00Z');
     await lookAt(often, '2026-01-15T10:48:00Z');
     expect(await told('often')).toEqual(['2026-01-15T10:40:00.000Z']);
-    const job = await backupOf('often', '2026-01-15T10:40:00Z');
+    const job = await backupFor('often', '2026-01-15T10:40:00Z');
     expect(job!.data.trigger).toBe('catch-up');
     expect(await job!.getState()).toBe('waiting');
   });
 
   it('does not count as missed if its backup failed, or after its request has expired', async () => {
-    const monthly = clusterOf('monthly', '0 3 1 * *');
+    const monthly = clusterFor('monthly', '0 3 1 * *');
     const due = new Date('2026-02-01T03:00Z');
     await lookAt(monthly, '2026-01-15');
     await lookAt(monthly, '2026-02-01T03:00Z');

@@ -10,7 +10,7 @@ import { type Boot } from '@etcd-kloset/platform';
 type Processor = JobProcessor<ReturnType<typeof backupsQueue>, BackupResult>;
 
 /** Starts a fake snapshot worker that processes a store's backup jobs with the given function. */
-export function takeBackups(
+export function startFakeSnapshotWorker(
   { redis }: Pick<Boot, 'redis'>,
   store: string,
   processor: Processor,
@@ -20,7 +20,7 @@ export function takeBackups(
 }
 
 /** The result of a committed backup job. */
-export function resultOf(
+export function sampleBackupResult(
   cluster: string,
   snapshot: string,
   proof: BackupResult['proof'] = 'proven',

@@ -20,7 +20,7 @@ export class Browser {
       .map(({ text }) => text);
     const headers = { accept: 'text/html, */*;q=0.8', ...init.headers, cookie: cookie.join('; ') };
     const answer = await fetch(url, { ...init, headers, redirect: 'manual' });
-    for (const set of answer.headers.getSetCookie()) this.#keep(url, set);
+    for (const set of answer.headers.getSetCookie()) this.#storeCookie(url, set);
     const location = answer.headers.get('location');
     return location === null ? { answer, address: url.href } : this.open(new URL(location, url).href);
   }
@@ -40,14 +40,14 @@ export class Browser {
     return this.open(new URL(action, address).href, { method: 'POST', body });
   }
 
-  #keep({ origin }: URL, set: string): void {
+  #storeCookie({ origin }: URL, set: string): void {
     const [text, ...attributes] = set.split(/; */);
     const [name, value] = text!.split('=');
-    const of = (wanted: string): string | undefined =>
+    const readAttribute = (wanted: string): string | undefined =>
       attributes.find((each) => each.toLowerCase().startsWith(wanted))?.slice(wanted.length);
-    const path = of('path=') ?? '/';
+    const path = readAttribute('path=') ?? '/';
     const key = `${origin}${path} ${name}`;
-    const isOver = value === '' || Date.parse(of('expires=') ?? '9999-01-01') < Date.now();
+    const isOver = value === '' || Date.parse(readAttribute('expires=') ?? '9999-01-01') < Date.now();
     if (isOver) this.#cookies.delete(key);
     else this.#cookies.set(key, { origin, path, text: text! });
   }

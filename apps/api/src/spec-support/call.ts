@@ -1,7 +1,7 @@
 import { type z } from 'zod';
 import { type Problem } from '../contract/problems.ts';
 import { OPERATIONS } from '../contract/route-table.ts';
-import { checkAnswer } from './contract-check.ts';
+import { assertMatchesContract } from './contract-check.ts';
 import { type KeyName, type TestApi } from './test-api.ts';
 
 export interface CallOptions {
@@ -37,7 +37,7 @@ export async function call<Id extends OperationId, const Status extends number>(
 ): Promise<Called<BodyOf<Id, Status>>> {
   const route = OPERATIONS[operationId];
   const path = route.path.replaceAll(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(params[name]!));
-  const search = typeof query === 'string' ? query : new URLSearchParams(entries(query)).toString();
+  const search = typeof query === 'string' ? query : new URLSearchParams(stringifyQuery(query)).toString();
   const answer = await fetch(`${url}${path}${search === '' ? '' : `?${search}`}`, {
     method: route.method.toUpperCase(),
     headers: {
@@ -47,14 +47,14 @@ export async function call<Id extends OperationId, const Status extends number>(
     },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  const checked = await checkAnswer(route, answer);
+  const checked = await assertMatchesContract(route, answer);
   if (answer.status !== status) {
     throw new Error(`${operationId} answered ${answer.status}, not ${status}: ${JSON.stringify(checked)}`);
   }
   return { headers: answer.headers, body: checked as BodyOf<Id, Status> };
 }
 
-function entries(query: Readonly<Record<string, string | number>>): Record<string, string> {
+function stringifyQuery(query: Readonly<Record<string, string | number>>): Record<string, string> {
   return Object.fromEntries(Object.entries(query).map(([name, value]) => [name, String(value)]));
 }
 

@@ -22,7 +22,7 @@ ajv.addSchema(document, 'openapi.json');
 const validators = new Map<string, ValidateFunction>();
 
 /** Throws unless the response's status, type, headers and body conform to the OpenAPI document. */
-export async function checkAnswer(route: Route, answer: Response): Promise<unknown> {
+export async function assertMatchesContract(route: Route, answer: Response): Promise<unknown> {
   const { status, headers } = answer;
   const where = `${route.method.toUpperCase()} ${route.path} → ${status}`;
   const path = [route.path, route.method, 'responses', String(status)];

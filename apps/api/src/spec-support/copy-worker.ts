@@ -3,7 +3,7 @@ import { copySnapshot } from '@etcd-kloset/replication';
 import { type Boot, outageError } from '@etcd-kloset/platform';
 
 /** Starts a fake storage writer that processes the copy jobs for a store. */
-export function takeCopies(
+export function startFakeCopyWorker(
   { redis, stores }: Pick<Boot, 'redis' | 'stores'>,
   store: string,
   before: () => void = () => undefined,

@@ -1,6 +1,6 @@
 import { openApiDocument } from '../contract/openapi.ts';
 import { type OperationId } from './call.ts';
-import { type ParameterSchema, valuesOf } from './parameter-values.ts';
+import { type ParameterSchema, listTestValues } from './parameter-values.ts';
 
 export interface Parameter {
   readonly name: string;
@@ -33,7 +33,7 @@ export const operations = Object.values(document.paths).flatMap((each) => Object
 export type Given = Readonly<Record<string, readonly string[]>>;
 
 /** Yields each test value of each parameter. A parameter that several operations share is covered once. */
-export function* withEachParameter(kind: 'good' | 'bad'): Generator<readonly [Operation, Given]> {
+export function* iterateParameterValues(kind: 'good' | 'bad'): Generator<readonly [Operation, Given]> {
   const seen = new Set<string>();
   for (const operation of operations) {
     for (const { in: place, name, schema } of operation.parameters ?? []) {
@@ -41,16 +41,16 @@ export function* withEachParameter(kind: 'good' | 'bad'): Generator<readonly [Op
       // A valid cursor can only come from a previous page.
       if (seen.has(parameter) || (kind === 'good' && name === 'cursor')) continue;
       seen.add(parameter);
-      for (const values of valuesOf(schema)[kind]) yield [operation, { [`${place} ${name}`]: values }];
+      for (const values of listTestValues(schema)[kind]) yield [operation, { [`${place} ${name}`]: values }];
     }
   }
 }
 
-export function schemaOf({ content }: NonNullable<Operation['requestBody']>): BodySchema {
+export function getBodySchema({ content }: NonNullable<Operation['requestBody']>): BodySchema {
   return content['application/json']!.schema;
 }
 
-export function exampleOf({ content }: NonNullable<Operation['requestBody']>): Record<string, unknown> {
+export function getBodyExample({ content }: NonNullable<Operation['requestBody']>): Record<string, unknown> {
   return content['application/json']!.example as Record<string, unknown>;
 }
 
@@ -68,11 +68,11 @@ export function* invalidVariants(
   example: Record<string, unknown>,
   given: BodySchema,
 ): Generator<Record<string, unknown>> {
-  const { properties = {}, required = [] } = resolved(given);
+  const { properties = {}, required = [] } = resolveSchemaRef(given);
   yield { ...example, surprise: 1 };
   for (const name of required) yield { ...example, [name]: undefined };
   for (const [name, property] of Object.entries(properties)) {
-    const schema = resolved(property);
+    const schema = resolveSchemaRef(property);
     if (schema.type !== undefined) yield { ...example, [name]: OTHERS[schema.type] };
     const inside = example[name];
     if (schema.type !== 'object' || schema.properties === undefined || inside === undefined) continue;
@@ -81,6 +81,6 @@ export function* invalidVariants(
   }
 }
 
-function resolved(schema: BodySchema): BodySchema {
+function resolveSchemaRef(schema: BodySchema): BodySchema {
   return schema.$ref === undefined ? schema : document.components.schemas[schema.$ref.split('/').at(-1)!]!;
 }

@@ -23,7 +23,7 @@ export class IdentityProvider {
   profile: ProviderProfile = { authentication: 'post', claims: {} };
   readonly #keys = generateKeyPair('RS256');
   readonly #server: Server = createServer((request, response) => {
-    void this.#answer(request).then(([status, body, location]) => {
+    void this.#handleRequest(request).then(([status, body, location]) => {
       response.writeHead(status, { 'content-type': 'application/json', ...(location && { location }) });
       response.end(JSON.stringify(body));
     });
@@ -41,7 +41,7 @@ export class IdentityProvider {
     this.#server.close();
   }
 
-  async #answer(request: IncomingMessage): Promise<Answer> {
+  async #handleRequest(request: IncomingMessage): Promise<Answer> {
     const { issuer, profile } = this;
     const { pathname, searchParams: query } = new URL(request.url!, issuer);
     switch (pathname) {
@@ -54,7 +54,7 @@ export class IdentityProvider {
         return [302, {}, `${query.get('redirect_uri')!}?${result}&state=${query.get('state')!}`];
       }
       case '/token':
-        return this.#token(new URLSearchParams(await text(request)), request.headers.authorization);
+        return this.#handleTokenRequest(new URLSearchParams(await text(request)), request.headers.authorization);
       case '/userinfo':
         return profile.userinfo === undefined ? [401, {}] : [200, { sub: 'ada', ...profile.userinfo }];
       case '/keys':
@@ -75,7 +75,7 @@ export class IdentityProvider {
     }
   }
 
-  async #token(form: URLSearchParams, authorization = ''): Promise<Answer> {
+  async #handleTokenRequest(form: URLSearchParams, authorization = ''): Promise<Answer> {
     const given =
       this.profile.authentication === 'post'
         ? `${form.get('client_id') ?? ''}:${form.get('client_secret') ?? ''}`

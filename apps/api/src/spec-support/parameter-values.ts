@@ -25,18 +25,18 @@ export interface Values {
 /** Strings of different shapes, so that each pattern accepts some and rejects others. */
 const TEXTS = ['a=b', '1-1', '"7"', '\u{1F512}'];
 
-export function valuesOf(schema: ParameterSchema): Values {
+export function listTestValues(schema: ParameterSchema): Values {
   const { type, enum: words, items, maxItems, minimum, maximum, minLength, maxLength, pattern } = schema;
-  const each = (...values: readonly (string | number)[]): string[][] =>
+  const toQueryValues = (...values: readonly (string | number)[]): string[][] =>
     values.map((value) => [String(value)]);
-  if (schema.const !== undefined) return { good: each(schema.const), bad: each(`${schema.const}x`) };
-  if (words !== undefined) return { good: each(words[0]!, words.at(-1)!), bad: each('no-such-word') };
-  if (type === 'boolean') return { good: each('true', 'false'), bad: each('maybe', '') };
+  if (schema.const !== undefined) return { good: toQueryValues(schema.const), bad: toQueryValues(`${schema.const}x`) };
+  if (words !== undefined) return { good: toQueryValues(words[0]!, words.at(-1)!), bad: toQueryValues('no-such-word') };
+  if (type === 'boolean') return { good: toQueryValues('true', 'false'), bad: toQueryValues('maybe', '') };
   if (type === 'integer' || type === 'number') {
     const [least, most] = [minimum ?? -7, maximum ?? 7];
     return {
-      good: each(least, most),
-      bad: each(
+      good: toQueryValues(least, most),
+      bad: toQueryValues(
         'ten',
         '1.5',
         ...(minimum === undefined ? [] : [least - 1]),
@@ -45,13 +45,13 @@ export function valuesOf(schema: ParameterSchema): Values {
     };
   }
   if (type === 'array') {
-    const one = valuesOf(items!);
+    const one = listTestValues(items!);
     return {
       good: [...one.good, one.good.flat()],
       bad: [...one.bad, Array(maxItems! + 1).fill(one.good[0]![0]!) as string[]],
     };
   }
-  const fits = (text: string): boolean =>
+  const matchesSchema = (text: string): boolean =>
     (schema.format ?? schema['x-syntax']) === undefined &&
     text.length >= (minLength ?? 0) &&
     text.length <= (maxLength ?? Infinity) &&
@@ -59,7 +59,7 @@ export function valuesOf(schema: ParameterSchema): Values {
   const others =
     maxLength === undefined ? TEXTS : [...TEXTS, 'x'.repeat(maxLength), 'x'.repeat(maxLength + 1)];
   return {
-    good: each(...(schema.examples ?? []), ...others.filter(fits)),
-    bad: each(...others.filter((text) => !fits(text))),
+    good: toQueryValues(...(schema.examples ?? []), ...others.filter(matchesSchema)),
+    bad: toQueryValues(...others.filter((text) => !matchesSchema(text))),
   };
 }

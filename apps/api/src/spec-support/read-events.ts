@@ -15,7 +15,7 @@ export interface EventStream {
   close(): void;
 }
 
-export async function openEvents(url: string, headers: Record<string, string>): Promise<EventStream> {
+export async function openEventStream(url: string, headers: Record<string, string>): Promise<EventStream> {
   const controller = new AbortController();
   const answer = await fetch(url, { headers, signal: controller.signal });
   const reader = answer.body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -34,7 +34,7 @@ export async function openEvents(url: string, headers: Record<string, string>): 
           const block = text.slice(0, end);
           text = text.slice(end + 2);
           lastId = /^id: (.*)$/m.exec(block)?.[1] ?? lastId;
-          const event = parse(block);
+          const event = parseEventBlock(block);
           if (event !== undefined) return event;
           continue;
         }
@@ -47,7 +47,7 @@ export async function openEvents(url: string, headers: Record<string, string>): 
   };
 }
 
-function parse(block: string): SentEvent | undefined {
+function parseEventBlock(block: string): SentEvent | undefined {
   const fields = new Map(
     block.split('\n').map((line) => {
       const [, name, value] = /^([^:]*):? ?(.*)$/.exec(line)!;

@@ -30,7 +30,7 @@ export interface TestStore {
 }
 
 /** An empty store with the same keys. */
-export async function makeStoreLike(like: TestStore): Promise<TestStore> {
+export async function makeStoreWithSameKeys(like: TestStore): Promise<TestStore> {
   const folder = mkdtempSync(path.join(tmpdir(), 'kloset-api-'));
   const url = path.join(folder, 'store');
   for (const part of ['kloset.json', 'keys'])
@@ -55,19 +55,19 @@ export async function makeStoreLike(like: TestStore): Promise<TestStore> {
  */
 export async function makeTestStore(elsewhere?: string, cluster?: string): Promise<TestStore> {
   const folder = mkdtempSync(path.join(tmpdir(), 'kloset-api-'));
-  const at = (name: string): string => path.join(folder, name);
+  const pathInFolder = (name: string): string => path.join(folder, name);
   const identity = await generateIdentity('x25519');
-  await writeIdentityFile(at('identity'), identity);
-  const url = elsewhere ?? at('store');
+  await writeIdentityFile(pathInFolder('identity'), identity);
+  const url = elsewhere ?? pathInFolder('store');
   const storage = await openStorage(url, { create: true });
   const { bundle, ring } = await newStore(storage, { recipient: identity.recipient });
   await storage.close();
   const credential = encodeCredential(issueWriterCredential(bundle, cluster));
-  await writeFile(at('writer'), credential, { mode: 0o600 });
+  await writeFile(pathInFolder('writer'), credential, { mode: 0o600 });
   return {
     url,
-    identityFile: at('identity'),
-    writerKeyFile: at('writer'),
+    identityFile: pathInFolder('identity'),
+    writerKeyFile: pathInFolder('writer'),
     async backUp(cluster, endpoints, labels = { by: 'test' }) {
       const opened = await openStorage(url);
       const { id } = await backupCluster({

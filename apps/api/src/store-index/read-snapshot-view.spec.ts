@@ -9,7 +9,7 @@ let store: TestStore;
 beforeEach(async () => (store = await makeTestStore()));
 afterEach(() => store.remove());
 
-async function viewOf(said: Omit<MadeUpSnapshot, 'time'>) {
+async function sampleView(said: Omit<MadeUpSnapshot, 'time'>) {
   const [id] = await putRecords(store, 'a', [{ time: new Date(0), ...said }]);
   const { url, writerKeyFile } = store;
   const stores = createStorePool({
@@ -24,18 +24,18 @@ async function viewOf(said: Omit<MadeUpSnapshot, 'time'>) {
 describe('the list view of a snapshot', () => {
   it('has the fields of its record', async () => {
     const said = { labels: { by: 'x' }, warnings: Array<string>(100).fill('a member is behind the others') };
-    expect(await viewOf(said)).toMatchObject(said);
+    expect(await sampleView(said)).toMatchObject(said);
   });
 
   it('names each alarm of etcd once', async () => {
     const alarms = ['1', '2'].map((memberId) => ({ memberId, alarm: 'NOSPACE' }));
-    expect((await viewOf({ etcd: { members: [], alarms } }))?.alarms).toEqual(['NOSPACE']);
-    expect(await viewOf({})).not.toHaveProperty('alarms');
+    expect((await sampleView({ etcd: { members: [], alarms } }))?.alarms).toEqual(['NOSPACE']);
+    expect(await sampleView({})).not.toHaveProperty('alarms');
   });
 
   it('shows an incomplete file, which does not become the latest snapshot', async () => {
     const said = { opaqueReason: 'bbolt.truncated: it ends too soon' };
-    expect(getOrderingFields((await viewOf(said))!)).toMatchObject(said);
+    expect(getOrderingFields((await sampleView(said))!)).toMatchObject(said);
   });
 
   it('marks a snapshot that was made with a rotated key as unverified', async () => {
@@ -67,7 +67,7 @@ describe('the list view of a snapshot', () => {
     { warnings: Array<string>(100_000).fill('') },
     { labels: { x: 'y'.repeat(5_000_000) } },
   ])('stays small however large the record is', async (said) => {
-    const view = await viewOf(said);
+    const view = await sampleView(said);
     expect(view).toMatchObject({ cluster: 'a', proof: 'proven', warnings: [expect.any(String)] });
     expect(JSON.stringify([view, getOrderingFields(view!)]).length).toBeLessThan(2000);
   });

@@ -72,7 +72,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     Array.from({ length: count }, (_, at) => ({ time: new Date((from + at) * HOUR_MS) }));
   const known = (storeIndex: StoreIndexService, cluster = 'a'): Newest =>
     findNewest(storeIndex.get('main'), cluster);
-  async function recordOf(id: string): Promise<string> {
+  async function recordFor(id: string): Promise<string> {
     const names = await readdir(store.url, { recursive: true });
     return path.join(
       store.url,
@@ -95,7 +95,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     expect(reads(requests) - before).toBe(1);
     expect(known(storeIndex)).toMatchObject({ newest: { id: next }, snapshots: ids.length + 1 });
     // The removal of an old snapshot is noticed by a full rescan or the hourly measurement.
-    await rm(await recordOf(ids[0]!));
+    await rm(await recordFor(ids[0]!));
     await storeIndex.scan('main', NEVER);
     expect(known(storeIndex).snapshots).toBe(ids.length + 1);
     await storeIndex.scanCluster('main', 'a');
@@ -117,7 +117,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     // The first replica gets the new totals without rereading records.
     await first.storeIndex.measure('main', NEVER);
     expect(streamed(first.storeIndex)).toEqual([(ids.length + 2) * STREAMED]);
-    await rm(await recordOf(ids[3]!));
+    await rm(await recordFor(ids[3]!));
     const third = start();
     await third.storeIndex.measure('main', NEVER);
     expect(streamed(third.storeIndex)).toEqual([(ids.length + 1) * STREAMED]);
@@ -137,7 +137,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
   it('tracks unreadable records, including old ones, until they become readable', async () => {
     const ids = await putRecords(store, 'a', hourly(2 * NEWEST_INDEXED));
     const damaged = [ids[1]!, ids.at(-1)!];
-    const files = await Promise.all(damaged.map(recordOf));
+    const files = await Promise.all(damaged.map(recordFor));
     const whole = await Promise.all(files.map((file) => readFile(file)));
     const put = async (bytes: readonly Uint8Array[]): Promise<void> => {
       for (const [at, file] of files.entries()) {

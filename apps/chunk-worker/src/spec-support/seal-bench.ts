@@ -46,7 +46,7 @@ interface Parts {
 }
 
 /** A test fixture with a real Redis, a writer key and the context of a chunk worker. */
-export class SealBench {
+export class ChunkWorkerFixture {
   readonly staging: Staging;
   readonly threads: SharedThreads = createSharedThreadPool(1);
   readonly queues: StoreQueues<PutsQueue>;
@@ -74,7 +74,7 @@ export class SealBench {
     this.#spool = openSync(file, 'r');
   }
 
-  static async start(program: string): Promise<SealBench> {
+  static async start(program: string): Promise<ChunkWorkerFixture> {
     const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-seals-'));
     const url = path.join(folder, 'store');
     const writerKeyFile = path.join(folder, 'writer.key');
@@ -84,7 +84,7 @@ export class SealBench {
     await writeCredentialFile(writerKeyFile, issueWriterCredential(bundle));
     const { stores } = configurationFrom({ stores: { main: { url, writerKeyFile } } });
     const server = await RedisServer.start(program);
-    return new SealBench({
+    return new ChunkWorkerFixture({
       folder,
       owner,
       server,
@@ -102,7 +102,7 @@ export class SealBench {
   }
 
   /** Adds a backup job and stages one plain chunk for it. */
-  async plain(): Promise<SealJob> {
+  async stagePlainChunk(): Promise<SealJob> {
     const { owner } = this.parts;
     const cluster = owner.clusterIdOf('prod');
     const chunk = { backup: randomUUID(), attempt: randomUUID(), sequence: 0 };

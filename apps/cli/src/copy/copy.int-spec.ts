@@ -107,7 +107,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     return { ...(JSON.parse(stdout) as Copied), code, stderr };
   }
 
-  const statesOf = ({ snapshots }: Copied): [string, string][] =>
+  const snapshotStates = ({ snapshots }: Copied): [string, string][] =>
     snapshots.map(({ snapshot, state }): [string, string] => [snapshot, state]).sort();
 
   it('copies only the selected snapshots', async () => {
@@ -124,7 +124,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
       },
     ]);
     const newest = await copied(to, '--latest', '1', '--dry-run');
-    expect(statesOf(newest)).toEqual(
+    expect(snapshotStates(newest)).toEqual(
       [
         [dev[1], 'missing'],
         [prod[1], 'missing'],
@@ -132,8 +132,8 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     );
     expect(newest.snapshots.map(({ clusterName }) => clusterName)).toEqual([null, null]);
     const [folderOfProd] = readdirSync(path.join(to, 'clusters'));
-    expect(statesOf(await copied(to, 'latest', '--cluster', folderOfProd!))).toEqual([[prod[1], 'copied']]);
-    expect(statesOf(await copied(to, dev[0]!, dev[1]!))).toEqual(
+    expect(snapshotStates(await copied(to, 'latest', '--cluster', folderOfProd!))).toEqual([[prod[1], 'copied']]);
+    expect(snapshotStates(await copied(to, dev[0]!, dev[1]!))).toEqual(
       [
         [dev[0], 'copied'],
         [dev[1], 'copied'],

@@ -1,4 +1,4 @@
-import { formatProgressBar, createLineDisplay, describeProgress, Rate } from './progress.ts';
+import { formatProgressBar, createLineDisplay, describeProgress, TransferRate } from './progress.ts';
 
 describe('describeProgress', () => {
   it('shows the bytes read from the stream, and the rate', () => {
@@ -114,9 +114,9 @@ it('uses the singular for one object', () => {
   );
 });
 
-describe('Rate', () => {
+describe('TransferRate', () => {
   it('is averaged over the last few seconds only', () => {
-    const rate = new Rate();
+    const rate = new TransferRate();
     expect(rate.addSample(0, 0)).toBeUndefined();
     expect(rate.addSample(1000, 100)).toBe(100);
     for (let second = 2; second <= 10; second++) rate.addSample(second * 1000, 100 + (second - 1) * 1000);

@@ -25,7 +25,7 @@ export function createLineDisplay(
 ): ProgressDisplay {
   let stage: Progress['stage'] | undefined;
   let shownAt = 0;
-  let rate = new Rate();
+  let rate = new TransferRate();
   let isAnyShown = false;
   let unshown: string | undefined;
   const endStage = (): void => {
@@ -39,7 +39,7 @@ export function createLineDisplay(
       if (progress.stage !== stage) {
         endStage();
         stage = progress.stage;
-        rate = new Rate();
+        rate = new TransferRate();
         shownAt = at;
       }
       const { text } = describeProgress(progress, rate.addSample(at, progress.bytes));
@@ -65,7 +65,7 @@ export async function createBarDisplay(
   let bar: SingleBar | undefined;
   let stage: Progress['stage'] | undefined;
   let shownAt = 0;
-  let rate = new Rate();
+  let rate = new TransferRate();
   const clear = (): void => {
     bar?.stop();
     bar = undefined;
@@ -79,7 +79,7 @@ export async function createBarDisplay(
       if (isNew) {
         clear();
         stage = now.stage;
-        rate = new Rate();
+        rate = new TransferRate();
       }
       const perSecond = rate.addSample(at, now.bytes);
       if (!isNew && at - shownAt < REFRESH_MS) return;
@@ -192,7 +192,7 @@ function formatAmount(bytes: number, expected: number | undefined): string {
 const WINDOW_MS = 3000;
 
 /** Measures bytes per second over the last few seconds. */
-export class Rate {
+export class TransferRate {
   readonly #samples: { readonly at: number; readonly bytes: number }[] = [];
 
   /** @param at the time in milliseconds; @param bytes the total processed so far */

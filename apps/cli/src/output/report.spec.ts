@@ -8,8 +8,8 @@ async function written(options: { json?: boolean; quiet?: boolean }, use: (repor
   const report = await createReporter({ stdout, stderr, json: false, quiet: false, ...options });
   use(report);
   report.end();
-  const textOf = (stream: PassThrough): string => (stream.read() as Buffer | null)?.toString() ?? '';
-  return { stdout: textOf(stdout), stderr: textOf(stderr) };
+  const readText = (stream: PassThrough): string => (stream.read() as Buffer | null)?.toString() ?? '';
+  return { stdout: readText(stdout), stderr: readText(stderr) };
 }
 
 const say = (report: Report): void => {

@@ -2,7 +2,7 @@ import { type StorageCapabilities } from '@etcd-kloset/storage';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
 describe('the warning about storage without conditional writes', () => {
-  const warningsOf = (exclusivePut: boolean): string[] => {
+  const collectWarnings = (exclusivePut: boolean): string[] => {
     const capabilities: StorageCapabilities = { durableFolders: true, exclusivePut, readOnlyObjects: false };
     const warnings: string[] = [];
     warnIfNoConditionalWrites({ capabilities } as Parameters<typeof warnIfNoConditionalWrites>[0], {
@@ -12,10 +12,10 @@ describe('the warning about storage without conditional writes', () => {
   };
 
   it('is printed if a put may overwrite an object', () => {
-    expect(warningsOf(false)).toEqual([expect.stringContaining('does not support conditional writes')]);
+    expect(collectWarnings(false)).toEqual([expect.stringContaining('does not support conditional writes')]);
   });
 
   it('is not printed if puts never overwrite', () => {
-    expect(warningsOf(true)).toEqual([]);
+    expect(collectWarnings(true)).toEqual([]);
   });
 });

@@ -9,14 +9,14 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { KEY_FOLDER, snapshotName } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { CopyBench } from '../spec-support/copy-bench.ts';
+import { CopyFixture } from '../spec-support/copy-bench.ts';
 import { replicateSnapshot } from './replicate-snapshot.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 
 await describeWith(tools, 'a replicated snapshot', ([program]) => {
-  let bench: CopyBench;
-  beforeAll(async () => (bench = await CopyBench.start(program)));
+  let bench: CopyFixture;
+  beforeAll(async () => (bench = await CopyFixture.start(program)));
   afterAll(() => bench.stop());
 
   const copyToTarget = (data: CopyJob, signal = new AbortController().signal): Promise<CopyResult> => {
@@ -29,7 +29,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     const result = await copyToTarget(job);
     expect(result).toMatchObject({ outcome: 'copied', present: 0 });
     expect(result.objects).toBeGreaterThan(2);
-    expect(await bench.isIn('offsite', job)).toBe(true);
+    expect(await bench.hasSnapshot('offsite', job)).toBe(true);
     expect(bench.announced.at(-1)).toEqual({
       ...{ store: 'offsite', cluster: 'prod' },
       ...{ folder: job.folder, snapshot: job.snapshot },
@@ -68,8 +68,8 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     const added = await bench.addOwner('main', 'carol');
     const stranded = await bench.addOwner('offsite', 'dave');
     for (let i = 0; i < 2; i++) await copyToTarget(await bench.backUp());
-    expect(await bench.has('offsite', added)).toBe(true);
-    expect([await bench.has('offsite', stranded), await bench.has('main', stranded)]).toEqual([true, false]);
+    expect(await bench.hasObject('offsite', added)).toBe(true);
+    expect([await bench.hasObject('offsite', stranded), await bench.hasObject('main', stranded)]).toEqual([true, false]);
     expect(bench.warnings.filter((said) => said.startsWith('Only the target'))).toHaveLength(1);
   });
 
@@ -78,7 +78,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     const { storage } = await bench.stores.openWithoutKey('main');
     await storage.put(damaged, Buffer.from('age'));
     expect(await copyToTarget(await bench.backUp())).toMatchObject({ outcome: 'copied' });
-    expect(await bench.has('offsite', damaged)).toBe(false);
+    expect(await bench.hasObject('offsite', damaged)).toBe(false);
     expect(bench.warnings).toContain('A key file was not copied.');
     await storage.delete(damaged);
   });
@@ -91,7 +91,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
       const { id } = await queue.add('copy', await bench.backUp(), { timestamp });
       const run = async (): Promise<CopyResult> =>
         replicateSnapshot(bench.context, (await queue.getJob(id!))!, new AbortController().signal);
-      await rename(bench.at(store), bench.at(`${store}-away`));
+      await rename(bench.pathInFolder(store), bench.pathInFolder(`${store}-away`));
       try {
         await expect(run()).rejects.toMatchObject({ code: 'storage.missing', retryable: true });
         const job = (await queue.getJob(id!))!;
@@ -99,7 +99,7 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
         await job.updateData({ ...job.data, outageSince });
         await expect(run()).rejects.toMatchObject({ code: 'storage.missing', retryable: false });
       } finally {
-        await rename(bench.at(`${store}-away`), bench.at(store));
+        await rename(bench.pathInFolder(`${store}-away`), bench.pathInFolder(store));
       }
       expect(await run()).toMatchObject({ outcome: 'copied' });
       await queue.close();
@@ -112,25 +112,25 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     const reason = new Error('ended');
     end.abort(reason);
     await expect(copyToTarget(job, end.signal)).rejects.toBe(reason);
-    expect(await bench.isIn('offsite', job)).toBe(false);
+    expect(await bench.hasSnapshot('offsite', job)).toBe(false);
     expect(await copyToTarget(job)).toMatchObject({ outcome: 'copied' });
   });
 
   it('is not copied if it is corrupt, and neither is the corrupt object', async () => {
     const job = await bench.backUp();
-    await bench.damage(snapshotName(job.folder, job.snapshot));
+    await bench.corruptObject(snapshotName(job.folder, job.snapshot));
     await expect(copyToTarget(job)).rejects.toMatchObject({
       code: expect.stringMatching(/^object\./) as unknown,
     });
-    expect(await bench.isIn('offsite', job)).toBe(false);
+    expect(await bench.hasSnapshot('offsite', job)).toBe(false);
   });
 
   it('does not fail its job if it no longer exists', async () => {
     const job = await bench.backUp();
-    await rm(path.join(bench.at('main'), snapshotName(job.folder, job.snapshot)));
+    await rm(path.join(bench.pathInFolder('main'), snapshotName(job.folder, job.snapshot)));
     const told = (await bench.events()).length;
     expect(await copyToTarget(job)).toEqual({ outcome: 'gone', objects: 0, bytes: 0, present: 0 });
-    expect(await bench.isIn('offsite', job)).toBe(false);
+    expect(await bench.hasSnapshot('offsite', job)).toBe(false);
     expect((await bench.events()).length).toBe(told);
   });
 });

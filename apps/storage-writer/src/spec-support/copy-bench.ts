@@ -38,7 +38,7 @@ import { type CopyContext } from '../copies/replicate-snapshot.ts';
 /**
  * A test fixture with a real Redis, an etcd, two stores with the same keys, and the context of a copy worker.
  */
-export class CopyBench {
+export class CopyFixture {
   readonly folder: string;
   readonly stores: StorePool;
   readonly announced: ArrivedSnapshot[] = [];
@@ -66,15 +66,15 @@ export class CopyBench {
     this.#redis = connectRedis({ url: parts.server.url });
     const { stores } = configurationFrom({
       stores: {
-        main: { url: this.at('main'), replicateTo: ['offsite'] },
-        offsite: { url: this.at('offsite') },
+        main: { url: this.pathInFolder('main'), replicateTo: ['offsite'] },
+        offsite: { url: this.pathInFolder('offsite') },
       },
     });
     this.#config = stores;
     this.stores = createStorePool({ stores });
   }
 
-  static async start(program: string): Promise<CopyBench> {
+  static async start(program: string): Promise<CopyFixture> {
     const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-copies-'));
     const storage = await openStorage(path.join(folder, 'main'), { create: true });
     const { bundle } = await newStore(storage);
@@ -86,10 +86,10 @@ export class CopyBench {
       EtcdCluster.start({ fsync: false }),
       startTelemetry('test', {}, log),
     ]);
-    return new CopyBench(folder, bundle, { server, etcd, telemetry, log });
+    return new CopyFixture(folder, bundle, { server, etcd, telemetry, log });
   }
 
-  at(name: string): string {
+  pathInFolder(name: string): string {
     return path.join(this.folder, name);
   }
 
@@ -115,7 +115,7 @@ export class CopyBench {
   /** Backs the cluster up into the store `main`. @returns the job that copies it */
   async backUp(): Promise<CopyJob> {
     await this.#etcd.etcdctl(['put', '/registry/pods/x', new Date().toISOString()]);
-    const storage = await openStorage(this.at('main'));
+    const storage = await openStorage(this.pathInFolder('main'));
     const [store, ring] = [await openStore(storage), ownerRing(this.#bundle)];
     const connection = { endpoints: this.#etcd.endpoints };
     const { id } = await backupCluster({ store, ring, cluster: 'prod', connection });
@@ -132,18 +132,18 @@ export class CopyBench {
     return file;
   }
 
-  async has(name: string, object: string): Promise<boolean> {
+  async hasObject(name: string, object: string): Promise<boolean> {
     return (await (await this.stores.openWithoutKey(name)).storage.stat(object)) !== undefined;
   }
 
-  async isIn(name: string, { folder, snapshot }: CopyJob): Promise<boolean> {
+  async hasSnapshot(name: string, { folder, snapshot }: CopyJob): Promise<boolean> {
     const { storage } = await this.stores.openWithoutKey(name);
     return (await storage.stat(snapshotName(folder, snapshot))) !== undefined;
   }
 
   /** Writes other bytes over an object of the store `main`. */
-  async damage(name: string): Promise<void> {
-    const file = path.join(this.at('main'), name);
+  async corruptObject(name: string): Promise<void> {
+    const file = path.join(this.pathInFolder('main'), name);
     const { storage } = await this.stores.openWithoutKey('main');
     const bytes = await storage.get(name);
     bytes[bytes.length - 1]! ^= 1;

@@ -20,7 +20,7 @@ import { type PutContext } from '../put-chunk.ts';
 export const MIB = 1024 * 1024;
 
 /** A test fixture with a real Redis, a real store and the context of a storage writer. */
-export class PutBench {
+export class PutFixture {
   readonly folder: string;
   readonly storeFolder: string;
   readonly server: RedisServer;
@@ -53,14 +53,14 @@ export class PutBench {
     });
   }
 
-  static async start(program: string): Promise<PutBench> {
+  static async start(program: string): Promise<PutFixture> {
     const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-puts-'));
     const url = path.join(folder, 'store');
     const storage = await openStorage(url, { create: true });
     await newStore(storage);
     const { stores } = configurationFrom({ stores: { main: { url } } });
     const log = createLogger({ service: 'test', level: 'error' });
-    return new PutBench(
+    return new PutFixture(
       folder,
       await RedisServer.start(program),
       storage,
@@ -75,7 +75,7 @@ export class PutBench {
   }
 
   /** Starts an attempt and stages one encrypted chunk for it. */
-  async sealed(size = 1000): Promise<PutJob> {
+  async stageEncryptedChunk(size = 1000): Promise<PutJob> {
     const chunk = { backup: randomUUID(), attempt: randomUUID(), sequence: 0 };
     const bytes = randomBytes(size);
     const digest = hash('sha256', bytes);
@@ -85,7 +85,7 @@ export class PutBench {
     return { version: 1, chunk, store: 'main', cluster: this.cluster, digest, size };
   }
 
-  nameOf({ digest }: PutJob): string {
+  chunkObjectName({ digest }: PutJob): string {
     return chunkName(this.cluster, digest);
   }
 

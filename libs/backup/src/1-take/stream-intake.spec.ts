@@ -8,7 +8,7 @@ import {
   ID_KEY,
   listOpenFiles,
   listScannedRows,
-  Scratch,
+  ScratchFolder,
   walkBuckets,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -18,11 +18,11 @@ import { StreamIntake, type Intake, type IntakeOptions } from './stream-intake.t
 
 const MIB = 1024 * 1024;
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let threads: PipelineThreads;
 const intakes: StreamIntake[] = [];
 beforeEach(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   threads = new PipelineThreads(2);
 });
 afterEach(async () => {

@@ -1,10 +1,10 @@
 import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
-import { buildEtcdFile, scanInSlices, Scratch } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { type MemberAnswer } from './member-hashes.ts';
 import { compareHashes, unprovenVerdict, type ProofBasis } from './compare-hashes.ts';
 
-const scratch = new Scratch();
+const scratch = new ScratchFolder();
 afterAll(() => scratch.remove());
 
 // `a` is written at 2, 4 and 8, `b` at 3 and deleted at 6, and `c` at 7. So each compaction revision gives a

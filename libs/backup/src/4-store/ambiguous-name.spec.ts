@@ -4,7 +4,7 @@ import {
   bindStorageMethods,
   buildEtcdFile,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -13,12 +13,12 @@ import { commitDraft } from '../5-commit/commit-draft.ts';
 import { draftFile, FACTS, STARTED_AT } from '../spec-support/drafted-file.ts';
 import { createLocalSink } from './chunk-sink.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let threads: PipelineThreads;
 let test: TestStore;
 let minute: number;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   threads = new PipelineThreads(1);
 });
 beforeEach(async () => {

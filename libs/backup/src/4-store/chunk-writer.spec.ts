@@ -16,7 +16,7 @@ import {
 import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { type ChunkJob } from '@etcd-kloset/pipeline';
 import { type ChunkSink, type StoredChunk } from './chunk-sink.ts';
-import { stored } from '../spec-support/sample-draft.ts';
+import { sampleStoredChunk } from '../spec-support/sample-draft.ts';
 import {
   CHUNK_BYTES,
   CHUNK_ROWS,
@@ -55,7 +55,7 @@ class ManualSink implements ChunkSink {
   }
 
   store(sequence: number): StoredChunk {
-    const chunk = stored(`chunk ${sequence}`, 1000 + sequence);
+    const chunk = sampleStoredChunk(`chunk ${sequence}`, 1000 + sequence);
     this.news[sequence]!.resolve(chunk);
     return chunk;
   }
@@ -73,7 +73,7 @@ function rowsFrom(first: number, count: number): RowBatch {
   return log.read(0, count);
 }
 
-const jobOf = ({ rows }: CutChunk): ChunkJob => ({
+const sampleJob = ({ rows }: CutChunk): ChunkJob => ({
   kind: 'rows',
   spool: 0,
   locations: new Float64Array(rows.count),
@@ -99,7 +99,7 @@ function writing(signal?: AbortSignal): Writing {
   const writer = new ChunkWriter({
     cluster: test.cluster,
     sink,
-    jobOf,
+    jobOf: sampleJob,
     signal,
     onChunk: (progress) => told.push(progress),
   });
@@ -165,7 +165,7 @@ describe('ChunkWriter', () => {
     expect(written.tables.size).toBe(1);
     const [[digest, size]] = [...written.tables] as [[string, number]];
     expect((await listCluster(test.cluster)).tables).toEqual(new Map([[digest, size]]));
-    const names = Array.from({ length: FULL }, (_, i) => stored(`chunk ${i}`).digest);
+    const names = Array.from({ length: FULL }, (_, i) => sampleStoredChunk(`chunk ${i}`).digest);
     expect((await readTable(test.cluster, digest)).map((section) => section.digest)).toEqual(names);
     expect(written.tabled.map((chunk) => [chunk.digest, chunk.section])).toEqual(
       names.map((name, i) => [name, i]),
@@ -256,7 +256,7 @@ describe('an aborted backup', () => {
 });
 
 /** Builds rows 0 to `count - 1` whose columns all derive from the row number. */
-function batchOf(count: number, lengthOf: (n: number) => number): RowBatch {
+function sampleBatch(count: number, lengthOf: (n: number) => number): RowBatch {
   const log = new RowLog({ openSpill: () => NaN });
   for (let n = 0; n < count; n++) {
     const { batch, index } = log.append();
@@ -311,26 +311,26 @@ describe('ChunkCutter', () => {
   it('ends a chunk with the row that reaches the size limit', () => {
     // The first chunk reaches the limit exactly.
     const lengthOf = (n: number): number => CHUNK_BYTES / 64 + (n < 64 ? 0 : n % 2);
-    const chunks = cut(batchOf(200, lengthOf));
+    const chunks = cut(sampleBatch(200, lengthOf));
     expect(chunks.map(({ rows }) => rows.count)).toEqual([64, 64, 64, 8]);
     expectRows(chunks, lengthOf);
   });
 
   it('ends a chunk at the row limit, however short the rows are', () => {
     const lengthOf = (n: number): number => 20 + (n % 5);
-    const chunks = cut(batchOf(2 * CHUNK_ROWS, lengthOf));
+    const chunks = cut(sampleBatch(2 * CHUNK_ROWS, lengthOf));
     expect(chunks.map(({ rows }) => rows.count)).toEqual([CHUNK_ROWS, CHUNK_ROWS]);
     expectRows(chunks, lengthOf);
   });
 
   it('gives each oversized row its own chunk', () => {
-    const chunks = cut(batchOf(3, () => CHUNK_BYTES + 5));
+    const chunks = cut(sampleBatch(3, () => CHUNK_BYTES + 5));
     expect(chunks.map(({ rows, bytes }) => [rows.count, bytes])).toEqual(
       new Array(3).fill([1, CHUNK_BYTES + 5]),
     );
   });
 
   it('produces no chunk without rows', () => {
-    expect(cut(batchOf(0, () => 0))).toEqual([]);
+    expect(cut(sampleBatch(0, () => 0))).toEqual([]);
   });
 });

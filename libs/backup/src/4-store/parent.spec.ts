@@ -15,17 +15,17 @@ import {
   tableName,
 } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
-import { makeTestStore, sampleSummary, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, sampleSummary, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { listNeededObjects, storeWrites } from '../spec-support/row-store.ts';
 import { selectReusableParts, readParent, findChunksInMinimumStorage } from './parent.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let threads: PipelineThreads;
 let test: TestStore;
 let map: SnapshotMap;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   threads = new PipelineThreads(1);
 });
 beforeEach(async () => {

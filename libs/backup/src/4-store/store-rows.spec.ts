@@ -5,19 +5,19 @@ import { type Storage, StorageError } from '@etcd-kloset/storage';
 import {
   bindStorageMethods,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   withStorage,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
-import { encodeWrites, storedContent, storeWrites, type StoredSnapshot } from '../spec-support/row-store.ts';
+import { encodeWrites, readStoredRows, storeWrites, type StoredSnapshot } from '../spec-support/row-store.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let threads: PipelineThreads;
 let test: TestStore;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   threads = new PipelineThreads(2);
 });
 beforeEach(async () => (test = await makeTestStore()));
@@ -42,7 +42,7 @@ const store = (writes: readonly Write[], parent?: StoredSnapshot) =>
   storeWrites(test, scratch, threads, writes, parent?.map);
 
 async function expectContent({ map }: StoredSnapshot, writes: readonly Write[]): Promise<void> {
-  const content = await storedContent(test, map);
+  const content = await readStoredRows(test, map);
   const expected = encodeWrites(writes);
   expect(content.length).toBe(expected.length);
   expect(content.findIndex((row, i) => !row.equals(expected[i]!))).toBe(-1);

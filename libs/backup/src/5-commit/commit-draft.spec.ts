@@ -20,7 +20,7 @@ import {
   buildEtcdFile,
   faultyStorage,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   withStorage,
   type Write,
@@ -28,16 +28,16 @@ import {
 import { decodeDraft, encodeDraft } from './draft-codec.ts';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { draftFile, FACTS, STARTED_AT, TAKEN_AT } from '../spec-support/drafted-file.ts';
-import { stagedSink, type StagedSink } from '../spec-support/staged-sink.ts';
+import { createStagingSink, type StagedSink } from '../spec-support/staged-sink.ts';
 import { commitDraft } from './commit-draft.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 /** `packers` have the spool file, and `workers` store the chunks that they have packed. */
 let packers: PipelineThreads;
 let workers: PipelineThreads;
 let test: TestStore;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   packers = new PipelineThreads(1);
   workers = new PipelineThreads(1);
 });
@@ -66,7 +66,7 @@ beforeEach(() => (taken = 0));
 
 /** Drafts a snapshot with all its chunks in staging, and then stores them unless `store` is false. */
 async function draft(writes: readonly Write[], { store = true } = {}): Promise<Drafted> {
-  const sink = stagedSink(test.cluster, packers, { workers });
+  const sink = createStagingSink(test.cluster, packers, { workers });
   const made = await draftFile(test.cluster, scratch, buildEtcdFile(writes), sink, {
     facts: { ...FACTS, time: new Date(TAKEN_AT.getTime() + taken++ * 1000) },
   });

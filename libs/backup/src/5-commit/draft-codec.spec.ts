@@ -1,7 +1,7 @@
 import { compress } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
 import { sampleSummary } from '@etcd-kloset/pipeline/testing';
-import { sampleDraft, stored } from '../spec-support/sample-draft.ts';
+import { sampleDraft, sampleStoredChunk } from '../spec-support/sample-draft.ts';
 import { decodeDraft, encodeDraft } from './draft-codec.ts';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 
@@ -33,7 +33,7 @@ describe('a draft', () => {
 
   it('survives encoding and decoding with random content', () => {
     const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
-    const chunk = fc.record({ digest: fc.nat().map((n) => stored(String(n)).digest), size: number });
+    const chunk = fc.record({ digest: fc.nat().map((n) => sampleStoredChunk(String(n)).digest), size: number });
     const rows = fc.integer({ min: 0, max: 1 << 20 });
     const place = { rows, plainBytes: number, firstMain: number, firstSub: number };
     const section = fc.record({

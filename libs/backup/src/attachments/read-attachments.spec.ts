@@ -1,11 +1,11 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type AttachmentFile, PipelineError } from '@etcd-kloset/pipeline';
-import { Scratch } from '@etcd-kloset/pipeline/testing';
+import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { readAttachedFiles, readNamedFiles } from './read-attachments.ts';
 
-let scratch: Scratch;
-beforeEach(() => (scratch = new Scratch()));
+let scratch: ScratchFolder;
+beforeEach(() => (scratch = new ScratchFolder()));
 afterEach(() => scratch.remove());
 
 function put(name: string, content: string | Buffer, mode = 0o644): string {

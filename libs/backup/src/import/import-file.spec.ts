@@ -13,7 +13,7 @@ import {
   compressLzw,
   makeTestStore,
   OTHER_BUCKETS,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
   createZip,
@@ -25,10 +25,10 @@ import { importFolder } from './import-folder.ts';
 
 const HOUR = 3_600_000;
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let test: TestStore;
 beforeEach(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   test = await makeTestStore();
 });
 afterEach(async () => {

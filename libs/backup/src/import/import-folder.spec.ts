@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { buildEtcdFile, makeTestStore, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { importFolder, type FileOutcome, type ImportFolderOptions } from './import-folder.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let test: TestStore;
 beforeEach(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   test = await makeTestStore();
 });
 afterEach(async () => {

@@ -17,7 +17,7 @@ import { commitDraft } from '../5-commit/commit-draft.ts';
 import { decodeDraft, encodeDraft } from '../5-commit/draft-codec.ts';
 import { backupCluster } from '../backup.ts';
 import { type BackupOptions, draftSnapshot } from '../draft-snapshot.ts';
-import { stagedSink, type StagedSink } from '../spec-support/staged-sink.ts';
+import { createStagingSink, type StagedSink } from '../spec-support/staged-sink.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -114,7 +114,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
       const draft = await draftSnapshot({
         ...{ store: test.cluster.store, ring: test.ring, cluster: name, fullEveryMs: DAY_MS },
         connection: { endpoints: etcd.endpoints },
-        makeSink: (threads, at) => (sink = stagedSink(at, threads, { workers })),
+        makeSink: (threads, at) => (sink = createStagingSink(at, threads, { workers })),
       });
       await sink!.storeAll();
       const at = clusterByName(test.cluster.store, test.ring, name);

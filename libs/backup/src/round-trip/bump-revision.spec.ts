@@ -7,7 +7,7 @@ import {
   makeTestStore,
   OTHER_BUCKETS,
   encodeRow,
-  Scratch,
+  ScratchFolder,
   type TestStore,
 } from '@etcd-kloset/pipeline/testing';
 import { openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
@@ -15,10 +15,10 @@ import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { importFile } from '../import/import-file.ts';
 
 describe('a revision bump in the restored file', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let test: TestStore;
   beforeAll(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     test = await makeTestStore();
   });
   afterAll(async () => {

@@ -9,7 +9,7 @@ import {
   testedEtcdVersions,
   type EtcdTools,
 } from '@etcd-kloset/testing';
-import { makeTestStore, Scratch, type TestStore, walkBuckets } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, ScratchFolder, type TestStore, walkBuckets } from '@etcd-kloset/pipeline/testing';
 import { openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { importFile } from '../import/import-file.ts';
@@ -19,14 +19,14 @@ const BUMP = 1_000_000;
 // Only etcdutl can bump revisions, and etcd 3.4 has no etcdutl.
 for (const version of testedEtcdVersions('3.5')) {
   await describeWith(requireEtcd(version), `a snapshot of etcd ${version}`, (tools: EtcdTools) => {
-    let scratch: Scratch;
+    let scratch: ScratchFolder;
     let test: TestStore;
     let cluster: EtcdCluster;
     const snapshots = new Map<string, OpenedSnapshot>();
     const at = (name: string): string => path.join(scratch.folder, name);
 
     beforeAll(async () => {
-      scratch = new Scratch();
+      scratch = new ScratchFolder();
       test = await makeTestStore();
       cluster = await EtcdCluster.start({ version });
       const client = await cluster.client();

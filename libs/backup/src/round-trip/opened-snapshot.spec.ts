@@ -3,7 +3,7 @@ import {
   buildEtcdFile,
   makeTestStore,
   sampleSummary,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -42,12 +42,12 @@ describe('requesting a revision of a snapshot', () => {
 });
 
 describe('a snapshot at an earlier revision', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let test: TestStore;
   let snapshot: OpenedSnapshot;
 
   beforeAll(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     test = await makeTestStore();
     // The second snapshot shares chunks with the first, and adds one.
     const writes = Array.from({ length: 300 }, (_, i): Write => ({

@@ -8,18 +8,18 @@ import {
   bindStorageMethods,
   buildEtcdFile,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
 } from '@etcd-kloset/pipeline/testing';
 import { openSnapshot, restoreToFile, streamSnapshot } from '@etcd-kloset/restore';
 import { importFile } from '../import/import-file.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let test: TestStore;
 let file: Buffer;
 let listening: jest.SpiedFunction<Worker['on']>;
 beforeAll(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   test = await makeTestStore();
   const writes = Array.from({ length: 10_000 }, (_, i) => ({
     main: 10 + i,

@@ -1,5 +1,5 @@
 import { type Cluster } from '@etcd-kloset/kloset';
-import { scanInSlices, type Scratch } from '@etcd-kloset/pipeline/testing';
+import { scanInSlices, type ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { makeDraft, type MakeDraftOptions } from '../make-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
@@ -23,7 +23,7 @@ export const FACTS: SnapshotFacts = {
  */
 export function draftFile(
   cluster: Cluster,
-  scratch: Scratch,
+  scratch: ScratchFolder,
   file: Uint8Array,
   sink: ChunkSink,
   options: Partial<MakeDraftOptions> = {},

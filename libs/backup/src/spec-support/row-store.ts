@@ -15,7 +15,7 @@ import {
   buildEtcdFile,
   encodeRow,
   scanInSlices,
-  type Scratch,
+  type ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -46,7 +46,7 @@ function cachedEtcdFile(writes: readonly Write[]): Buffer {
 /** Stores the rows of a database as a backup does, reusing the parent's rows. */
 export async function storeWrites(
   test: TestStore,
-  scratch: Scratch,
+  scratch: ScratchFolder,
   threads: PipelineThreads,
   writes: readonly Write[],
   parent?: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
@@ -93,7 +93,7 @@ export async function storeWrites(
 }
 
 /** Reads the rows of a snapshot back from the store. Each buffer has a row's key and value. */
-export async function storedContent(
+export async function readStoredRows(
   { cluster, ring }: TestStore,
   { rowChunks }: Pick<SnapshotMap, 'rowChunks'>,
 ): Promise<Buffer[]> {
@@ -134,13 +134,13 @@ export function listNeededObjects({
   tables,
   rowChunks,
 }: Pick<SnapshotMap, 'tables' | 'rowChunks'>): NeededObject[] {
-  const chunk = ({ digest, objectSize }: RowChunk): NeededObject => ({
+  const toNeededChunk = ({ digest, objectSize }: RowChunk): NeededObject => ({
     kind: 'chunk',
     digest,
     size: objectSize,
   });
   return [
-    ...rowChunks.map(chunk),
+    ...rowChunks.map(toNeededChunk),
     ...tables.map(({ digest, size }): NeededObject => ({ kind: 'table', digest, size })),
   ];
 }

@@ -3,14 +3,14 @@ import { sampleSummary } from '@etcd-kloset/pipeline/testing';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
 
-export const stored = (name: string, size = 100): StoredChunk => ({
+export const sampleStoredChunk = (name: string, size = 100): StoredChunk => ({
   digest: hash('sha256', name, 'hex'),
   size,
 });
 
 /** Builds a draft that uses every field. None of its objects exists in a store. */
 export function sampleDraft(changes: Partial<SnapshotDraft> = {}): SnapshotDraft {
-  const table = stored('table', 7);
+  const table = sampleStoredChunk('table', 7);
   const place = { rows: 11, plainBytes: 900, firstMain: 2, firstSub: 0 };
   return {
     store: '0123456789abcdef0123456789abcdef',
@@ -21,7 +21,7 @@ export function sampleDraft(changes: Partial<SnapshotDraft> = {}): SnapshotDraft
     tables: [table],
     rowChunks: [
       {
-        digest: stored('a').digest,
+        digest: sampleStoredChunk('a').digest,
         objectSize: 100,
         table: table.digest,
         section: 0,
@@ -29,7 +29,7 @@ export function sampleDraft(changes: Partial<SnapshotDraft> = {}): SnapshotDraft
         live: undefined,
       },
       {
-        digest: stored('b').digest,
+        digest: sampleStoredChunk('b').digest,
         objectSize: 2 ** 33,
         table: table.digest,
         section: 1,
@@ -40,11 +40,11 @@ export function sampleDraft(changes: Partial<SnapshotDraft> = {}): SnapshotDraft
       },
     ],
     sections: [
-      { sequence: 4, stored: stored('c'), ...place, firstMain: 9, columns: Buffer.from('columns of c') },
+      { sequence: 4, stored: sampleStoredChunk('c'), ...place, firstMain: 9, columns: Buffer.from('columns of c') },
       { sequence: 5, stored: undefined, ...place, firstMain: 12, columns: Buffer.from('columns of d') },
     ],
-    bucketChunks: [stored('buckets', 50)],
-    attachmentChunks: [stored('attachment', 30)],
+    bucketChunks: [sampleStoredChunk('buckets', 50)],
+    attachmentChunks: [sampleStoredChunk('attachment', 30)],
     newestConfig: '00000012',
     ...changes,
   };

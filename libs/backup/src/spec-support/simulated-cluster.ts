@@ -30,14 +30,14 @@ export class SimulatedCluster {
    * Simulates one hour: frequent node lease renewals, some pod changes, and one update of a long-lived
    * object.
    */
-  passHour(): void {
+  simulateHour(): void {
     for (let minute = 0; minute < 30; minute++) {
       this.#put(`/registry/leases/kube-node-lease/node-${minute % 6}`);
       if (minute === 20) this.#compact();
     }
-    for (let change = 0; change < 8; change++) this.#put(`/registry/pods/default/web-${this.#below(60)}`);
-    this.#put(`/registry/configmaps/default/settled-${this.#below(600)}`);
-    if (this.#chance() < 0.3) this.#delete(`/registry/pods/default/web-${this.#below(60)}`);
+    for (let change = 0; change < 8; change++) this.#put(`/registry/pods/default/web-${this.#randomIntBelow(60)}`);
+    this.#put(`/registry/configmaps/default/settled-${this.#randomIntBelow(600)}`);
+    if (this.#chance() < 0.3) this.#delete(`/registry/pods/default/web-${this.#randomIntBelow(60)}`);
   }
 
   /** Rolls back to earlier rows, so that later writes reuse revisions. */
@@ -62,7 +62,7 @@ export class SimulatedCluster {
     this.#rows = this.#rows.filter((row) => newest.get(row.key) === row && row.value !== undefined);
   }
 
-  #below(most: number): number {
+  #randomIntBelow(most: number): number {
     return Math.floor(this.#chance() * most);
   }
 }

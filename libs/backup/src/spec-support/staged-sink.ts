@@ -26,7 +26,7 @@ interface StagedSinkOptions {
   readonly onWaiting?: (sink: StagedSink, sequence: number) => Promise<void> | void;
 }
 
-export function stagedSink(
+export function createStagingSink(
   cluster: Cluster,
   threads: PipelineThreads,
   { workers, onWaiting }: StagedSinkOptions,

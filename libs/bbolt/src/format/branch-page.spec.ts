@@ -1,4 +1,4 @@
-import { branch } from '../spec-support/craft-file.ts';
+import { craftBranchPage } from '../spec-support/craft-file.ts';
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
 import { toDataView } from './bytes.ts';
 import { parseBranchPage } from './branch-page.ts';
@@ -9,7 +9,7 @@ const children = [
 ] as const;
 
 function withU32(at: number, value: number): Uint8Array {
-  const page = branch(children)(9);
+  const page = craftBranchPage(children)(9);
   toDataView(page).setUint32(at, value, true);
   return page;
 }
@@ -20,7 +20,7 @@ const [POS, KEY_BYTES] = [0, 4];
 describe('parseBranchPage', () => {
   it('copies ids and keys, so that later changes to the buffer do not affect them', () => {
     // A Buffer, whose `slice` does not copy.
-    const bytes = Buffer.from(branch(children)(9));
+    const bytes = Buffer.from(craftBranchPage(children)(9));
     const page = parseBranchPage(bytes, 9);
     bytes.fill(0xee);
     expect(page.ids).toEqual([7, 5]);
@@ -38,9 +38,9 @@ describe('parseBranchPage', () => {
   });
 
   it('rejects a wrong id, a wrong type and an unused overflow page', () => {
-    expect(codeThrownBy(() => parseBranchPage(branch(children)(8), 9))).toBe('bbolt.page-header');
-    expect(codeThrownBy(() => parseBranchPage(branch(children, { flags: 2 })(9), 9))).toBe('bbolt.page-type');
-    const longer = Buffer.concat([branch(children, { overflow: 1 })(9), Buffer.alloc(1024)]);
+    expect(codeThrownBy(() => parseBranchPage(craftBranchPage(children)(8), 9))).toBe('bbolt.page-header');
+    expect(codeThrownBy(() => parseBranchPage(craftBranchPage(children, { flags: 2 })(9), 9))).toBe('bbolt.page-type');
+    const longer = Buffer.concat([craftBranchPage(children, { overflow: 1 })(9), Buffer.alloc(1024)]);
     expect(codeThrownBy(() => parseBranchPage(longer, 9))).toBe('bbolt.page-overflow');
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
-import { inlinePage, leaf } from '../spec-support/craft-file.ts';
+import { inlinePage, craftLeafPage } from '../spec-support/craft-file.ts';
 import { utf8 } from '../spec-support/write-file.ts';
 import { toDataView } from './bytes.ts';
 import { LeafPage } from './leaf-page.ts';
@@ -10,7 +10,7 @@ const rows = [{ key: 'a', value: utf8('one') }, { key: 'ab' }, { key: 'b', value
 
 /** Returns a valid page with three rows, in which the u32 at `at` is overwritten. */
 function withU32(at: number, value: number): Uint8Array {
-  const page = leaf(rows)(9);
+  const page = craftLeafPage(rows)(9);
   toDataView(page).setUint32(at, value, true);
   return page;
 }
@@ -20,7 +20,7 @@ const [FLAGS, POS, KEY_BYTES, VALUE_BYTES] = [0, 4, 8, 12];
 
 describe('LeafPage', () => {
   it('returns rows as offsets and as views', () => {
-    const page = LeafPage.parse(leaf(rows)(9), 9);
+    const page = LeafPage.parse(craftLeafPage(rows)(9), 9);
     expect(page.count).toBe(3);
     expect(page.hasBuckets).toBe(false);
     expect([page.keyStart(0), page.keyEnd(0), page.valueEnd(0), page.keyStart(1)]).toEqual([64, 65, 68, 68]);
@@ -30,7 +30,7 @@ describe('LeafPage', () => {
   });
 
   it('reports which rows are buckets', () => {
-    const page = LeafPage.parse(leaf([{ key: 'a' }, { key: 'b', flags: 1 }])(9), 9);
+    const page = LeafPage.parse(craftLeafPage([{ key: 'a' }, { key: 'b', flags: 1 }])(9), 9);
     expect(page.hasBuckets).toBe(true);
     expect([page.isBucket(0), page.isBucket(1)]).toEqual([false, true]);
   });
@@ -39,7 +39,7 @@ describe('LeafPage', () => {
     fc.assert(
       fc.property(fc.nat({ max: 20 }), (offset) => {
         const memory = new Uint8Array(offset + 1024);
-        memory.set(leaf(rows)(9), offset);
+        memory.set(craftLeafPage(rows)(9), offset);
         const page = LeafPage.parse(memory.subarray(offset), 9);
         expect(Buffer.from(page.value(2)).toString()).toBe('three');
       }),
@@ -47,20 +47,20 @@ describe('LeafPage', () => {
   });
 
   it('accepts a page without rows', () => {
-    expect(LeafPage.parse(leaf([])(9), 9).count).toBe(0);
+    expect(LeafPage.parse(craftLeafPage([])(9), 9).count).toBe(0);
     expect(LeafPage.parse(inlinePage([]), undefined).count).toBe(0);
   });
 
   it.each([
-    ['a wrong id', leaf(rows, { headerId: 8 })(9), 'bbolt.page-header'],
-    ['the type of a branch', leaf(rows, { flags: 1 })(9), 'bbolt.page-type'],
-    ['two types at once', leaf(rows, { flags: 3 })(9), 'bbolt.page-type'],
-    ['more rows than fit', leaf(rows, { count: 64 })(9), 'bbolt.page-count'],
-    ['a row count that is too low', leaf(rows, { count: 2 })(9), 'bbolt.element'],
-    ['a row count that is too high', leaf(rows, { count: 4 })(9), 'bbolt.element'],
+    ['a wrong id', craftLeafPage(rows, { headerId: 8 })(9), 'bbolt.page-header'],
+    ['the type of a branch', craftLeafPage(rows, { flags: 1 })(9), 'bbolt.page-type'],
+    ['two types at once', craftLeafPage(rows, { flags: 3 })(9), 'bbolt.page-type'],
+    ['more rows than fit', craftLeafPage(rows, { count: 64 })(9), 'bbolt.page-count'],
+    ['a row count that is too low', craftLeafPage(rows, { count: 2 })(9), 'bbolt.element'],
+    ['a row count that is too high', craftLeafPage(rows, { count: 4 })(9), 'bbolt.element'],
     [
       'an unused overflow page',
-      Buffer.concat([leaf(rows, { overflow: 1 })(9), Buffer.alloc(1024)]),
+      Buffer.concat([craftLeafPage(rows, { overflow: 1 })(9), Buffer.alloc(1024)]),
       'bbolt.page-overflow',
     ],
     ['a row flag that bbolt never writes', withU32(ELEMENT.second + FLAGS, 2), 'bbolt.element'],
@@ -71,8 +71,8 @@ describe('LeafPage', () => {
     ['an empty key', withU32(ELEMENT.first + KEY_BYTES, 0), 'bbolt.element'],
     ['a key longer than bbolt allows', withU32(ELEMENT.third + KEY_BYTES, 32769), 'bbolt.element'],
     ['a value longer than the page', withU32(ELEMENT.third + VALUE_BYTES, 0xffff_ffff), 'bbolt.element'],
-    ['the same key twice', leaf([{ key: 'a' }, { key: 'a' }])(9), 'bbolt.key-order'],
-    ['keys in descending order', leaf([{ key: 'ab' }, { key: 'a' }])(9), 'bbolt.key-order'],
+    ['the same key twice', craftLeafPage([{ key: 'a' }, { key: 'a' }])(9), 'bbolt.key-order'],
+    ['keys in descending order', craftLeafPage([{ key: 'ab' }, { key: 'a' }])(9), 'bbolt.key-order'],
     ['a truncated header', new Uint8Array(15), 'bbolt.truncated'],
   ])('rejects a page with %s', (_, page, code) => {
     expect(codeThrownBy(() => LeafPage.parse(page, 9))).toBe(code);

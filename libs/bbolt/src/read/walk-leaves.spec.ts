@@ -1,11 +1,11 @@
 import {
-  branch,
+  craftBranchPage,
   bucketEntry,
   bucketValue,
   CRAFTED_PAGE_BYTES,
   craftFile,
   inlinePage,
-  leaf,
+  craftLeafPage,
 } from '../spec-support/craft-file.ts';
 import { readFile } from '../spec-support/read-file.ts';
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
@@ -14,8 +14,8 @@ import { BoltFile } from './bolt-file.ts';
 import { memorySource, type ByteSource } from './byte-source.ts';
 import { requireKeysWithinBounds } from './walk-leaves.ts';
 
-const top = leaf([bucketEntry('bucket', 3)]);
-const keys = (...names: string[]): ReturnType<typeof leaf> => leaf(names.map((key) => ({ key })));
+const top = craftLeafPage([bucketEntry('bucket', 3)]);
+const keys = (...names: string[]): ReturnType<typeof craftLeafPage> => craftLeafPage(names.map((key) => ({ key })));
 
 function readKeys(file: Uint8Array): string[] {
   return readFile(file)[0]!.rows.map(([key]) => Buffer.from(key).toString());
@@ -25,11 +25,11 @@ describe('a walk over leaves', () => {
   it('goes through branches in key order', () => {
     const file = craftFile([
       top,
-      branch([
+      craftBranchPage([
         ['a', 6],
         ['m', 4],
       ]),
-      branch([
+      craftBranchPage([
         ['m', 7],
         ['x', 5],
       ]),
@@ -56,11 +56,11 @@ describe('a walk over leaves', () => {
       readKeys(
         craftFile([
           top,
-          branch([
+          craftBranchPage([
             ['a', 4],
             ['b', 5],
           ]),
-          leaf([]),
+          craftLeafPage([]),
           keys('b'),
         ]),
       ),
@@ -68,18 +68,18 @@ describe('a walk over leaves', () => {
   });
 
   it.each([
-    ['a branch that is its own child', [top, branch([['a', 3]])], 'bbolt.page-twice'],
-    ['a cycle of branches', [top, branch([['a', 4]]), branch([['a', 3]])], 'bbolt.page-twice'],
-    ['a branch that leads back to the tree of buckets', [top, branch([['a', 2]])], 'bbolt.page-twice'],
+    ['a branch that is its own child', [top, craftBranchPage([['a', 3]])], 'bbolt.page-twice'],
+    ['a cycle of branches', [top, craftBranchPage([['a', 4]]), craftBranchPage([['a', 3]])], 'bbolt.page-twice'],
+    ['a branch that leads back to the tree of buckets', [top, craftBranchPage([['a', 2]])], 'bbolt.page-twice'],
     [
       'a leaf that is referenced twice',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['b', 4],
         ]),
-        leaf([]),
+        craftLeafPage([]),
       ],
       'bbolt.page-twice',
     ],
@@ -87,38 +87,38 @@ describe('a walk over leaves', () => {
       'a leaf in the overflow of another',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 5],
           ['b', 4],
         ]),
-        leaf([{ key: 'b', value: new Uint8Array(980) }], { overflow: 1 }),
+        craftLeafPage([{ key: 'b', value: new Uint8Array(980) }], { overflow: 1 }),
         keys('a'),
       ],
       'bbolt.page-twice',
     ],
     [
       'two buckets with the same page',
-      [leaf([bucketEntry('a', 3), bucketEntry('b', 3)]), keys('a')],
+      [craftLeafPage([bucketEntry('a', 3), bucketEntry('b', 3)]), keys('a')],
       'bbolt.page-twice',
     ],
-    ['a child on a meta page', [top, branch([['a', 1]])], 'bbolt.page-id'],
-    ['a child at the high water mark', [top, branch([['a', 4]])], 'bbolt.page-id'],
-    ['a child beyond 2^53', [top, branch([['a', 2n ** 53n + 4n]])], 'bbolt.page-id'],
-    ['a child with the highest id', [top, branch([['a', 2n ** 64n - 1n]])], 'bbolt.page-id'],
-    ['a leaf that overflows past the last page', [top, leaf([], { overflow: 0xffff_ffff })], 'bbolt.page-id'],
+    ['a child on a meta page', [top, craftBranchPage([['a', 1]])], 'bbolt.page-id'],
+    ['a child at the high water mark', [top, craftBranchPage([['a', 4]])], 'bbolt.page-id'],
+    ['a child beyond 2^53', [top, craftBranchPage([['a', 2n ** 53n + 4n]])], 'bbolt.page-id'],
+    ['a child with the highest id', [top, craftBranchPage([['a', 2n ** 64n - 1n]])], 'bbolt.page-id'],
+    ['a leaf that overflows past the last page', [top, craftLeafPage([], { overflow: 0xffff_ffff })], 'bbolt.page-id'],
     ['a page of zeros', [top, undefined], 'bbolt.page-header'],
-    ['a page with a wrong id in its header', [top, leaf([], { headerId: 4 })], 'bbolt.page-header'],
-    ['a freelist page in the tree', [top, leaf([], { flags: 0x10 })], 'bbolt.page-type'],
-    ['a meta page in the tree', [top, leaf([], { flags: 4 })], 'bbolt.page-type'],
-    ['unknown flags', [top, leaf([], { flags: 0x8002 })], 'bbolt.page-type'],
-    ['a branch without children', [top, branch([])], 'bbolt.page-count'],
-    ['a branch with more children than fit', [top, branch([], { count: 64 })], 'bbolt.page-count'],
-    ['a branch with an empty key', [top, branch([['', 4]]), keys('a')], 'bbolt.element'],
+    ['a page with a wrong id in its header', [top, craftLeafPage([], { headerId: 4 })], 'bbolt.page-header'],
+    ['a freelist page in the tree', [top, craftLeafPage([], { flags: 0x10 })], 'bbolt.page-type'],
+    ['a meta page in the tree', [top, craftLeafPage([], { flags: 4 })], 'bbolt.page-type'],
+    ['unknown flags', [top, craftLeafPage([], { flags: 0x8002 })], 'bbolt.page-type'],
+    ['a branch without children', [top, craftBranchPage([])], 'bbolt.page-count'],
+    ['a branch with more children than fit', [top, craftBranchPage([], { count: 64 })], 'bbolt.page-count'],
+    ['a branch with an empty key', [top, craftBranchPage([['', 4]]), keys('a')], 'bbolt.element'],
     [
       'a branch that lacks a child',
       [
         top,
-        branch(
+        craftBranchPage(
           [
             ['a', 4],
             ['b', 5],
@@ -134,44 +134,44 @@ describe('a walk over leaves', () => {
       'branch keys that do not ascend',
       [
         top,
-        branch([
+        craftBranchPage([
           ['b', 4],
           ['b', 5],
         ]),
-        leaf([]),
-        leaf([]),
+        craftLeafPage([]),
+        craftLeafPage([]),
       ],
       'bbolt.key-order',
     ],
     [
       'a branch below its lower bound',
-      [top, branch([['b', 4]]), branch([['a', 5]]), leaf([])],
+      [top, craftBranchPage([['b', 4]]), craftBranchPage([['a', 5]]), craftLeafPage([])],
       'bbolt.key-order',
     ],
     [
       'a branch that extends past its upper bound',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['c', 5],
         ]),
-        branch([
+        craftBranchPage([
           ['a', 6],
           ['c', 7],
         ]),
-        leaf([]),
-        leaf([]),
-        leaf([]),
+        craftLeafPage([]),
+        craftLeafPage([]),
+        craftLeafPage([]),
       ],
       'bbolt.key-order',
     ],
-    ['a leaf below its lower bound', [top, branch([['b', 4]]), keys('a')], 'bbolt.key-order'],
+    ['a leaf below its lower bound', [top, craftBranchPage([['b', 4]]), keys('a')], 'bbolt.key-order'],
     [
       'a leaf that extends past its upper bound',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['b', 5],
         ]),
@@ -184,11 +184,11 @@ describe('a walk over leaves', () => {
       'a leaf past the upper bound of a branch above',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['c', 5],
         ]),
-        branch([['a', 6]]),
+        craftBranchPage([['a', 6]]),
         keys('c'),
         keys('a', 'd'),
       ],
@@ -196,25 +196,25 @@ describe('a walk over leaves', () => {
     ],
     [
       'a branch that spans too many pages',
-      [top, branch([['a', 4]], { overflow: 1100 }), ...new Array<undefined>(1200)],
+      [top, craftBranchPage([['a', 4]], { overflow: 1100 }), ...new Array<undefined>(1200)],
       'bbolt.page-overflow',
     ],
-    ['a plain row among the buckets', [leaf([{ key: 'a' }])], 'bbolt.bucket'],
-    ['an entry too short for a bucket', [leaf([bucketEntry('a', 0, new Uint8Array(15))])], 'bbolt.bucket'],
+    ['a plain row among the buckets', [craftLeafPage([{ key: 'a' }])], 'bbolt.bucket'],
+    ['an entry too short for a bucket', [craftLeafPage([bucketEntry('a', 0, new Uint8Array(15))])], 'bbolt.bucket'],
     [
       'an entry too long for a bucket that has pages',
-      [leaf([bucketEntry('a', 3, bucketValue(3, new Uint8Array(1)))]), keys('a')],
+      [craftLeafPage([bucketEntry('a', 3, bucketValue(3, new Uint8Array(1)))]), keys('a')],
       'bbolt.bucket',
     ],
-    ['an inline bucket without its page', [leaf([bucketEntry('a', 0)])], 'bbolt.truncated'],
+    ['an inline bucket without its page', [craftLeafPage([bucketEntry('a', 0)])], 'bbolt.truncated'],
     [
       'an inline bucket with a branch',
-      [leaf([bucketEntry('a', 0, bucketValue(0, inlinePage([{ key: 'a' }], { flags: 1 })))])],
+      [craftLeafPage([bucketEntry('a', 0, bucketValue(0, inlinePage([{ key: 'a' }], { flags: 1 })))])],
       'bbolt.page-type',
     ],
     [
       'an inline bucket with a bucket',
-      [leaf([bucketEntry('a', 0, bucketValue(0, inlinePage([{ key: 'a', flags: 1 }])))])],
+      [craftLeafPage([bucketEntry('a', 0, bucketValue(0, inlinePage([{ key: 'a', flags: 1 }])))])],
       'bbolt.nested-bucket',
     ],
   ])('rejects %s', (_, pages, code) => {
@@ -224,13 +224,13 @@ describe('a walk over leaves', () => {
   it('rejects an inline bucket longer than a page', () => {
     const inline = bucketValue(0, inlinePage([{ key: 'a', value: new Uint8Array(900) }]));
     const long = Buffer.concat([inline, Buffer.alloc(CRAFTED_PAGE_BYTES)]);
-    const file = craftFile([leaf([{ key: 'b', value: long, flags: 1 }], { overflow: 1 }), undefined]);
+    const file = craftFile([craftLeafPage([{ key: 'b', value: long, flags: 1 }], { overflow: 1 }), undefined]);
     expect(codeThrownBy(() => readFile(file))).toBe('bbolt.bucket');
   });
 
   it('rejects a tree that exceeds the maximum depth', () => {
     const chain = (depth: number): Uint8Array =>
-      craftFile([top, ...Array.from({ length: depth }, (_, i) => branch([['a', i + 4]])), keys('a')]);
+      craftFile([top, ...Array.from({ length: depth }, (_, i) => craftBranchPage([['a', i + 4]])), keys('a')]);
     expect(readKeys(chain(56))).toEqual(['a']);
     expect(codeThrownBy(() => readFile(chain(57)))).toBe('bbolt.depth');
   });
@@ -241,7 +241,7 @@ describe('a walk over leaves', () => {
     expect(codeThrownBy(() => readFile(file.subarray(0, 4 * CRAFTED_PAGE_BYTES - 1)))).toBe(
       'bbolt.truncated',
     );
-    const beyond = craftFile([top, branch([['a', 999]])], { highWater: 1000 });
+    const beyond = craftFile([top, craftBranchPage([['a', 999]])], { highWater: 1000 });
     expect(codeThrownBy(() => readFile(beyond))).toBe('bbolt.truncated');
   });
 });
@@ -297,11 +297,11 @@ describe('a walk with known leaves', () => {
       'used twice',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['b', 4],
         ]),
-        leaf([]),
+        craftLeafPage([]),
       ],
       0,
       'bbolt.page-twice',
@@ -310,19 +310,19 @@ describe('a walk with known leaves', () => {
       'whose overflow pages overlap',
       [
         top,
-        branch([
+        craftBranchPage([
           ['a', 4],
           ['b', 5],
         ]),
-        leaf([]),
-        leaf([]),
+        craftLeafPage([]),
+        craftLeafPage([]),
         undefined,
       ],
       1,
       'bbolt.page-twice',
     ],
-    ['outside the pages in use', [top, branch([['a', 5]]), leaf([])], 0, 'bbolt.page-id'],
-    ['overflowing past the last page', [top, branch([['a', 4]]), leaf([])], 1, 'bbolt.page-id'],
+    ['outside the pages in use', [top, craftBranchPage([['a', 5]]), craftLeafPage([])], 0, 'bbolt.page-id'],
+    ['overflowing past the last page', [top, craftBranchPage([['a', 4]]), craftLeafPage([])], 1, 'bbolt.page-id'],
   ])('rejects leaves %s', (_, pages, overflow, code) => {
     const [bucket] = BoltFile.open(memorySource(craftFile(pages))).buckets();
     const walk = (): unknown => Array.from(bucket!.leaves((id) => (id > 3 ? overflow : undefined)));

@@ -22,15 +22,15 @@ interface PageOptions {
 
 type CraftedPage = (id: number) => Uint8Array;
 
-export function leaf(elements: readonly Element[], options: PageOptions = {}): CraftedPage {
-  return craft(LEAF_PAGE, elements, options);
+export function craftLeafPage(elements: readonly Element[], options: PageOptions = {}): CraftedPage {
+  return craftPage(LEAF_PAGE, elements, options);
 }
 
-export function branch(
+export function craftBranchPage(
   children: readonly (readonly [key: string, id: number | bigint])[],
   options: PageOptions = {},
 ): CraftedPage {
-  return craft(
+  return craftPage(
     BRANCH_PAGE,
     children.map(([key, child]) => ({ key, child })),
     options,
@@ -52,7 +52,7 @@ export function bucketValue(root: number, inlinePage: Uint8Array = new Uint8Arra
 /** Returns a page up to the end of its last element, which is how bbolt stores an inline page. */
 export function inlinePage(elements: readonly Element[], options: PageOptions = {}): Uint8Array {
   const used = elements.reduce((bytes, { key, value }) => bytes + 16 + key.length + (value?.length ?? 0), 16);
-  return leaf(elements, options)(0).subarray(0, used);
+  return craftLeafPage(elements, options)(0).subarray(0, used);
 }
 
 /**
@@ -76,7 +76,7 @@ export function craftFile(
   return file;
 }
 
-function craft(kind: number, elements: readonly Element[], options: PageOptions): CraftedPage {
+function craftPage(kind: number, elements: readonly Element[], options: PageOptions): CraftedPage {
   return (id) => {
     const used = elements.reduce(
       (bytes, { key, value }) => bytes + 16 + key.length + (value?.length ?? 0),

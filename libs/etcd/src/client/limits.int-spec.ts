@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
-import { type Answer, answerWith, endWith, FakeMember } from '../spec-support/fake-member.ts';
+import { type Answer, respondWithMessages, respondWithStatus, FakeMember } from '../spec-support/fake-member.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
 import { GRPC } from './grpc/call.ts';
@@ -57,9 +57,9 @@ describe('a hostile server', () => {
 
   async function serve(answers: Readonly<Record<string, Answer>>): Promise<FakeMember> {
     const sound: Record<string, Answer> = {
-      [STATUS.path]: answerWith(encodeMessage([HEADER])),
-      [MEMBER_LIST.path]: answerWith(encodeMessage([HEADER, [2, MEMBER]])),
-      [ALARM.path]: answerWith(encodeMessage([HEADER])),
+      [STATUS.path]: respondWithMessages(encodeMessage([HEADER])),
+      [MEMBER_LIST.path]: respondWithMessages(encodeMessage([HEADER, [2, MEMBER]])),
+      [ALARM.path]: respondWithMessages(encodeMessage([HEADER])),
     };
     const server = await FakeMember.start((stream, call) =>
       ({ ...sound, ...answers })[call.path]!(stream, call),
@@ -95,7 +95,7 @@ describe('a hostile server', () => {
     );
     const addresses = encodeMessage([HEADER, ...Array.from({ length: 20 }, () => [2, ten] as const)]);
     for (const answer of [members, encodeMessage([HEADER, [2, urls]]), addresses]) {
-      const client = await connect({ [MEMBER_LIST.path]: answerWith(answer) });
+      const client = await connect({ [MEMBER_LIST.path]: respondWithMessages(answer) });
       await expect(client.members()).rejects.toMatchObject({
         code: 'etcd.bad-response',
         message: expect.stringContaining('a list that is longer than') as string,
@@ -105,7 +105,7 @@ describe('a hostile server', () => {
 
   it('has long error messages truncated', async () => {
     const chatter = 'etcdserver: no. '.repeat(500);
-    const client = await connect({ [ALARM.path]: endWith(GRPC.UNKNOWN, chatter) });
+    const client = await connect({ [ALARM.path]: respondWithStatus(GRPC.UNKNOWN, chatter) });
     const failure = (await client.alarms().catch((error: unknown) => error)) as Error;
     expect(failure.message).toContain('failed: etcdserver: no. ');
     expect(failure.message.length + (failure.cause as Error).message.length).toBeLessThan(2500);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CertificateFiles, describeWith, EtcdCluster, requireEtcd, ROOT } from '@etcd-kloset/testing';
-import { answerWith, endWith, FakeMember } from '../spec-support/fake-member.ts';
+import { respondWithMessages, respondWithStatus, FakeMember } from '../spec-support/fake-member.ts';
 import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
@@ -16,7 +16,7 @@ import { STATUS } from './wire/messages.ts';
 import { encodeMessage } from './wire/protobuf.ts';
 
 const LIMIT_MS = 300_000;
-const refuseToken = endWith(GRPC.UNAUTHENTICATED, 'etcdserver: invalid auth token');
+const refuseToken = respondWithStatus(GRPC.UNAUTHENTICATED, 'etcdserver: invalid auth token');
 
 await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => {
   let cluster: EtcdCluster;
@@ -130,7 +130,7 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
       [1, BigInt(`0x${clusterId}`)],
       [2, 1n],
     ]);
-    const answerStatus = answerWith(encodeMessage([[1, header]]));
+    const answerStatus = respondWithMessages(encodeMessage([[1, header]]));
     const listener = await FakeMember.start((stream, call) =>
       (call.path === STATUS.path ? answerStatus : refuseToken)(stream, call),
     );

@@ -60,7 +60,7 @@ export class FakeMember {
 }
 
 /** Answers with only a gRPC status. */
-export function endWith(code: number, message: string): Answer {
+export function respondWithStatus(code: number, message: string): Answer {
   return (stream) => {
     stream.respond(
       {
@@ -75,7 +75,7 @@ export function endWith(code: number, message: string): Answer {
 }
 
 /** Answers with these messages, followed by an OK status. */
-export function answerWith(...messages: readonly Uint8Array[]): Answer {
+export function respondWithMessages(...messages: readonly Uint8Array[]): Answer {
   return (stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));

@@ -9,15 +9,15 @@ import { connectEtcd } from '../client/connect-etcd.ts';
  */
 const connection: EtcdConnection = { endpoints: [process.argv[2]!], commandTimeoutMs: 60_000 };
 const codes: string[] = [];
-const note = (error: unknown): void => void codes.push((error as { code: string }).code);
+const recordErrorCode = (error: unknown): void => void codes.push((error as { code: string }).code);
 try {
   const client = await connectEtcd(connection);
-  await client.alarms().catch(note);
+  await client.alarms().catch(recordErrorCode);
   const [member] = await client.members();
-  await client.streamSnapshot(member!, () => undefined).catch(note);
+  await client.streamSnapshot(member!, () => undefined).catch(recordErrorCode);
   client.close();
 } catch (error) {
-  note(error);
+  recordErrorCode(error);
 }
 // Use VmHWM, because `maxRSS` includes the peak of the parent process.
 const peakKilobytes = Number(/^VmHWM:\s+(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]);

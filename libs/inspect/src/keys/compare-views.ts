@@ -70,7 +70,7 @@ async function* pairsToRead(
 
 /** Merges the entries of both views by key. */
 async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenerator<Pair> {
-  const [left, right] = [new Cursor(a, range), new Cursor(b, range)];
+  const [left, right] = [new EntryCursor(a, range), new EntryCursor(b, range)];
   try {
     for (;;) {
       const before = left.current ?? (await left.next());
@@ -91,7 +91,7 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
   }
 }
 
-class Cursor {
+class EntryCursor {
   readonly #blocks: AsyncIterator<readonly KeyEntry[]>;
   #block: readonly KeyEntry[] = [];
   #at = 0;

@@ -1,12 +1,12 @@
 import { type Cluster, clusterByName, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
-import { buildEtcdFile, makeTestStore, Scratch, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
 import { readKeyHistory } from './key-history.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let test: TestStore;
 beforeAll(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   test = await makeTestStore();
 });
 afterAll(async () => {
@@ -14,7 +14,7 @@ afterAll(async () => {
   scratch.remove();
 });
 
-const clusterOf = (name: string): Cluster => clusterByName(test.cluster.store, test.ring, name);
+const clusterFor = (name: string): Cluster => clusterByName(test.cluster.store, test.ring, name);
 
 /** Imports one snapshot per list. Each list holds successive values of `/k`, starting at revision 3. */
 async function importSnapshots(
@@ -37,13 +37,13 @@ async function importSnapshots(
       skipHashCheck: true,
     });
   }
-  const { snapshots } = await listSnapshots([clusterOf(cluster)]);
+  const { snapshots } = await listSnapshots([clusterFor(cluster)]);
   return snapshots.map(({ summary }) => summary);
 }
 
 async function eventsIn(cluster: string, databases: Parameters<typeof importSnapshots>[1]) {
   const summaries = await importSnapshots(cluster, databases);
-  const history = await readKeyHistory({ cluster: clusterOf(cluster), summaries }, Buffer.from('/k'));
+  const history = await readKeyHistory({ cluster: clusterFor(cluster), summaries }, Buffer.from('/k'));
   const events: unknown[] = [];
   for (const { entry, isBack, until } of history.events) {
     let value: string | undefined;

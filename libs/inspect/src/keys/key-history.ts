@@ -58,7 +58,7 @@ export async function readKeyHistory(
   const rows = new Map<string, readonly Ranked[]>();
   const read = (entries: readonly RowEntry[], take: ValueCallback): Promise<void> =>
     readValues(changeLog.cluster, sizes, entries, take, signal);
-  const events = new Events(read, changeLog);
+  const events = new KeyEventCollector(read, changeLog);
   const readChangeLogVersions = async (
     since: State,
     next: State | undefined,
@@ -165,7 +165,7 @@ interface Known {
 }
 
 /** Builds the list of events by separating each snapshot's new versions from those already seen. */
-class Events {
+class KeyEventCollector {
   readonly all: KeyEvent[] = [];
   readonly #known = new Map<string, Known[]>();
   readonly #read: KeyHistory['read'];

@@ -89,7 +89,7 @@ export async function* cacheKeys(
     yield* entries;
     return;
   }
-  const blocks = new Blocks(map.rowChunks);
+  const blocks = new KeyBlockBuilder(map.rowChunks);
   for await (const some of entries) {
     blocks.add(some);
     yield some;
@@ -174,7 +174,7 @@ function joinLeaseId(high: number, low: number): bigint {
   return high === 0 && low === 0 ? 0n : (BigInt(high) << 32n) | BigInt(low);
 }
 
-class Blocks {
+class KeyBlockBuilder {
   readonly #chunks: ReadonlyMap<string, number>;
   readonly #blocks: Block[] = [];
   readonly #numbers = Buffer.from(new ArrayBuffer(NUMBER_BYTES));

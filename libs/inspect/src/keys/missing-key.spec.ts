@@ -1,11 +1,11 @@
-import { buildEtcdFile, Scratch, type Write } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, ScratchFolder, type Write } from '@etcd-kloset/pipeline/testing';
 import { findRevisionBeforeDeletion } from './missing-key.ts';
 import { namespaceKeyFilter } from './resolve-names.ts';
 import { viewFile } from './view-file.ts';
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
 });
 afterAll(() => scratch.remove());
 

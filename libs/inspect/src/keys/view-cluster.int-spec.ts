@@ -39,7 +39,7 @@ for (const version of testedEtcdVersions()) {
       for await (const block of of.entries(range)) entries.push(...block);
       return entries;
     }
-    async function valuesOf(of: ClusterView, entries: readonly KeyEntry[]): Promise<string[]> {
+    async function readAllValues(of: ClusterView, entries: readonly KeyEntry[]): Promise<string[]> {
       const values: string[] = [];
       await of.read(entries, (at, value) => void (values[at] = Buffer.from(value).toString('latin1')));
       return values;
@@ -64,12 +64,12 @@ for (const version of testedEtcdVersions()) {
       const revision = BigInt(looked.revision);
       const truth = await etcd.range('\0', { rangeEnd: '\0', revision, keysOnly: true });
       // Compare as text, because Jest needs seconds to compare this many objects.
-      const lineOf = (
+      const formatLine = (
         key: string,
         each: Pick<KeyEntry, 'lease'> & Record<Numbers, number | bigint>,
       ): string => [key, each.createRevision, each.modRevision, each.version, each.lease].join(' ');
-      expect(entries.map((each) => lineOf(each.latin1, each)).join('\n')).toBe(
-        truth.kvs.map((each) => lineOf(each.key.toString('latin1'), each)).join('\n'),
+      expect(entries.map((each) => formatLine(each.latin1, each)).join('\n')).toBe(
+        truth.kvs.map((each) => formatLine(each.key.toString('latin1'), each)).join('\n'),
       );
 
       const wanted = entries.filter((_, i) => i % 3000 !== 3).reverse();
@@ -106,7 +106,7 @@ for (const version of testedEtcdVersions()) {
       const looked = await view();
       const versions = await looked.versions(key);
       expect(versions.map(({ version }) => version)).toEqual([1, 2, 3]);
-      expect(await valuesOf(looked, versions)).toEqual(['one', 'two', 'three']);
+      expect(await readAllValues(looked, versions)).toEqual(['one', 'two', 'three']);
       expect(await looked.versions(Buffer.from('never'))).toEqual([]);
     });
 
@@ -116,13 +116,13 @@ for (const version of testedEtcdVersions()) {
       await etcd.put('moment/a', 'new');
       const looked = await view({ revision: then });
       const [a, b] = await all(looked, { prefix: Buffer.from('moment/') });
-      expect(await valuesOf(looked, [a!, b!])).toEqual(['old', 'old']);
+      expect(await readAllValues(looked, [a!, b!])).toEqual(['old', 'old']);
 
       const now = await etcd.put('moment/c', 'new');
       await etcd.compact(now);
       const gone = { code: 'moment.compacted', retryable: true };
-      expect(await valuesOf(looked, [b!])).toEqual(['old']);
-      await expect(valuesOf(looked, [a!])).rejects.toMatchObject(gone);
+      expect(await readAllValues(looked, [b!])).toEqual(['old']);
+      await expect(readAllValues(looked, [a!])).rejects.toMatchObject(gone);
       await expect(all(looked)).rejects.toMatchObject(gone);
       await expect(view({ revision: then })).rejects.toMatchObject(gone);
       await expect(view({ revision: Number(now) + 1 })).rejects.toMatchObject({ code: 'moment.ahead' });

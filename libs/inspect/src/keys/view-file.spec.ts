@@ -9,14 +9,14 @@ import {
   makeTestStore,
   OTHER_BUCKETS,
   encodeRow,
-  Scratch,
+  ScratchFolder,
 } from '@etcd-kloset/pipeline/testing';
 import { type KeyView } from './key-view.ts';
 import { viewDataDir, viewFile } from './view-file.ts';
 import { viewSnapshot } from './view-snapshot.ts';
 
-let scratch: Scratch;
-beforeAll(() => (scratch = new Scratch()));
+let scratch: ScratchFolder;
+beforeAll(() => (scratch = new ScratchFolder()));
 afterAll(() => scratch.remove());
 
 const database = buildEtcdFile([
@@ -25,7 +25,7 @@ const database = buildEtcdFile([
   { main: 8, sub: 1, key: 'a', value: '' },
 ]);
 
-async function valuesOf(view: KeyView): Promise<Record<string, string>> {
+async function readAllValues(view: KeyView): Promise<Record<string, string>> {
   const values: Record<string, string> = {};
   for await (const block of view.entries())
     await view.read(block, (at, value) => void (values[block[at]!.latin1] = Buffer.from(value).toString()));
@@ -39,10 +39,10 @@ it('reads a file from `etcdctl snapshot save`, and warns if its checksum is wron
   const warnings: string[] = [];
   const warn = (sentence: string): void => void warnings.push(sentence);
   const sound = scratch.writeNamedFile('sound.db', Buffer.concat([database, digest]));
-  expect(await valuesOf(await viewFile(sound, { warn }))).toEqual(expected);
+  expect(await readAllValues(await viewFile(sound, { warn }))).toEqual(expected);
   expect(warnings).toEqual([]);
   const other = scratch.writeNamedFile('other.db', Buffer.concat([database, digest.reverse()]));
-  expect(await valuesOf(await viewFile(other, { warn }))).toEqual(expected);
+  expect(await readAllValues(await viewFile(other, { warn }))).toEqual(expected);
   expect(warnings).toEqual([expect.stringContaining('other.db is corrupt')]);
 });
 
@@ -52,7 +52,7 @@ it('reads any data directory that contains a database', async () => {
   writeFileSync(path.join(snap, 'db'), database);
   const view = await viewDataDir(path.join(scratch.folder, 'moved-aside'));
   expect(view).toMatchObject({ revision: 8, compactRevision: 5, kubernetes: ['/registry/'] });
-  expect(await valuesOf(view)).toEqual(expected);
+  expect(await readAllValues(view)).toEqual(expected);
   await expect(viewDataDir(scratch.folder)).rejects.toMatchObject({ code: 'look.no-data' });
 });
 
@@ -67,7 +67,7 @@ it('does not list the empty row of a revision bump as a key, in a file or a snap
     const { id } = await importFile({ store, ring, cluster: 'prod', file, skipHashCheck: true });
     for (const view of [await viewFile(file), await viewSnapshot(await openSnapshot(store, ring, id))]) {
       expect(view.revision).toBe(1_000_000_009);
-      expect(await valuesOf(view)).toEqual({ a: '1' });
+      expect(await readAllValues(view)).toEqual({ a: '1' });
     }
   } finally {
     await test.remove();

@@ -10,7 +10,7 @@ import {
   OTHER_BUCKETS,
   type Row,
   encodeRow,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -46,12 +46,12 @@ function modelAt(revision: number): Map<string, Write> {
   return new Map([...state].filter(([, { value }]) => value !== undefined));
 }
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let test: TestStore;
 const ids: string[] = [];
 const files: string[] = [];
 beforeAll(async () => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   test = await makeTestStore();
   const revision = (main: number): Uint8Array => encodeRow({ main, key: '', value: '' })[0];
   const meta = OTHER_BUCKETS['meta']!.map(([name, value]): Row => [
@@ -97,7 +97,7 @@ async function all(of: KeyView, range?: KeyRange): Promise<KeyEntry[]> {
   for await (const block of of.entries(range)) entries.push(...block);
   return entries;
 }
-const keyOf = ({ key }: KeyEntry): string => Buffer.from(key).toString();
+const keyFor = ({ key }: KeyEntry): string => Buffer.from(key).toString();
 const bytewise = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 describe.each([
@@ -129,11 +129,11 @@ describe.each([
     const looked = await look(which, { revision });
     const model = modelAt(revision ?? (which === 0 ? FIRST + 1 : LAST + 1));
     const entries = await all(looked);
-    expect(entries.map(keyOf)).toEqual([...model.keys()].sort(bytewise));
+    expect(entries.map(keyFor)).toEqual([...model.keys()].sort(bytewise));
     const values: string[] = [];
     await looked.read(entries, (at, value) => void (values[at] = Buffer.from(value).toString('hex')));
     for (const [at, entry] of entries.entries()) {
-      const { main, value, lease } = model.get(keyOf(entry))!;
+      const { main, value, lease } = model.get(keyFor(entry))!;
       expect([entry.modRevision, entry.lease, entry.valueSize]).toEqual([main, lease, value!.length]);
       expect(values[at]).toBe(Buffer.from(value!).toString('hex'));
     }
@@ -144,11 +144,11 @@ describe.each([
     const there = [...modelAt(LAST + 1).keys()].sort(bytewise);
     for (const prefix of ['', '/', '/a', '/a/', '/aÿ', 'ÿÿ', 'nothing']) {
       const below = there.filter((key) => key.startsWith(prefix));
-      expect((await all(looked, { prefix: Buffer.from(prefix) })).map(keyOf)).toEqual(below);
+      expect((await all(looked, { prefix: Buffer.from(prefix) })).map(keyFor)).toEqual(below);
       const after = below[1];
       if (after === undefined) continue;
       const range = { prefix: Buffer.from(prefix), after: Buffer.from(after) };
-      expect((await all(looked, range)).map(keyOf)).toEqual(below.slice(2));
+      expect((await all(looked, range)).map(keyFor)).toEqual(below.slice(2));
     }
   });
 
@@ -172,7 +172,7 @@ describe.each([
     expect(expected.length).toBeGreaterThan(0);
     const looked = await look(1, { revision });
     const deleted = await looked.deleted!((key) => key !== latin1(Buffer.from('/unchanged')));
-    const found = deleted.map(({ entry, at }) => [keyOf(entry), entry.modRevision, at]);
+    const found = deleted.map(({ entry, at }) => [keyFor(entry), entry.modRevision, at]);
     expect(found.sort()).toEqual(expected.sort());
     expect(await looked.deleted!(() => false)).toEqual([]);
   });
@@ -193,7 +193,7 @@ describe('a view of a snapshot', () => {
   it('recognises rows shared with another snapshot without reading them', async () => {
     const [before, now] = await Promise.all(ids.map(async (id) => all(await view(id))));
     const same = now!.filter((entry) => before!.some((other) => isSameRow(entry, other)));
-    expect(same.map(keyOf)).toEqual(['/unchanged']);
+    expect(same.map(keyFor)).toEqual(['/unchanged']);
   });
 
   it('is empty if nothing was ever written to the cluster', async () => {
@@ -218,9 +218,9 @@ describe('a view of a snapshot', () => {
   });
 
   it('reads no chunk when the key list is cached, unless the cached list is corrupt', async () => {
-    const keys = (await all(await largeView(ids[0]!))).map(keyOf);
+    const keys = (await all(await largeView(ids[0]!))).map(keyFor);
     const storage = countingStorage(test.storage);
-    expect((await all(await largeView(ids[0]!, {}, storage))).map(keyOf)).toEqual(keys);
+    expect((await all(await largeView(ids[0]!, {}, storage))).map(keyFor)).toEqual(keys);
     expect(storage.counts.get).toBe(1);
     const [kept] = readdirSync(scratch.folder, { recursive: true, encoding: 'utf8' }).filter((name) =>
       name.endsWith(`key-lists/${ids[0]!}`),
@@ -230,7 +230,7 @@ describe('a view of a snapshot', () => {
     expect(bytes.includes('unchanged')).toBe(false);
     bytes[bytes.length >> 1]! ^= 1;
     writeFileSync(file, bytes);
-    expect((await all(await largeView(ids[0]!, {}, storage))).map(keyOf)).toEqual(keys);
+    expect((await all(await largeView(ids[0]!, {}, storage))).map(keyFor)).toEqual(keys);
     expect(storage.counts.get).toBeGreaterThan(2);
   });
 });

@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/testing';
 import { importFile } from '@etcd-kloset/backup';
 import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
-import { makeTestStore, type Row, scanInSlices, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type Row, scanInSlices, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';
@@ -29,7 +29,7 @@ const [REVOKED, LEFT, KEPT, BEFORE] = [1n, 2n, 3n, 4n] as const;
 
 for (const version of testedEtcdVersions()) {
   await describeWith(requireEtcd(version), `a random history of etcd ${version}`, (tools: EtcdTools) => {
-    let scratch: Scratch;
+    let scratch: ScratchFolder;
     let test: TestStore;
     let cluster: EtcdCluster;
     let client: EtcdClient;
@@ -37,7 +37,7 @@ for (const version of testedEtcdVersions()) {
     let withLeases: number;
 
     beforeAll(async () => {
-      scratch = new Scratch();
+      scratch = new ScratchFolder();
       test = await makeTestStore();
       cluster = await EtcdCluster.start({ version });
       client = await cluster.client();
@@ -68,7 +68,7 @@ for (const version of testedEtcdVersions()) {
     }
 
     /** Reads all keys with their metadata, and the HashKV, from etcd. */
-    async function stateOf(etcd: EtcdClient, revision: number) {
+    async function readState(etcd: EtcdClient, revision: number) {
       const { kvs } = await etcd.range('\0', { ...ALL, revision: BigInt(revision) });
       // At its last compaction revision, a member returns the cached hash of the rows before that compaction.
       const isCompacted = revision === snapshot.summary.compactRevision;
@@ -88,7 +88,7 @@ for (const version of testedEtcdVersions()) {
       const restored = await restoreToFile(moment, path.join(scratch.folder, `${share}.db`));
       const etcd = await RestoredEtcd.fromFile(tools, restored.file);
       try {
-        expect(await stateOf(etcd.client, revision)).toEqual(await stateOf(client, revision));
+        expect(await readState(etcd.client, revision)).toEqual(await readState(client, revision));
         expect((await etcd.client.status()).revision).toBe(BigInt(revision));
         const { hash } = await etcd.client.hashKV();
         expect(await restoredHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
@@ -151,14 +151,14 @@ for (const version of testedEtcdVersions()) {
       expect((JSON.parse(status) as { hash: number }).hash).toBe(restored.statusHash);
       const etcd = await RestoredEtcd.fromFile(tools, restored.file);
       try {
-        const leaseOf = async (lease: bigint): Promise<string> => {
+        const describeLease = async (lease: bigint): Promise<string> => {
           const said = await asked(
             ...['--endpoints', etcd.member.address],
             ...['lease', 'timetolive', lease.toString(16), '--keys'],
           );
           return said.replace(/^lease \d+ |, remaining\(\d+s\)/g, '').trim();
         };
-        expect(await Promise.all([REVOKED, LEFT, KEPT, BEFORE].map(leaseOf))).toEqual([
+        expect(await Promise.all([REVOKED, LEFT, KEPT, BEFORE].map(describeLease))).toEqual([
           'granted with TTL(3600s), attached keys([/leased/revoked])',
           'granted with TTL(3600s), attached keys([/leased/moved])',
           'granted with TTL(36000s), attached keys([/leased/kept])',
@@ -195,7 +195,7 @@ for (const version of testedEtcdVersions()) {
           more: Partial<SegmentDescription> = {},
         ): Promise<void> => {
           const stretch = { etcdCluster: clusterId, after, to, times: [], ...more };
-          await putSegment(test.cluster, stretch, rawRowsOf(after, to), new Date());
+          await putSegment(test.cluster, stretch, buildRawRows(after, to), new Date());
         };
         // An older segment of another cluster, then the segments of two followers that each have only a part.
         await put(first - 10, last, { etcdCluster: 'cdf818194e3a8c32' });
@@ -230,7 +230,7 @@ for (const version of testedEtcdVersions()) {
         }
       }
 
-      function rawRowsOf(after: number, to: number): Parameters<typeof putSegment>[2] {
+      function buildRawRows(after: number, to: number): Parameters<typeof putSegment>[2] {
         const rows = history
           .filter(({ revision }) => revision > after && revision <= to)
           .flatMap((each) => each.rows);
@@ -242,7 +242,7 @@ for (const version of testedEtcdVersions()) {
       }
 
       /** Computes the HashKV of a restored file from its rows. */
-      function hashOf(file: string, revision: number, compactRevision: number): number {
+      function computeHash(file: string, revision: number, compactRevision: number): number {
         const { analysis } = scanInSlices(scratch, readFileSync(file), undefined, { trailer: true });
         if (!analysis.decoded) throw new Error(analysis.reason);
         const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
@@ -257,9 +257,9 @@ for (const version of testedEtcdVersions()) {
             moment,
             path.join(scratch.folder, `${revision}.db`),
           );
-          const { keys, hash } = await stateOf(client, revision);
+          const { keys, hash } = await readState(client, revision);
           expect([revision, restored.revision]).toEqual([revision, revision]);
-          expect(hashOf(file, revision, compactRevision)).toBe(hash);
+          expect(computeHash(file, revision, compactRevision)).toBe(hash);
           const view = await viewSnapshot(named, { revision });
           const entries: KeyEntry[] = [];
           for await (const block of view.entries()) entries.push(...block);
@@ -283,7 +283,7 @@ for (const version of testedEtcdVersions()) {
         expect(leasesMade).toBeGreaterThan(0);
         const etcd = await RestoredEtcd.fromFile(tools, file);
         try {
-          expect(await stateOf(etcd.client, last - 5)).toEqual(await stateOf(client, last - 5));
+          expect(await readState(etcd.client, last - 5)).toEqual(await readState(client, last - 5));
           const { hash } = await etcd.client.hashKV();
           expect((await restoredHashKV(moment, 0)).hash).toBe(hash);
         } finally {

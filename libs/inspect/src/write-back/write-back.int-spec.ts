@@ -67,7 +67,7 @@ for (const version of testedEtcdVersions()) {
       });
       return outcomes;
     }
-    async function valuesOf(prefix: string): Promise<Record<string, string>> {
+    async function readAllValues(prefix: string): Promise<Record<string, string>> {
       const { kvs } = await etcd.range(prefix, { rangeEnd: `${prefix}\xff` });
       return Object.fromEntries(kvs.map(({ key, value }) => [key.toString(), value.toString()]));
     }
@@ -87,14 +87,14 @@ for (const version of testedEtcdVersions()) {
       ]);
       expect(careful.same).toBe(1);
       await write(then, careful);
-      expect(await valuesOf('a/')).toEqual({
+      expect(await readAllValues('a/')).toEqual({
         'a/gone': 'then',
         'a/new': 'now',
         'a/other': 'now',
         'a/same': 'then',
       });
       await write(then, await plan(then, 'a/', { overwrite: true, deleteExtra: true }));
-      expect(await valuesOf('a/')).toEqual({ 'a/gone': 'then', 'a/other': 'then', 'a/same': 'then' });
+      expect(await readAllValues('a/')).toEqual({ 'a/gone': 'then', 'a/other': 'then', 'a/same': 'then' });
     });
 
     it('never overwrites a concurrent write, and reports each key that it skipped', async () => {
@@ -211,7 +211,7 @@ for (const version of testedEtcdVersions()) {
         [planned.writes, planned.skippedLeased, planned.left].map((each) => each.map(({ latin1 }) => latin1)),
       ).toEqual([['service/config', 'service/member'], ['service/leader'], []]);
       await write(then, await planWriteBack(then, await view(), pairs));
-      expect(await valuesOf('service/')).toEqual({ 'service/config': 'then' });
+      expect(await readAllValues('service/')).toEqual({ 'service/config': 'then' });
     });
 
     it('detects an overwritten key that keeps a lease attached after the backup', async () => {
@@ -229,7 +229,7 @@ for (const version of testedEtcdVersions()) {
       ]);
       await write(then, planned);
       await etcd.revokeLease(later);
-      expect(await valuesOf('keep/')).toEqual({ 'keep/plain': 'then', 'keep/same': 'then' });
+      expect(await readAllValues('keep/')).toEqual({ 'keep/plain': 'then', 'keep/same': 'then' });
     });
 
     it('reattaches the original lease if it still exists, and otherwise grants it again', async () => {

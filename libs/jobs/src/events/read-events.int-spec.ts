@@ -2,7 +2,7 @@ import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { SAMPLES } from '../spec-support/sample-events.ts';
-import { until } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/until.ts';
 import { emitEvent, type StreamedEvent } from './emit-event.ts';
 import { lastEventId, readEvents, type ReadEventsOptions } from './read-events.ts';
 import { type EventGap, type UnreadableEntry } from './stream.ts';
@@ -164,7 +164,7 @@ await describeWith(requireRedis(), 'an event reader', (program) => {
     const next = reader({ from: '0' }).take(2);
     const isRefused = async (): Promise<boolean> =>
       (await redis.client.info('errorstats')).includes('errorstat_OOM');
-    await Promise.race([next, until(isRefused)]);
+    await Promise.race([next, pollUntil(isRefused)]);
     await redis.client.config('SET', 'maxmemory', '0');
     await emit('after');
     expect(await next).toEqual(['before', 'after']);
@@ -177,7 +177,7 @@ await describeWith(requireRedis(), 'an event reader', (program) => {
     const { take } = reader({ from: far, onGap: (gap) => gaps.push(gap) });
     const next = take(1);
     await redis.client.flushall();
-    await until(() => gaps.length > 0);
+    await pollUntil(() => gaps.length > 0);
     await emit('new');
     expect(await next).toEqual(['new']);
     expect(gaps).toHaveLength(1);
@@ -191,7 +191,7 @@ await describeWith(requireRedis(), 'an event reader', (program) => {
     const gaps: EventGap[] = [];
     const { take } = reader({ from: lost.id, onGap: (gap) => gaps.push(gap) });
     const next = take(1);
-    await until(() => gaps.length > 0);
+    await pollUntil(() => gaps.length > 0);
     await emit('d');
     expect(await next).toEqual(['d']);
     expect(gaps).toHaveLength(1);

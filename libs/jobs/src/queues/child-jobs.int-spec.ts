@@ -2,9 +2,9 @@ import { KlosetError } from '@etcd-kloset/errors';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type Job } from 'bullmq';
 import { connectRedis } from '../redis/connect-redis.ts';
-import { backupJob, putJob, sealJob } from '../spec-support/job-data.ts';
+import { sampleBackupJob, samplePutJob, sampleSealJob } from '../spec-support/job-data.ts';
 import { JobSystem } from '../spec-support/job-system.ts';
-import { until } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/until.ts';
 import {
   addChild,
   readJobFailure,
@@ -27,11 +27,11 @@ await describeWith(requireRedis(), 'a backup job with child jobs', (program) => 
   /** Starts a worker whose job adds a child, calls `between`, waits for its children and completes. */
   function backups(between: (job: Job) => Promise<unknown> = () => Promise.resolve()): { order: string[] } {
     const order: string[] = [];
-    const chunks = system.queue('chunks');
-    system.worker('backups.main', async (job, token, _signal) => {
+    const chunks = system.openQueue('chunks');
+    system.startWorker('backups.main', async (job, token, _signal) => {
       if (job.data.step === 'read') {
         order.push('read');
-        await addChild({ id: job.id!, queue: job.queueQualifiedName }, chunks, sealJob());
+        await addChild({ id: job.id!, queue: job.queueQualifiedName }, chunks, sampleSealJob());
         await between(job);
         await job.updateData({ ...job.data, step: 'commit' });
       }
@@ -43,30 +43,30 @@ await describeWith(requireRedis(), 'a backup job with child jobs', (program) => 
   }
 
   it('resumes after all children have finished, including those added by other workers', async () => {
-    const queue = system.queue('backups.main');
+    const queue = system.openQueue('backups.main');
     const { order } = backups();
-    const puts = system.queue('puts.local.main');
-    system.worker('chunks', async (job, _token, _signal) => {
+    const puts = system.openQueue('puts.local.main');
+    system.startWorker('chunks', async (job, _token, _signal) => {
       // Add a child over another connection, as another process would, while the parent is waiting.
       const other = connectRedis({ url: system.server.url });
       const queueOfOther = openQueue(other, 'puts.local.main');
       const id = job.parent!.id!;
-      await system.whenIn(queue, id, 'waiting-children');
+      await system.waitForJobState(queue, id, 'waiting-children');
       const parent = { id, queue: qualifiedQueue(other, 'backups.main') };
-      await addChild(parent, queueOfOther, putJob(job.data.chunk));
+      await addChild(parent, queueOfOther, samplePutJob(job.data.chunk));
       await queueOfOther.close();
       await other.close();
       order.push('sealed');
     });
-    const { id } = await queue.add('backup', backupJob());
-    await system.whenIn(puts, (await firstWaiting(puts)).id!, 'waiting');
-    await until(() => order.includes('sealed'));
+    const { id } = await queue.add('backup', sampleBackupJob());
+    await system.waitForJobState(puts, (await firstWaiting(puts)).id!, 'waiting');
+    await pollUntil(() => order.includes('sealed'));
     expect(await (await queue.getJob(id!))!.getState()).toBe('waiting-children');
-    system.worker('puts.local.main', (_job, _token, _signal) => {
+    system.startWorker('puts.local.main', (_job, _token, _signal) => {
       order.push('put');
       return Promise.resolve();
     });
-    const done = await system.whenIn(queue, id!, 'completed');
+    const done = await system.waitForJobState(queue, id!, 'completed');
     expect(done.returnvalue).toBe('committed');
     expect(order).toEqual(['read', 'sealed', 'put', 'commit']);
 
@@ -82,57 +82,57 @@ await describeWith(requireRedis(), 'a backup job with child jobs', (program) => 
   }
 
   it('fails when a child fails while it is waiting', async () => {
-    const queue = system.queue('backups.main');
+    const queue = system.openQueue('backups.main');
     const { order } = backups();
-    const { id } = await queue.add('backup', backupJob());
-    await system.whenIn(queue, id!, 'waiting-children');
-    system.worker('chunks', (_job, _token, _signal) => Promise.reject(BAD));
-    const failed = await system.whenIn(queue, id!, 'failed');
+    const { id } = await queue.add('backup', sampleBackupJob());
+    await system.waitForJobState(queue, id!, 'waiting-children');
+    system.startWorker('chunks', (_job, _token, _signal) => Promise.reject(BAD));
+    const failed = await system.waitForJobState(queue, id!, 'failed');
     expect(await readJobFailure(system.redis, failed)).toEqual(FAILURE);
     expect(order).toEqual(['read']);
   });
 
   it('fails when a child fails while it is still running', async () => {
-    const queue = system.queue('backups.main');
-    const chunks = system.queue('chunks');
-    system.worker('chunks', (_job, _token, _signal) => Promise.reject(BAD));
+    const queue = system.openQueue('backups.main');
+    const chunks = system.openQueue('chunks');
+    system.startWorker('chunks', (_job, _token, _signal) => Promise.reject(BAD));
     const { order } = backups(async () => {
       while ((await chunks.getFailedCount()) === 0);
     });
-    const { id } = await queue.add('backup', backupJob());
-    const failed = await system.whenIn(queue, id!, 'failed');
+    const { id } = await queue.add('backup', sampleBackupJob());
+    const failed = await system.waitForJobState(queue, id!, 'failed');
     expect(await readJobFailure(system.redis, failed)).toEqual(FAILURE);
     expect(order).toEqual(['read']);
   });
 
   it('fails even if the failed child has been removed', async () => {
-    const queue = system.queue('backups.main');
-    const chunks = system.queue('chunks');
+    const queue = system.openQueue('backups.main');
+    const chunks = system.openQueue('chunks');
     const { order } = backups(async (job) => {
       const parent = { id: job.id!, queue: job.queueQualifiedName };
-      await chunks.add('seal', sealJob(), { parent, failParentOnFailure: true, removeOnFail: true });
+      await chunks.add('seal', sampleSealJob(), { parent, failParentOnFailure: true, removeOnFail: true });
     });
     let runs = 0;
-    const { id } = await queue.add('backup', backupJob());
-    await system.whenIn(queue, id!, 'waiting-children');
-    system.worker(
+    const { id } = await queue.add('backup', sampleBackupJob());
+    await system.waitForJobState(queue, id!, 'waiting-children');
+    system.startWorker(
       'chunks',
       (_job, _token, _signal) => (runs++ === 0 ? Promise.resolve() : Promise.reject(BAD)),
       {
         concurrency: 1,
       },
     );
-    const failed = await system.whenIn(queue, id!, 'failed');
+    const failed = await system.waitForJobState(queue, id!, 'failed');
     expect(await readJobFailure(system.redis, failed)).toMatchObject({ code: 'job.child-failed' });
     expect(order).toEqual(['read']);
   });
 
   it('gets only one child when the same job id is added twice', async () => {
-    const queue = system.queue('backups.main');
-    const chunks = system.queue('chunks');
-    const parent = await queue.add('backup', backupJob());
+    const queue = system.openQueue('backups.main');
+    const chunks = system.openQueue('chunks');
+    const parent = await queue.add('backup', sampleBackupJob());
     const ref = { id: parent.id!, queue: parent.queueQualifiedName };
-    const data = sealJob();
+    const data = sampleSealJob();
     for (let at = 0; at < 2; at++)
       await addChild(ref, chunks, data, { jobId: `seal-${data.chunk.attempt}-0` });
     expect(await chunks.getWaitingCount()).toBe(1);
@@ -140,9 +140,9 @@ await describeWith(requireRedis(), 'a backup job with child jobs', (program) => 
   });
 
   it('must exist before a child can be added', async () => {
-    const chunks = system.queue('chunks');
+    const chunks = system.openQueue('chunks');
     const parent = { id: 'nobody', queue: qualifiedQueue(system.redis, 'backups.main') };
-    await expect(addChild(parent, chunks, sealJob())).rejects.toThrow(/parent/);
+    await expect(addChild(parent, chunks, sampleSealJob())).rejects.toThrow(/parent/);
     expect(await chunks.getWaitingCount()).toBe(0);
   });
 });

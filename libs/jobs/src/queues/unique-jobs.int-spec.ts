@@ -1,7 +1,7 @@
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { copiesQueue } from './queue-names.ts';
 import { type JobQueue } from './open-queue.ts';
-import { copyJob } from '../spec-support/job-data.ts';
+import { sampleCopyJob } from '../spec-support/job-data.ts';
 import { JobSystem } from '../spec-support/job-system.ts';
 import { addCopy } from './unique-jobs.ts';
 import { copyJobId } from '../stores/store-jobs.ts';
@@ -13,13 +13,13 @@ await describeWith(requireRedis(), 'a replication job', (program) => {
   let queue: JobQueue<typeof QUEUE>;
   beforeAll(async () => {
     system = await JobSystem.start(program);
-    queue = system.queue(QUEUE);
+    queue = system.openQueue(QUEUE);
   });
   afterAll(() => system.stop());
   afterEach(() => queue.drain());
 
   it('is added once per snapshot, whatever the source store', async () => {
-    const copy = copyJob();
+    const copy = sampleCopyJob();
     const added = await Promise.all([addCopy(queue, copy), addCopy(queue, { ...copy, from: 'third' })]);
     expect(added).toContain(true);
     expect(await addCopy(queue, copy)).toBe(false);
@@ -27,38 +27,38 @@ await describeWith(requireRedis(), 'a replication job', (program) => {
   });
 
   it('is separate for the same snapshot id in another cluster', async () => {
-    const [one, other] = [copyJob(), copyJob({ folder: 'd'.repeat(32) })];
+    const [one, other] = [sampleCopyJob(), sampleCopyJob({ folder: 'd'.repeat(32) })];
     expect(copyJobId(one)).not.toBe(copyJobId(other));
     await Promise.all([addCopy(queue, one), addCopy(queue, other)]);
     expect(await queue.getWaitingCount()).toBe(2);
   });
 
   it('is rejected if its data is invalid', async () => {
-    await expect(addCopy(queue, copyJob({ to: 'main' }))).rejects.toMatchObject({ code: 'job.invalid' });
-    await expect(addCopy(queue, copyJob({ snapshot: '../kloset.json' }))).rejects.toMatchObject({
+    await expect(addCopy(queue, sampleCopyJob({ to: 'main' }))).rejects.toMatchObject({ code: 'job.invalid' });
+    await expect(addCopy(queue, sampleCopyJob({ snapshot: '../kloset.json' }))).rejects.toMatchObject({
       code: 'job.invalid',
     });
   });
 
   it('is added again after it finished only if the caller does not consider it settled', async () => {
     const [done, failed] = [
-      copyJob({ snapshot: '20260102t000000000z-00000001' }),
-      copyJob({ snapshot: '20260102t000000000z-00000002' }),
+      sampleCopyJob({ snapshot: '20260102t000000000z-00000001' }),
+      sampleCopyJob({ snapshot: '20260102t000000000z-00000002' }),
     ];
-    const worker = system.worker(QUEUE, ({ data }) =>
+    const worker = system.startWorker(QUEUE, ({ data }) =>
       data.snapshot === failed.snapshot
         ? Promise.reject(new TypeError('a bug'))
         : Promise.resolve({ outcome: 'copied', objects: 1, bytes: 2, present: 0 }),
     );
     for (const copy of [done, failed]) await addCopy(queue, copy);
-    await system.whenIn(queue, copyJobId(done), 'completed');
+    await system.waitForJobState(queue, copyJobId(done), 'completed');
     // The policy would retry for a day, so replace the job with one that has a single attempt.
-    const job = await system.whenIn(queue, copyJobId(failed), 'delayed');
+    const job = await system.waitForJobState(queue, copyJobId(failed), 'delayed');
     await worker.close();
     await job.remove();
     await queue.add('copy', failed, { jobId: copyJobId(failed), attempts: 1 });
-    const second = system.worker(QUEUE, () => Promise.reject(new TypeError('a bug')));
-    await system.whenIn(queue, copyJobId(failed), 'failed');
+    const second = system.startWorker(QUEUE, () => Promise.reject(new TypeError('a bug')));
+    await system.waitForJobState(queue, copyJobId(failed), 'failed');
     await second.close();
 
     for (const copy of [done, failed]) expect(await addCopy(queue, copy)).toBe(false);
@@ -70,19 +70,19 @@ await describeWith(requireRedis(), 'a replication job', (program) => {
   });
 
   it('is not added again if it finishes while its state is being read', async () => {
-    const copy = copyJob({ snapshot: '20260102t000000000z-00000003' });
+    const copy = sampleCopyJob({ snapshot: '20260102t000000000z-00000003' });
     let finish: (() => void) | undefined;
-    const worker = system.worker(QUEUE, async () => {
+    const worker = system.startWorker(QUEUE, async () => {
       await new Promise<void>((resolve) => (finish = resolve));
       return { outcome: 'copied', objects: 1, bytes: 2, present: 0 };
     });
     await addCopy(queue, copy);
-    await system.whenIn(queue, copyJobId(copy), 'active');
+    await system.waitForJobState(queue, copyJobId(copy), 'active');
     // Let the job finish right after the first reply from Redis, whichever query that was.
     const ends = async <Answer>(answer: Promise<Answer>): Promise<Answer> => {
       const told = await answer;
       finish?.();
-      await system.whenIn(queue, copyJobId(copy), 'completed');
+      await system.waitForJobState(queue, copyJobId(copy), 'completed');
       return told;
     };
     const looking = Object.assign(Object.create(queue) as typeof queue, {

@@ -16,8 +16,8 @@ import { makeEvent } from '../events/cloud-event.ts';
 import { emitEventsOnce } from '../events/emit-event.ts';
 import { openQueue } from '../queues/open-queue.ts';
 import { drainWorker, openWorker } from '../queues/open-worker.ts';
-import { sealJob } from '../spec-support/job-data.ts';
-import { until } from '../spec-support/until.ts';
+import { sampleSealJob } from '../spec-support/job-data.ts';
+import { pollUntil } from '../spec-support/until.ts';
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from './connect-redis.ts';
 import { toRedisError } from './redis-errors.ts';
 import { assertRedisPolicy } from './redis-policy.ts';
@@ -49,8 +49,8 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
     const queue = openQueue(redis, 'chunks');
     const worker = openWorker(redis, 'chunks', (_job, _token, _signal) => Promise.resolve('done'));
     try {
-      const { id } = await queue.add('seal', sealJob(), { jobId: randomUUID() });
-      await until(async () => (await queue.getJobState(id!)) === 'completed');
+      const { id } = await queue.add('seal', sampleSealJob(), { jobId: randomUUID() });
+      await pollUntil(async () => (await queue.getJobState(id!)) === 'completed');
     } finally {
       await drainWorker(worker, 0);
       await queue.close();
@@ -98,7 +98,7 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
       for (const tls of [undefined, { ca }]) {
         const told: unknown[] = [];
         connect({ url, ...(tls === undefined ? {} : { tls }), onError: (error) => told.push(error) });
-        await until(() => told.some((error) => toRedisError(error)?.code === 'redis.tls'));
+        await pollUntil(() => told.some((error) => toRedisError(error)?.code === 'redis.tls'));
       }
     });
   });
@@ -144,8 +144,8 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
       await expect(assertRedisPolicy(redis.client)).rejects.toMatchObject({ code: 'redis.read-only' });
       target = second.port;
       await tell(fast, 'after');
-      const { id } = await queue.add('seal', sealJob());
-      await until(async () => (await queue.getJobState(id!)) === 'completed');
+      const { id } = await queue.add('seal', sampleSealJob());
+      await pollUntil(async () => (await queue.getJobState(id!)) === 'completed');
       expect(await two.exists(`${redis.prefix}:emitted:after`)).toBe(1);
       await assertRedisPolicy(redis.client);
       await drainWorker(worker, 0);
@@ -179,7 +179,7 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
     const [empty, owner] = nodes.map(({ url }) => connect({ url, prefix: 'other' }).client);
     await owner!.call('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
     await empty!.call('CLUSTER', 'MEET', '127.0.0.1', nodes[1]!.port, ports[1]!);
-    await until(async () => String(await empty!.call('CLUSTER', 'INFO')).includes('cluster_state:ok'));
+    await pollUntil(async () => String(await empty!.call('CLUSTER', 'INFO')).includes('cluster_state:ok'));
 
     const redis = connect({ url: nodes[0]!.url });
     await doJob(redis);

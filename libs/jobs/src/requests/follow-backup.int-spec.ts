@@ -46,7 +46,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     for await (const event of followBackup(redis, request, options)) events.push(event);
     return events;
   }
-  const typesOf = (events: readonly CloudEvent[]): string[] => events.map(({ type }) => type);
+  const eventTypes = (events: readonly CloudEvent[]): string[] => events.map(({ type }) => type);
   const ask = (cluster: string) => requestBackup(redis, { cluster });
   const failing = (): never => {
     throw new JobsError('etcd.unreachable' as 'job.invalid', 'No member answers.', {
@@ -70,7 +70,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     serve();
     const { request } = await ask('prod');
     const events = await follow(request, { progress: true });
-    expect(typesOf(events)).toEqual([
+    expect(eventTypes(events)).toEqual([
       'backup.requested',
       'backup.started',
       'backup.progress',
@@ -129,7 +129,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
   it.each(['unproven', 'mismatch'] as const)('returns a result whose proof is %s', async (proof) => {
     serve({ backup: (cluster): BackupResult => ({ ...RESULT, cluster, proof, proofReason: 'because' }) });
     const { request } = await ask('prod');
-    expect(typesOf(await follow(request)).slice(-2)).toEqual(['backup.committed', `backup.${proof}`]);
+    expect(eventTypes(await follow(request)).slice(-2)).toEqual(['backup.committed', `backup.${proof}`]);
     expect(await waitForBackup(redis, request)).toMatchObject({ proof, proofReason: 'because' });
   });
 
@@ -151,7 +151,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
   it('reports the refusal for an unknown cluster', async () => {
     serve();
     const { request } = await ask('no-such-cluster');
-    expect(typesOf(await follow(request))).toEqual(['request.refused']);
+    expect(eventTypes(await follow(request))).toEqual(['request.refused']);
     await expect(waitForBackup(redis, request)).rejects.toMatchObject({ code: 'cluster.unknown' });
   });
 
@@ -169,7 +169,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     await untilFinished(request);
     await age(request);
     const events = await follow(request);
-    expect(typesOf(events)).toEqual(types);
+    expect(eventTypes(events)).toEqual(types);
     expect(events[0]).toMatchObject({
       id: `${request}/${types[0]!.slice('backup.'.length)}`,
       time: new Date(
@@ -247,7 +247,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     serve({ emitsEvents: false });
     const { request } = await ask('no-such-cluster');
     await until(async () => (await readRequestState(redis, request)) !== undefined);
-    expect(typesOf(await follow(request))).toEqual(['request.refused']);
+    expect(eventTypes(await follow(request))).toEqual(['request.refused']);
   });
 
   it('finds the events among thousands of unrelated ones', async () => {

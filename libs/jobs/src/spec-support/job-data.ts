@@ -3,7 +3,7 @@ import { type BackupJob } from '../backup/backup-job.ts';
 import { type CopyJob } from '../stores/store-jobs.ts';
 import { type ChunkRef, type PutJob, type SealJob } from '../backup/chunk-job.ts';
 
-export function backupJob(more: Partial<BackupJob> = {}): BackupJob {
+export function sampleBackupJob(more: Partial<BackupJob> = {}): BackupJob {
   return {
     version: 1,
     backup: randomUUID(),
@@ -16,19 +16,19 @@ export function backupJob(more: Partial<BackupJob> = {}): BackupJob {
   };
 }
 
-export function chunkRef(more: Partial<ChunkRef> = {}): ChunkRef {
+export function sampleChunkRef(more: Partial<ChunkRef> = {}): ChunkRef {
   return { backup: randomUUID(), attempt: randomUUID(), sequence: 0, ...more };
 }
 
-export function sealJob(chunk: ChunkRef = chunkRef()): SealJob {
+export function sampleSealJob(chunk: ChunkRef = sampleChunkRef()): SealJob {
   return { version: 1, chunk, store: 'main', cluster: 'c'.repeat(32), epoch: 1, bytes: 10, level: 3 };
 }
 
-export function putJob(chunk: ChunkRef = chunkRef()): PutJob {
+export function samplePutJob(chunk: ChunkRef = sampleChunkRef()): PutJob {
   return { version: 1, chunk, store: 'main', cluster: 'c'.repeat(32), digest: 'd'.repeat(64), size: 10 };
 }
 
-export function copyJob(more: Partial<CopyJob> = {}): CopyJob {
+export function sampleCopyJob(more: Partial<CopyJob> = {}): CopyJob {
   return {
     version: 1,
     from: 'main',

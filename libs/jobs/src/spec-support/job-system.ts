@@ -4,7 +4,7 @@ import { type JobQueue, openQueue } from '../queues/open-queue.ts';
 import { type JobProcessor, openWorker, type OpenWorkerOptions } from '../queues/open-worker.ts';
 import { type QueueName } from '../queues/queue-names.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
-import { until } from './until.ts';
+import { pollUntil } from './until.ts';
 
 /** A Redis server with queues and workers. `stop` closes all of them. */
 export class JobSystem {
@@ -23,13 +23,13 @@ export class JobSystem {
     return new JobSystem(await RedisServer.start(program));
   }
 
-  queue<Name extends QueueName>(name: Name, redis = this.redis): JobQueue<Name> {
+  openQueue<Name extends QueueName>(name: Name, redis = this.redis): JobQueue<Name> {
     const queue = openQueue(redis, name);
     this.#queues.push(queue as unknown as JobQueue);
     return queue;
   }
 
-  worker<Name extends QueueName, Result>(
+  startWorker<Name extends QueueName, Result>(
     name: Name,
     process: JobProcessor<Name, Result>,
     options: OpenWorkerOptions = {},
@@ -43,12 +43,12 @@ export class JobSystem {
   }
 
   /** Waits until the job reaches this state and returns it. */
-  async whenIn(
+  async waitForJobState(
     queue: { getJob(id: string): Promise<Job | undefined> },
     id: string,
     state: JobState,
   ): Promise<Job> {
-    await until(async () => (await (await queue.getJob(id))?.getState()) === state);
+    await pollUntil(async () => (await (await queue.getJob(id))?.getState()) === state);
     return (await queue.getJob(id))!;
   }
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /**
  * Polls until `look` returns something other than false or undefined. Only the test timeout limits the wait.
  */
-export async function until<Result>(
+export async function pollUntil<Result>(
   look: () => Promise<Result | false | undefined> | Result | false | undefined,
 ): Promise<Result> {
   for (;;) {

@@ -4,7 +4,7 @@ import { type ChunkRef } from '../backup/chunk-job.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { runScript } from '../redis/run-script.ts';
-import { until } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/until.ts';
 import { MAX_DRAFT_BYTES, Staging, type StagingLimits } from './staging.ts';
 import { type NumberedChunk } from './watch-stored-chunks.ts';
 import { ARRIVED, RESERVE, SEALED } from './staging-scripts.ts';
@@ -61,13 +61,13 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     }
   }
 
-  const digestOf = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
+  const sha256Hex = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
   /** Takes a staged chunk through the remaining steps: encrypt and store. */
   async function putIntoStore(staging: Staging, ref: ChunkRef): Promise<void> {
     const sealed = (await staging.getPlain(ref))!.subarray(1);
-    const { digest, size } = await staging.replaceBySealed(ref, sealed, digestOf(sealed), 'a mac');
-    expect(digestOf((await staging.getSealed(ref, digest))!)).toBe(digest);
+    const { digest, size } = await staging.replaceBySealed(ref, sealed, sha256Hex(sealed), 'a mac');
+    expect(sha256Hex((await staging.getSealed(ref, digest))!)).toBe(digest);
     await staging.stored(ref, { digest, size });
   }
 
@@ -80,7 +80,7 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     expect((await staging.getPlain(ref))!.equals(plain)).toBe(true);
 
     const sealed = randomBytes(40 * KIB);
-    const digest = digestOf(sealed);
+    const digest = sha256Hex(sealed);
     expect(await staging.replaceBySealed(ref, sealed, digest, 'a mac')).toEqual({
       digest,
       size: sealed.length,
@@ -117,16 +117,16 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     await staging.reserveAndPut(ref, 'main', plain);
     expect((await staging.usage()).total).toBe(10);
     const [one, two] = await Promise.all([
-      staging.replaceBySealed(ref, first, digestOf(first), digestOf(first)),
-      staging.replaceBySealed(ref, second, digestOf(second), digestOf(second)),
+      staging.replaceBySealed(ref, first, sha256Hex(first), sha256Hex(first)),
+      staging.replaceBySealed(ref, second, sha256Hex(second), sha256Hex(second)),
     ]);
     expect(one).toEqual(two);
-    expect(digestOf((await staging.getSealed(ref, one.digest))!)).toBe(one.digest);
+    expect(sha256Hex((await staging.getSealed(ref, one.digest))!)).toBe(one.digest);
     expect((await staging.usage()).total).toBe(one.size);
     await staging.reserveAndPut(ref, 'main', plain);
     expect(await staging.stateOf(ref)).toMatchObject({ form: 'sealed' });
     for (let at = 0; at < 2; at++) expect(await staging.stored(ref, one)).toBe(true);
-    expect(await staging.replaceBySealed(ref, second, digestOf(second), 'a mac')).toEqual(one);
+    expect(await staging.replaceBySealed(ref, second, sha256Hex(second), 'a mac')).toEqual(one);
     // The MAC belongs to the object that won.
     const results = await staging.results(ref.backup, ref.attempt);
     expect(results.get(7)).toEqual({ ...one, mac: one.digest });
@@ -193,7 +193,7 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     });
     const settled = Promise.allSettled(pushing);
     let peak = 0;
-    await until(async () => {
+    await pollUntil(async () => {
       peak = Math.max(peak, await memory());
       return arrived >= totalBytes;
     });
@@ -239,9 +239,9 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     await staging.reserveAndPut(first(0), 'main', randomBytes(60));
     let largeCame = false;
     const waiting = staging.reserveAndPut(large(0), 'main', randomBytes(90)).then(() => (largeCame = true));
-    await until(async () => (await redis.client.zcard(`${keys.staging(redis.prefix)}:wait:main`)) === 1);
+    await pollUntil(async () => (await redis.client.zcard(`${keys.staging(redis.prefix)}:wait:main`)) === 1);
     const late = staging.reserveAndPut(small(0), 'main', randomBytes(20)).then(() => largeCame);
-    await until(async () => (await redis.client.zcard(`${keys.staging(redis.prefix)}:wait:main`)) === 2);
+    await pollUntil(async () => (await redis.client.zcard(`${keys.staging(redis.prefix)}:wait:main`)) === 2);
     await putIntoStore(staging, first(0));
     await waiting;
     await putIntoStore(staging, large(0));
@@ -331,20 +331,20 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
     const dying = new Staging({ ...redis, client: gone }, WIDE);
     opened.push(dying);
     const [lost, kept] = [randomBytes(20), randomBytes(30)];
-    await expect(dying.replaceBySealed(ref, lost, digestOf(lost), 'a mac')).rejects.toMatchObject({
+    await expect(dying.replaceBySealed(ref, lost, sha256Hex(lost), 'a mac')).rejects.toMatchObject({
       code: 'redis.unreachable',
     });
-    await staging.replaceBySealed(ref, kept, digestOf(kept), 'a mac');
-    await expect(dying.replaceBySealed(ref, kept, digestOf(kept), 'a mac')).rejects.toMatchObject({
+    await staging.replaceBySealed(ref, kept, sha256Hex(kept), 'a mac');
+    await expect(dying.replaceBySealed(ref, kept, sha256Hex(kept), 'a mac')).rejects.toMatchObject({
       code: 'redis.unreachable',
     });
     const lives = async (bytes: Buffer): Promise<number> => {
-      const [key] = (await keysLeft()).filter((each) => each.endsWith(digestOf(bytes)));
+      const [key] = (await keysLeft()).filter((each) => each.endsWith(sha256Hex(bytes)));
       return await redis.client.pttl(key!);
     };
     expect(await lives(lost)).toBeLessThanOrEqual(60_000);
     expect(await lives(kept)).toBeLessThanOrEqual(60_000);
-    await staging.replaceBySealed(ref, kept, digestOf(kept), 'a mac');
+    await staging.replaceBySealed(ref, kept, sha256Hex(kept), 'a mac');
     expect(await lives(kept)).toBeGreaterThan(60_000);
   });
 

@@ -38,10 +38,10 @@ const open = (maxBytes?: number, of = store): ObjectCache =>
     maxBytes,
     warn: (sentence) => warnings.push(sentence),
   });
-const fileOf = (name: string): string => path.join(folder, 'cache', store, name);
+const entryFile = (name: string): string => path.join(folder, 'cache', store, name);
 const setLastUsed = (name: string, hoursAgo: number): Promise<void> => {
   const time = Date.now() / 1000 - hoursAgo * 3600;
-  return utimes(fileOf(name), time, time);
+  return utimes(entryFile(name), time, time);
 };
 /** Root ignores file permissions, so a test that runs as root switches to the user `nobody`. */
 async function withoutRoot(work: () => Promise<void>): Promise<void> {
@@ -76,8 +76,8 @@ describe('the disk cache', () => {
     await open().put(table('1'), hundred);
     const mode = async (file: string): Promise<number> => (await stat(file)).mode & 0o777;
     expect(await mode(path.join(folder, 'cache'))).toBe(0o700);
-    expect(await mode(path.dirname(fileOf(table('1'))))).toBe(0o700);
-    expect(await mode(fileOf(table('1')))).toBe(0o600);
+    expect(await mode(path.dirname(entryFile(table('1'))))).toBe(0o700);
+    expect(await mode(entryFile(table('1')))).toBe(0o600);
   });
 
   it('does not cache chunks, key files or unknown names', async () => {
@@ -101,7 +101,7 @@ describe('the disk cache', () => {
     await cache.get(table('1'));
     await cache.put(table('a'), hundred);
     await cache.put(snapshotName(cluster, '20261124t193145123z-9f86d081'), hundred);
-    const there = await Promise.all(Array.from('123456789a').map((digit) => exists(fileOf(table(digit)))));
+    const there = await Promise.all(Array.from('123456789a').map((digit) => exists(entryFile(table(digit)))));
     expect(there).toEqual([true, false, false, true, true, true, true, true, true, true]);
   });
 
@@ -113,9 +113,9 @@ describe('the disk cache', () => {
   it('removes abandoned temporary files, but never files that it did not create', async () => {
     const cache = open(1000);
     await cache.put(table('1'), hundred);
-    const left = fileOf(`${table('2')}.0123456789ab.tmp`);
-    const fresh = fileOf(`${table('3')}.0123456789ab.tmp`);
-    const foreign = [path.join(folder, 'cache/notes.txt'), fileOf('mine.txt')];
+    const left = entryFile(`${table('2')}.0123456789ab.tmp`);
+    const fresh = entryFile(`${table('3')}.0123456789ab.tmp`);
+    const foreign = [path.join(folder, 'cache/notes.txt'), entryFile('mine.txt')];
     for (const file of [left, fresh, ...foreign]) await writeFile(file, Buffer.alloc(5000));
     await utimes(left, 1, 1);
     for (const file of foreign) await utimes(file, 1, 1);
@@ -133,7 +133,7 @@ describe('the disk cache', () => {
       }),
     );
     expect(seen.every(Boolean)).toBe(true);
-    expect((await readdir(path.dirname(fileOf(table('1'))))).filter((name) => name.endsWith('.tmp'))).toEqual(
+    expect((await readdir(path.dirname(entryFile(table('1'))))).filter((name) => name.endsWith('.tmp'))).toEqual(
       [],
     );
   });
@@ -141,8 +141,8 @@ describe('the disk cache', () => {
   it('does not follow symbolic links', async () => {
     const secret = path.join(folder, 'secret');
     await writeFile(secret, 'x');
-    await mkdir(path.dirname(fileOf(table('1'))), { recursive: true });
-    await symlink(secret, fileOf(table('1')));
+    await mkdir(path.dirname(entryFile(table('1'))), { recursive: true });
+    await symlink(secret, entryFile(table('1')));
     expect(await open().get(table('1'))).toBeUndefined();
     expect(warnings.splice(0)).toHaveLength(1);
     expect(await readFile(secret, 'utf8')).toBe('x');
@@ -160,13 +160,13 @@ describe('the disk cache', () => {
   it('serves entries from a read-only folder and warns once about failed writes', async () => {
     await open().put(table('1'), hundred);
     await setLastUsed(table('1'), 5);
-    await chmod(path.dirname(fileOf(table('1'))), 0o500);
+    await chmod(path.dirname(entryFile(table('1'))), 0o500);
     await withoutRoot(async () => {
       const cache = open();
       expect(await cache.get(table('1'))).toEqual(hundred);
       await cache.put(table('2'), hundred);
     });
     expect(warnings.splice(0)).toHaveLength(1);
-    await chmod(path.dirname(fileOf(table('1'))), 0o700);
+    await chmod(path.dirname(entryFile(table('1'))), 0o700);
   });
 });

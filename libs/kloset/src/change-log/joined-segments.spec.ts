@@ -4,7 +4,7 @@ import path from 'node:path';
 import fc from 'fast-check';
 import { openStorage } from '@etcd-kloset/storage';
 import { newStore } from '../testing/new-store.ts';
-import { damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { newTimestampedId } from '../format/names.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster.ts';
 import { joinSegments, verifyAndListJoined, listJoinedSegments } from './joined-segments.ts';
@@ -67,13 +67,13 @@ describe('a merged object', () => {
         const { id, parts } = joinSegments(cluster, all);
         const beginning = Buffer.concat(parts.slice(0, 2));
         const other = damage(beginning);
-        const read = readOrRefuse(() => verifyAndListJoined(cluster, id, other));
-        readOrRefuse(() => listJoinedSegments(other, 'x'));
+        const read = parseOrReject(() => verifyAndListJoined(cluster, id, other));
+        parseOrReject(() => listJoinedSegments(other, 'x'));
         // The bytes after the signature are not checked here.
         const isSame = Buffer.compare(beginning, other.subarray(0, beginning.length)) === 0;
         expect(read instanceof Error).toBe(!isSame);
         const renamed = id.replace(/.{8}-joined$/, '00000000-joined');
-        expect(readOrRefuse(() => verifyAndListJoined(cluster, renamed, beginning))).toMatchObject({
+        expect(parseOrReject(() => verifyAndListJoined(cluster, renamed, beginning))).toMatchObject({
           code: 'seal.not-the-keeper',
         });
       }),

@@ -1,7 +1,7 @@
 import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { listCluster } from '../cluster/cluster.ts';
-import { versionedStorage, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { flipBit } from './testing/damage.ts';
@@ -13,7 +13,7 @@ let test: TestStore & { readonly storage: VersionedStorage };
 let first: SnapshotParts;
 let second: SnapshotParts;
 beforeEach(async () => {
-  test = await makeTestStore(versionedStorage);
+  test = await makeTestStore(withSimulatedVersioning);
   const time = (hour: number): Date => new Date(Date.UTC(2026, 0, 1, hour));
   first = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 20)], time: time(0) });
   second = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(22, 5)], kept: first, time: time(1) });

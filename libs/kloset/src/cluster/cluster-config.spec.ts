@@ -5,7 +5,7 @@ import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import {
   listClusterIds,
@@ -22,16 +22,16 @@ beforeEach(async () => (test = await makeTestStore()));
 afterEach(() => test.remove());
 
 const now = new Date('2026-11-24T19:31:45.123Z');
-const clusterOf = (name: string, ring = test.ring) => clusterByName(test.store, ring, name);
+const clusterFor = (name: string, ring = test.ring) => clusterByName(test.store, ring, name);
 const ensure = async (name: string, ring = test.ring): Promise<string[]> => {
-  const cluster = clusterOf(name, ring);
+  const cluster = clusterFor(name, ring);
   await ensureConfig(cluster, name, (await listCluster(cluster)).configs, now);
   return [...(await listCluster(cluster)).configs];
 };
 const namesFor = async (ring = test.ring): Promise<string[]> =>
   (await listClusters(test.store, ring)).map(({ name }) => name);
 const corrupt = (name: string, number: number) =>
-  damageObject(test.folder, configName(clusterOf(name).id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, configName(clusterFor(name).id, number), (bytes) => flipBit(bytes, 40));
 
 describe('the name of a cluster', () => {
   it('is written once, and clusters are listed by name', async () => {
@@ -41,7 +41,7 @@ describe('the name of a cluster', () => {
     await ensure('c ü');
     expect(await namesFor()).toEqual(['a test', 'b prod', 'c ü']);
     expect(await listClusterIds(test.store)).toEqual(
-      ['a test', 'b prod', 'c ü'].map((name) => clusterOf(name).id).sort(),
+      ['a test', 'b prod', 'c ü'].map((name) => clusterFor(name).id).sort(),
     );
   });
 
@@ -77,7 +77,7 @@ describe('the name of a cluster', () => {
 
   it('falls back to an older configuration, then a snapshot, then the folder name', async () => {
     await ensure('prod');
-    const { id } = clusterOf('prod');
+    const { id } = clusterFor('prod');
     await test.storage.put(configName(id, 2), Buffer.from('not sealed'));
     expect(await namesFor()).toEqual(['prod']);
     await corrupt('prod', 1);
@@ -89,7 +89,7 @@ describe('the name of a cluster', () => {
   });
 
   it('is not listed while the first backup is still running', async () => {
-    await test.storage.put(`clusters/${clusterOf('new').id}/chunks/${'a'.repeat(64)}`, Buffer.from('x'));
+    await test.storage.put(`clusters/${clusterFor('new').id}/chunks/${'a'.repeat(64)}`, Buffer.from('x'));
     expect(await namesFor()).toEqual([]);
   });
 
@@ -98,17 +98,17 @@ describe('the name of a cluster', () => {
     await ensure('test');
     const writer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     expect(await namesFor(writer)).toEqual(['prod']);
-    expect(await listAccessibleClusterIds(test.store, writer)).toEqual([clusterOf('prod').id]);
+    expect(await listAccessibleClusterIds(test.store, writer)).toEqual([clusterFor('prod').id]);
     expect(await namesFor(createCredentialRing(issueWriterCredential(test.bundle)))).toEqual(['prod', 'test']);
   });
 
   it.each(['{', 'null', '{"format":1}', '{"format":2,"name":"x","created":"y"}'])(
     'is reported as malformed when the configuration is %s',
     async (plain) => {
-      const { id } = clusterOf('prod');
+      const { id } = clusterFor('prod');
       const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
       const bytes = Buffer.concat(encryptObject(test.ring, id, kind, [Buffer.from(plain)]));
-      expect(await codeOf(() => decryptConfigName(clusterOf('prod'), '00000001', bytes))).toBe(
+      expect(await captureErrorCode(() => decryptConfigName(clusterFor('prod'), '00000001', bytes))).toBe(
         'object.malformed',
       );
     },
@@ -116,9 +116,9 @@ describe('the name of a cluster', () => {
 
   it('cannot be decrypted under another configuration number', async () => {
     await ensure('prod');
-    const bytes = await test.storage.get(configName(clusterOf('prod').id, 1));
-    expect(decryptConfigName(clusterOf('prod'), '00000001', bytes)).toBe('prod');
-    expect(await codeOf(() => decryptConfigName(clusterOf('prod'), '00000002', bytes))).toBe(
+    const bytes = await test.storage.get(configName(clusterFor('prod').id, 1));
+    expect(decryptConfigName(clusterFor('prod'), '00000001', bytes)).toBe('prod');
+    expect(await captureErrorCode(() => decryptConfigName(clusterFor('prod'), '00000002', bytes))).toBe(
       'seal.does-not-open',
     );
   });

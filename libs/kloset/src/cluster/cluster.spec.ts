@@ -9,9 +9,9 @@ import { encryptMetadata } from '../crypto/metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { readNote } from '../damage/damage-notes.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
-import { storedChunks } from '../spec-support/stored-chunks.ts';
+import { buildChunksAndTables } from '../spec-support/stored-chunks.ts';
 import {
   clusterByName,
   listCluster,
@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(() => test.remove());
 
-const [sections] = [...storedChunks([[{ main: 2, sub: 0, content: 5, live: true }]]).tables.values()];
+const [sections] = [...buildChunksAndTables([[{ main: 2, sub: 0, content: 5, live: true }]]).tables.values()];
 const empty = { tables: [], rowChunks: [], bucketChunks: [] };
 
 async function putTable(): Promise<string> {
@@ -84,7 +84,7 @@ describe('objects of a cluster', () => {
       sections!.map((each) => ({ ...each, columns: expect.anything() as unknown })),
     );
     const repair = await damageObject(test.folder, tableName(cluster.id, digest), (bytes) => flipBit(bytes, 40));
-    expect(await codeOf(() => readTable(cluster, digest))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readTable(cluster, digest))).toBe('object.rotten');
     await expect(readTable(cluster, digest)).rejects.toMatchObject({
       context: { object: tableName(cluster.id, digest) },
     });
@@ -96,7 +96,7 @@ describe('objects of a cluster', () => {
     await test.storage.put(chunkName(cluster.id, chunk.digest), chunk.parts);
     expect((await readChunk(cluster, chunk.digest)).toString()).toBe('anything');
     await damageObject(test.folder, chunkName(cluster.id, chunk.digest), (bytes) => bytes.subarray(1));
-    expect(await codeOf(() => readChunk(cluster, chunk.digest))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readChunk(cluster, chunk.digest))).toBe('object.rotten');
   });
 
   it('are reported by name when they are missing', async () => {
@@ -140,7 +140,7 @@ describe('objects of a cluster', () => {
     expect((await readSummary(cluster, summary.id)).id).toBe(summary.id);
     const renamed = summary.id.replace(/.$/, '0');
     await test.storage.put(snapshotName(cluster.id, renamed), parts);
-    expect(await codeOf(() => readSummary(cluster, renamed))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => readSummary(cluster, renamed))).toBe('seal.does-not-open');
 
     // The summary is encrypted for the new name with the right key, but still contains the old id.
     const misnamed = summary.id.replace(/.$/, '2');
@@ -158,7 +158,7 @@ describe('objects of a cluster', () => {
     const newHead = Buffer.from(head);
     newHead.writeUInt32LE(sealed.length, 9);
     await test.storage.put(snapshotName(cluster.id, misnamed), appendChecksumTrailer([newHead, sealed, ...rest]));
-    expect(await codeOf(() => readSummary(cluster, misnamed))).toBe('object.malformed');
+    expect(await captureErrorCode(() => readSummary(cluster, misnamed))).toBe('object.malformed');
   });
 });
 

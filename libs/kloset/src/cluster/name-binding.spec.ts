@@ -3,10 +3,10 @@ import { snapshotName } from '../format/names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
-import { versionedStorage } from '../spec-support/versioned-storage.ts';
+import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
 import { ensureConfig, listClusters, putConfig, readConfig, readDefinition } from './cluster-config.ts';
 import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster.ts';
 import { findSnapshot, listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
@@ -19,7 +19,7 @@ let test: TestStore;
 beforeEach(async () => (test = await makeTestStore()));
 afterEach(() => test.remove());
 
-const clusterOf = (name: string, ring: KeyRing = test.ring) => clusterByName(test.store, ring, name);
+const clusterFor = (name: string, ring: KeyRing = test.ring) => clusterByName(test.store, ring, name);
 /** The folder of `mine`, accessed with a stolen key that claims to belong to `prod`. */
 const stolen = () => forgedCluster(test.store, test.bundle, 'mine', 'prod');
 const rings = (): readonly KeyRing[] => [
@@ -33,7 +33,7 @@ describe('a cluster name that does not match its folder', () => {
   it('is rejected in a record, with every kind of key', async () => {
     const object = await putRecord(stolen(), { id: FALSE, cluster: 'prod' });
     for (const ring of rings()) {
-      const mine = clusterOf('mine', ring);
+      const mine = clusterFor('mine', ring);
       for (const read of [readSummary, readSnapshot]) {
         await expect(read(mine, FALSE)).rejects.toMatchObject({
           code: 'object.other-cluster',
@@ -45,10 +45,10 @@ describe('a cluster name that does not match its folder', () => {
   });
 
   it('is rejected in a configuration, together with its definition', async () => {
-    await putConfigWithDefinition(clusterOf('mine'), 1, 'mine');
+    await putConfigWithDefinition(clusterFor('mine'), 1, 'mine');
     const object = await putConfigWithDefinition(stolen(), 2, 'prod');
     for (const ring of rings()) {
-      const mine = clusterOf('mine', ring);
+      const mine = clusterFor('mine', ring);
       await expect(readConfig(mine, '00000002')).rejects.toMatchObject({
         code: 'object.other-cluster',
         context: { object },
@@ -58,10 +58,10 @@ describe('a cluster name that does not match its folder', () => {
   });
 
   it('is ignored when clusters are listed or looked up by name', async () => {
-    await putRecord(clusterOf('prod'), { id: TRUE, cluster: 'prod' });
+    await putRecord(clusterFor('prod'), { id: TRUE, cluster: 'prod' });
     await putConfigWithDefinition(stolen(), 1, 'prod');
     await putRecord(stolen(), { id: FALSE, cluster: 'prod' });
-    const { id } = clusterOf('mine');
+    const { id } = clusterFor('mine');
     expect((await listClusters(test.store, test.ring)).map(({ name }) => name).sort()).toEqual(
       [id, 'prod'].sort(),
     );
@@ -69,19 +69,19 @@ describe('a cluster name that does not match its folder', () => {
     expect(snapshots.map(({ summary }) => summary.id)).toEqual([TRUE]);
     expect(unreadable).toMatchObject([{ id: FALSE, error: { code: 'object.other-cluster' } }]);
     expect((await findSnapshot(test.store, test.ring, 'latest', 'prod')).id).toBe(TRUE);
-    expect(await codeOf(() => findSnapshot(test.store, test.ring, FALSE, 'prod'))).toBe('snapshot.not-found');
+    expect(await captureErrorCode(() => findSnapshot(test.store, test.ring, FALSE, 'prod'))).toBe('snapshot.not-found');
   });
 
   it('causes an error when it is in the latest snapshot of the folder', async () => {
-    const mine = clusterOf('mine');
+    const mine = clusterFor('mine');
     await putRecord(mine, { id: TRUE, cluster: 'mine' });
     await putRecord(stolen(), { id: FALSE, cluster: 'prod' });
     const { id } = await findSnapshot(test.store, test.ring, 'latest', 'mine');
-    expect(await codeOf(() => readSnapshot(mine, id))).toBe('object.other-cluster');
+    expect(await captureErrorCode(() => readSnapshot(mine, id))).toBe('object.other-cluster');
   });
 
   it('is corrected by the next backup, which keeps the previous definition', async () => {
-    const mine = clusterOf('mine');
+    const mine = clusterFor('mine');
     await putConfigWithDefinition(mine, 1, 'mine');
     await putConfigWithDefinition(stolen(), 2, 'prod');
     const warnings: string[] = [];
@@ -93,19 +93,19 @@ describe('a cluster name that does not match its folder', () => {
   });
 
   it('is never written, because the snapshot would be unreadable', async () => {
-    const { id } = clusterOf('mine');
+    const { id } = clusterFor('mine');
     const map = { tables: [], rowChunks: [], bucketChunks: [] };
     const seal = () => encryptRecord(test.ring, id, sampleSummary({ cluster: 'prod' }), map, []);
-    expect(await codeOf(seal)).toBe('object.other-cluster');
+    expect(await captureErrorCode(seal)).toBe('object.other-cluster');
     const created = now.toISOString();
-    expect(await codeOf(() => putConfig(clusterOf('mine'), 1, { name: 'prod', created }))).toBe(
+    expect(await captureErrorCode(() => putConfig(clusterFor('mine'), 1, { name: 'prod', created }))).toBe(
       'object.other-cluster',
     );
-    expect((await listCluster(clusterOf('mine'))).configs).toEqual([]);
+    expect((await listCluster(clusterFor('mine'))).configs).toEqual([]);
   });
 
   it('does not hide the intact older version that it overwrote', async () => {
-    const versioned = await makeTestStore(versionedStorage);
+    const versioned = await makeTestStore(withSimulatedVersioning);
     const recovered: string[] = [];
     const store = {
       ...versioned.store,
@@ -137,11 +137,11 @@ describe('cluster names', () => {
     'a\u0000b',
     '\uFEFFx',
   ])('are read back exactly as written: %j', async (name) => {
-    const cluster = clusterOf(name);
+    const cluster = clusterFor(name);
     await putConfigWithDefinition(cluster, 1, name);
     await putRecord(cluster, { id: TRUE, cluster: name });
     for (const ring of [...rings().slice(0, 3), createCredentialRing(issueWriterCredential(test.bundle, name))]) {
-      const its = clusterOf(name, ring);
+      const its = clusterFor(name, ring);
       expect((await readSummary(its, TRUE)).cluster).toBe(name);
       expect((await readConfig(its, '00000001')).name).toBe(name);
     }

@@ -1,7 +1,7 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { verifyChecksumTrailer, ROW_HASH_BYTES, createRowHasher, TRAILER_BYTES, appendChecksumTrailer } from './digests.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const idKey = new Uint8Array(randomBytes(32));
 
@@ -81,10 +81,10 @@ describe('an object with a trailer', () => {
     for (let bit = 0; bit < object.length * 8; bit += 1) {
       const altered = Buffer.from(object);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      expect(await codeOf(() => verifyChecksumTrailer(altered, 'x'))).toBe('object.rotten');
+      expect(await captureErrorCode(() => verifyChecksumTrailer(altered, 'x'))).toBe('object.rotten');
     }
     for (let length = 0; length < object.length; length += 1) {
-      expect(await codeOf(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe('object.rotten');
+      expect(await captureErrorCode(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe('object.rotten');
     }
     expect(() => verifyChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(/snapshots\/1/);
   });

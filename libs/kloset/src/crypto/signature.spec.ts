@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { verifySignature, deriveSigningPublicKey, signInContext } from './signature.ts';
 import { type ObjectContext } from './object-context.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const keeperKey = new Uint8Array(randomBytes(32));
 const publicKey = deriveSigningPublicKey(keeperKey);
@@ -25,7 +25,7 @@ describe('a maintenance key signature', () => {
 
   it('verifies for the signed content', async () => {
     const signature = signInContext(keeperKey, context, body);
-    expect(await codeOf(() => verifySignature(publicKey, context, body, signature))).toBe('it did not fail');
+    expect(await captureErrorCode(() => verifySignature(publicKey, context, body, signature))).toBe('it did not fail');
   });
 
   it('fails for another body, id, cluster or key, and when it is corrupt or truncated', async () => {
@@ -35,7 +35,7 @@ describe('a maintenance key signature', () => {
       change: Partial<ObjectContext>,
       of: Uint8Array,
       with_: Uint8Array,
-    ): Promise<string> => codeOf(() => verifySignature(key, { ...context, ...change }, of, with_));
+    ): Promise<string> => captureErrorCode(() => verifySignature(key, { ...context, ...change }, of, with_));
     const other = deriveSigningPublicKey(new Uint8Array(randomBytes(32)));
     const flipped = Uint8Array.from(signature);
     flipped[10]! ^= 4;

@@ -3,7 +3,7 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { noteName } from '../format/names.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, listCluster, type Cluster } from '../cluster/cluster.ts';
 import { readDamagedDigests, putDamageNote, readNote } from './damage-notes.ts';
 
@@ -65,7 +65,7 @@ describe('damage notes', () => {
     const id = await putDamageNote(cluster, { type: 'damaged', objects: [] }, now);
     const renamed = id.replace(/.$/, (last) => (last === '0' ? '1' : '0'));
     await test.storage.put(noteName(cluster.id, renamed), await test.storage.get(noteName(cluster.id, id)));
-    expect(await codeOf(() => readNote(cluster, renamed))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => readNote(cluster, renamed))).toBe('seal.does-not-open');
   });
 
   it.each([
@@ -77,10 +77,10 @@ describe('damage notes', () => {
     ['of a later format', '{"format":2,"type":"damaged","time":"x","objects":[]}', 'store.newer-format'],
   ])('that are %s fail with the matching error code', async (_, plain, code) => {
     const id = await putPlain(plain);
-    expect(await codeOf(() => readNote(cluster, id))).toBe(code);
+    expect(await captureErrorCode(() => readNote(cluster, id))).toBe(code);
   });
 
   it('that do not exist are reported as missing', async () => {
-    expect(await codeOf(() => readNote(cluster, '20261124t193145123z-00000000'))).toBe('object.missing');
+    expect(await captureErrorCode(() => readNote(cluster, '20261124t193145123z-00000000'))).toBe('object.missing');
   });
 });

@@ -10,7 +10,7 @@ import { chunkName, markerName } from '../format/names.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, listCluster } from '../cluster/cluster.ts';
 import { putIncompleteMarker } from './losses.ts';
 import { findSnapshot, listSnapshots, resolveSnapshot } from '../snapshots/snapshots.ts';
@@ -78,7 +78,7 @@ describe('a replacement object', () => {
     expect(await activeReplacements()).toEqual([original.digest]);
     expect((await read()).loss).toMatchObject({ rows: 12, ofRows: 40 });
     const found = await findSnapshot(test.store, test.ring, parts.summary.id);
-    expect(await codeOf(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
+    expect(await captureErrorCode(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
     await undoDamage();
     expect(await activeReplacements()).toEqual([]);
     expect((await read()).loss).toBeUndefined();

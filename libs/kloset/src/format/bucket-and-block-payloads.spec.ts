@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
-import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import {
   BLOCK_SIZE,
   decodeBlocksPayload,
@@ -57,7 +57,7 @@ function testPayloadCodec<T>(
     fc.assert(
       fc.property(any, damages, fc.boolean(), (all, damaged, inValues) => {
         const { index, values } = encode(all);
-        const result = readOrRefuse(() =>
+        const result = parseOrReject(() =>
           inValues ? decode(index, damaged(values)) : decode(damaged(index), values),
         );
         if (!(result instanceof KlosetStoreError)) return;
@@ -97,7 +97,7 @@ describe('buckets in a chunk', () => {
         values,
       ],
     ] as const) {
-      expect(await codeOf(() => decodeBucketsPayload(one, other))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decodeBucketsPayload(one, other))).toBe('object.malformed');
     }
   });
 });
@@ -114,7 +114,7 @@ describe('blocks in a chunk', () => {
       [index, values.subarray(0, -1)],
       [new ByteWriter().varint(2 ** 50).finish(), values],
     ] as const) {
-      expect(await codeOf(() => decodeBlocksPayload(one, other))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decodeBlocksPayload(one, other))).toBe('object.malformed');
     }
   });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
-import { codeOf, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 
 const MOST = Number.MAX_SAFE_INTEGER;
@@ -63,7 +63,7 @@ describe('ByteReader on invalid input', () => {
     fc.assert(
       fc.property(fc.array(item, { maxLength: 8 }), fc.uint8Array({ maxLength: 30 }), (items, noise) => {
         const back = new ByteReader(noise, 'a thing');
-        const result = readOrRefuse(() => {
+        const result = parseOrReject(() => {
           for (const [kind, value] of items) {
             if (kind === 'raw') back.raw(value.length);
             else back[kind]();
@@ -87,7 +87,7 @@ describe('ByteReader on invalid input', () => {
     ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).itemCount(1)],
     ['a count of items that cannot fit into the remaining bytes', () => reader(2, 1, 2, 3, 4, 5).itemCount(3)],
   ])('rejects %s', async (_, read) => {
-    expect(await codeOf(read)).toBe('object.malformed');
+    expect(await captureErrorCode(read)).toBe('object.malformed');
   });
 
   it('accepts values exactly at the limits and reports where it failed', () => {
@@ -95,7 +95,7 @@ describe('ByteReader on invalid input', () => {
     expect(reader(0xff, 0xff, 0xff, 0xff, 0x0f).u32Varint()).toBe(2 ** 32 - 1);
     expect(reader(2, 1, 2, 3, 4, 5, 6).itemCount(3)).toBe(2);
     expect(reader(0).itemCount(50)).toBe(0);
-    const read = readOrRefuse(() => reader(1, 2).u32());
+    const read = parseOrReject(() => reader(1, 2).u32());
     expect(read).toMatchObject({
       message: expect.stringContaining('a thing') as string,
       context: { position: 0 },

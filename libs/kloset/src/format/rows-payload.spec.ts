@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
-import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import {
   joinRows,
-  oddRow,
+  arbitraryRawRow,
   type PlainRow,
   plainRows,
-  putRow,
+  encodePutRow,
   tombstoneRow,
 } from '../spec-support/plain-rows.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -64,8 +64,8 @@ describe('rows in a chunk', () => {
   it('round-trip when they are huge, empty, leased, deleted, or many versions of one key', () => {
     const key = text('/registry/events/default/x');
     const rows = [
-      putRow({ main: 5, key, value: new Uint8Array(0), version: 1 }),
-      putRow({
+      encodePutRow({ main: 5, key, value: new Uint8Array(0), version: 1 }),
+      encodePutRow({
         main: 6,
         sub: 0,
         key,
@@ -76,13 +76,13 @@ describe('rows in a chunk', () => {
       }),
       tombstoneRow(6, 1, key),
       tombstoneRow(6, 2, new Uint8Array(0)),
-      putRow({ main: 7, key, value: text('x'), lease: 2n ** 63n - 1n }),
-      oddRow(8, 0, false, new Uint8Array(0)),
-      oddRow(8, 1, true, text('\x0a')),
-      putRow({ main: 9, key: Buffer.alloc(100_000, 'k'), value: text('y'), version: 0 }),
-      putRow({ main: 9, sub: 1, key: Buffer.alloc(100_001, 'k'), value: text('y'), created: 1 }),
+      encodePutRow({ main: 7, key, value: text('x'), lease: 2n ** 63n - 1n }),
+      arbitraryRawRow(8, 0, false, new Uint8Array(0)),
+      arbitraryRawRow(8, 1, true, text('\x0a')),
+      encodePutRow({ main: 9, key: Buffer.alloc(100_000, 'k'), value: text('y'), version: 0 }),
+      encodePutRow({ main: 9, sub: 1, key: Buffer.alloc(100_001, 'k'), value: text('y'), created: 1 }),
       ...Array.from({ length: 500 }, (_, i) =>
-        putRow({ main: 10 + i, key, value: text(`${i}`), created: 10, version: i + 1 }),
+        encodePutRow({ main: 10 + i, key, value: text(`${i}`), created: 10, version: i + 1 }),
       ),
     ];
     expectRows(decoded(rows), rows);
@@ -91,12 +91,12 @@ describe('rows in a chunk', () => {
 
   it('are stored by key and then by revision, so that versions of a key share the whole key', () => {
     const rows = [
-      putRow({ main: 2, key: text('b'), value: text('1') }),
-      putRow({ main: 3, key: text('a'), value: text('2') }),
-      putRow({ main: 3, sub: 1, key: text('ab'), value: text('3') }),
-      putRow({ main: 4, key: text('b'), value: text('4'), created: 2, version: 2 }),
-      putRow({ main: 5, key: Buffer.of(0xff), value: text('5') }),
-      putRow({ main: 6, key: Buffer.of(0x80), value: text('6') }),
+      encodePutRow({ main: 2, key: text('b'), value: text('1') }),
+      encodePutRow({ main: 3, key: text('a'), value: text('2') }),
+      encodePutRow({ main: 3, sub: 1, key: text('ab'), value: text('3') }),
+      encodePutRow({ main: 4, key: text('b'), value: text('4'), created: 2, version: 2 }),
+      encodePutRow({ main: 5, key: Buffer.of(0xff), value: text('5') }),
+      encodePutRow({ main: 6, key: Buffer.of(0x80), value: text('6') }),
     ];
     const { index, values } = encodeRowsPayload(joinRows(rows));
     expect(Buffer.from(values).toString()).toBe('231465');
@@ -125,7 +125,7 @@ describe('rows in a chunk', () => {
   });
 
   it('cannot be encoded without a valid revision key', () => {
-    const broken = { ...joinRows([putRow({ main: 2, key: text('a'), value: text('b') })]) };
+    const broken = { ...joinRows([encodePutRow({ main: 2, key: text('a'), value: text('b') })]) };
     broken.bytes[8] = 0;
     expect(() => encodeRowsPayload(broken)).toThrow(RangeError);
   });
@@ -133,12 +133,12 @@ describe('rows in a chunk', () => {
 
 describe('a corrupt chunk of rows', () => {
   const rows = [
-    putRow({ main: 100, key: text('/registry/a'), value: text('first'), lease: 5n, created: 40 }),
-    putRow({ main: 101, key: text('/registry/b'), value: text('second'), version: 300 }),
+    encodePutRow({ main: 100, key: text('/registry/a'), value: text('first'), lease: 5n, created: 40 }),
+    encodePutRow({ main: 101, key: text('/registry/b'), value: text('second'), version: 300 }),
     tombstoneRow(101, 1, text('/registry/a')),
-    oddRow(102, 0, false, text('odd')),
+    arbitraryRawRow(102, 0, false, text('odd')),
     ...Array.from({ length: 12 }, (_, i) =>
-      putRow({ main: 200 + i, key: text(`k${i % 3}`), value: text('v') }),
+      encodePutRow({ main: 200 + i, key: text(`k${i % 3}`), value: text('v') }),
     ),
   ];
   const intact = encodeRowsPayload(joinRows(rows));
@@ -149,7 +149,7 @@ describe('a corrupt chunk of rows', () => {
       fc.property(damages, fc.boolean(), (damaged, inValues) => {
         const index = inValues ? intact.index : damaged(intact.index);
         const values = inValues ? damaged(intact.values) : intact.values;
-        const result = readOrRefuse(() => decodeRowsPayload(index, values));
+        const result = parseOrReject(() => decodeRowsPayload(index, values));
         if (result instanceof KlosetStoreError) {
           expect(result.code).toBe('object.malformed');
           counts.refused++;
@@ -170,7 +170,7 @@ describe('a corrupt chunk of rows', () => {
   it('fails as malformed when it consists of random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.uint8Array({ maxLength: 10 }), (index, values) => {
-        const result = readOrRefuse(() => decodeRowsPayload(index, values));
+        const result = parseOrReject(() => decodeRowsPayload(index, values));
         if (result instanceof KlosetStoreError) expect(result.code).toBe('object.malformed');
         else expect(result.value.count).toBe(0);
       }),
@@ -214,16 +214,16 @@ describe('a corrupt chunk of rows', () => {
     ['a revision above 2^53', rebuilt(intact.index, () => undefined, Number.MAX_SAFE_INTEGER)],
     ['trailing bytes after the columns', Buffer.concat([intact.index, Buffer.of(0)])],
   ])('is rejected for %s', async (_, index) => {
-    expect(await codeOf(() => decodeRowsPayload(index, intact.values))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeRowsPayload(index, intact.values))).toBe('object.malformed');
   });
 
   it('is rejected for create revision 0 but accepted for create revision 1', async () => {
     const { index, values } = encodeRowsPayload(
-      joinRows([putRow({ main: 100, created: 1, key: text('a'), value: text('') })]),
+      joinRows([encodePutRow({ main: 100, created: 1, key: text('a'), value: text('') })]),
     );
     expect(decodeRowsPayload(index, values).count).toBe(1);
     const altered = rebuilt(index, (columns) => (columns[CREATED] = Buffer.of(100)));
-    expect(await codeOf(() => decodeRowsPayload(altered, values))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeRowsPayload(altered, values))).toBe('object.malformed');
   });
 
   it('cannot make the reader allocate much more memory than its own size', async () => {
@@ -231,12 +231,12 @@ describe('a corrupt chunk of rows', () => {
       .varint(2 ** 50)
       .varint(1)
       .finish();
-    expect(await codeOf(() => decodeRowsPayload(claim, undefined))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeRowsPayload(claim, undefined))).toBe('object.malformed');
 
     // 4,000 keys that share a 256 KiB prefix take a few bytes each but expand to a gigabyte.
     const long = Buffer.alloc(256 * 1024, 'k');
     const bomb = [2, 3].map((main) =>
-      putRow({ main, key: Buffer.concat([long, Buffer.of(main)]), value: text('') }),
+      encodePutRow({ main, key: Buffer.concat([long, Buffer.of(main)]), value: text('') }),
     );
     const { index } = encodeRowsPayload(joinRows(bomb));
     const count = 4000;
@@ -251,7 +251,7 @@ describe('a corrupt chunk of rows', () => {
     const out = new ByteWriter().varint(count).varint(reader.varint());
     for (const width of widths) out.lengthPrefixed(again(reader.lengthPrefixed(), width));
     expect(out.length).toBeLessThan(400_000);
-    expect(await codeOf(() => decodeRowsPayload(out.finish(), undefined))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeRowsPayload(out.finish(), undefined))).toBe('object.malformed');
   });
 });
 

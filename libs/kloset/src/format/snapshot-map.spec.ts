@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
-import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { ByteWriter } from './bytes.ts';
 import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type RowChunk, type SnapshotMap } from './snapshot-map.ts';
 
@@ -94,7 +94,7 @@ describe('the map of a snapshot', () => {
     let refused = 0;
     fc.assert(
       fc.property(map, damages, (each, damaged) => {
-        const result = readOrRefuse(() => decodeSnapshotMap(damaged(encodeSnapshotMap(each, needs)), needs));
+        const result = parseOrReject(() => decodeSnapshotMap(damaged(encodeSnapshotMap(each, needs)), needs));
         if (!(result instanceof KlosetStoreError)) {
           const { tables: t, rowChunks, bucketChunks } = result.value;
           for (const { digest } of t) expect(tables.some((table) => table.digest === digest)).toBe(true);
@@ -114,24 +114,24 @@ describe('the map of a snapshot', () => {
   it('is rejected for a newer version and for an invalid one', async () => {
     const bytes = Buffer.from(encodeSnapshotMap(one(undefined), needs));
     bytes[0] = 2;
-    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('store.newer-format');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs))).toBe('store.newer-format');
     bytes[0] = 0;
-    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
   });
 
   it('is rejected if it refers to an unlisted object or to the wrong kind of object', async () => {
     const bytes = encodeSnapshotMap(one(undefined), needs);
-    expect(await codeOf(() => decodeSnapshotMap(bytes, needs.slice(0, 2)))).toBe('object.malformed');
-    expect(await codeOf(() => decodeSnapshotMap(bytes, []))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs.slice(0, 2)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, []))).toBe('object.malformed');
     const swapped = needs.map(({ kind, ...rest }): NeededObject => ({
       kind: kind === 'chunk' ? 'table' : 'chunk',
       ...rest,
     }));
-    expect(await codeOf(() => decodeSnapshotMap(bytes, swapped))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, swapped))).toBe('object.malformed');
     const fewerTables = Buffer.from(bytes);
     // The map has only one table, so table index 1 is out of range.
     fewerTables[5] = 1;
-    expect(await codeOf(() => decodeSnapshotMap(fewerTables, needs))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(fewerTables, needs))).toBe('object.malformed');
   });
 
   it('is rejected if a live map has too many rows or an unknown type', async () => {
@@ -139,10 +139,10 @@ describe('the map of a snapshot', () => {
     expect(decodeSnapshotMap(bytes, needs).rowChunks[0]!.live).toEqual(Uint8Array.of(0xff, 0x03));
     const bits = bytes.indexOf(Buffer.of(1, 0xff, 0x03));
     bytes[bits + 2] = 0x07;
-    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
     bytes[bits + 2] = 0x03;
     bytes[bits] = 2;
-    expect(await codeOf(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs))).toBe('object.malformed');
   });
 
   it('cannot make the reader allocate much more memory than its own size', async () => {
@@ -166,7 +166,7 @@ describe('the map of a snapshot', () => {
         .varint(0),
     ];
     for (const claim of claims) {
-      expect(await codeOf(() => decodeSnapshotMap(claim.finish(), needs))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decodeSnapshotMap(claim.finish(), needs))).toBe('object.malformed');
     }
   });
 });

@@ -1,4 +1,4 @@
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { decodeSummary, encodeSummary, type SnapshotSummary } from './summary.ts';
 
@@ -40,7 +40,7 @@ describe('the summary of a snapshot', () => {
     const attached = { name: 'pki/ca.crt', size: 10, mode: 0o600, sha256: 'ab'.repeat(32), chunks: ['cd'] };
     const withFiles = (count: number) => sampleSummary({ attachments: Array(count).fill(attached) });
     expect(decodeSummary(encodeSummary(withFiles(100_000))).attachments).toHaveLength(100_000);
-    expect(await codeOf(() => encodeSummary(withFiles(200_000)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => encodeSummary(withFiles(200_000)))).toBe('object.malformed');
   });
 
   it('drops unknown fields when it is read', () => {
@@ -50,12 +50,12 @@ describe('the summary of a snapshot', () => {
   it('is rejected, with the name of the field, if a field is missing or invalid', async () => {
     for (const field of Object.keys(sampleSummary())) {
       const { [field as 'id']: _, ...rest } = sampleSummary();
-      expect([field, await codeOf(() => decodeSummary(encodeJson(rest)))]).toEqual([
+      expect([field, await captureErrorCode(() => decodeSummary(encodeJson(rest)))]).toEqual([
         field,
         'object.malformed',
       ]);
       const wrong = { ...sampleSummary(), [field]: field === 'format' ? 'x' : null };
-      expect([field, await codeOf(() => decodeSummary(encodeJson(wrong)))]).toEqual([
+      expect([field, await captureErrorCode(() => decodeSummary(encodeJson(wrong)))]).toEqual([
         field,
         'object.malformed',
       ]);
@@ -76,10 +76,10 @@ describe('the summary of a snapshot', () => {
     ['a list', encodeJson([])],
     ['an older format', encodeJson({ ...sampleSummary(), format: 0 })],
   ])('is rejected if it is %s', async (_, bytes) => {
-    expect(await codeOf(() => decodeSummary(bytes))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSummary(bytes))).toBe('object.malformed');
   });
 
   it('is reported as a newer format before its fields are validated', async () => {
-    expect(await codeOf(() => decodeSummary(encodeJson({ format: 2 })))).toBe('store.newer-format');
+    expect(await captureErrorCode(() => decodeSummary(encodeJson({ format: 2 })))).toBe('store.newer-format');
   });
 });

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
-import { codeOf, damages, readOrRefuse } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { buildRowColumns, type PlainRow, plainRows } from '../spec-support/plain-rows.ts';
 import { ByteWriter } from './bytes.ts';
 import {
@@ -115,7 +115,7 @@ describe('a corrupt table', () => {
     const counts = { refused: 0, read: 0 };
     fc.assert(
       fc.property(plainRows, cuts, damages, (made, at, damaged) => {
-        const result = readOrRefuse(() =>
+        const result = parseOrReject(() =>
           decodeTable(damaged(buildTable(made, at).bytes)).map(decodeColumns),
         );
         if (result instanceof KlosetStoreError) {
@@ -152,7 +152,7 @@ describe('a corrupt table', () => {
       ]),
     ],
   ])('is rejected for %s', async (_, wrong) => {
-    expect(await codeOf(() => decodeColumns(buildSection(wrong)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns(buildSection(wrong)))).toBe('object.malformed');
   });
 
   it.each([
@@ -161,7 +161,7 @@ describe('a corrupt table', () => {
     ['with fewer rows than its columns', { rows: 2 }],
     ['with more rows than its columns', { rows: 4 }],
   ])('is rejected for a section %s', async (_, change) => {
-    expect(await codeOf(() => decodeColumns({ ...buildSection(rows), ...change }))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns({ ...buildSection(rows), ...change }))).toBe('object.malformed');
   });
 
   it('is rejected for revisions, sub revisions and lengths that are out of range', async () => {
@@ -181,17 +181,17 @@ describe('a corrupt table', () => {
     });
     const most = Number.MAX_SAFE_INTEGER;
     expect(decodeColumns(section(columns([1, most - 1], 0, 40), 2)).main[1]).toBe(most);
-    expect(await codeOf(() => decodeColumns(section(columns([1, most], 0, 40), 2)))).toBe('object.malformed');
-    expect(await codeOf(() => decodeColumns(section(columns([1], 2 ** 32, 40), 1)))).toBe('object.malformed');
-    expect(await codeOf(() => decodeColumns(section(columns([1], 0, 2 ** 32), 1)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1, most], 0, 40), 2)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 2 ** 32, 40), 1)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 0, 2 ** 32), 1)))).toBe('object.malformed');
   });
 
   it('is rejected for a newer version and for an invalid one', async () => {
     const bytes = Buffer.concat(encodeTable([buildSection(rows)]));
     bytes[0] = 2;
-    expect(await codeOf(() => decodeTable(bytes))).toBe('store.newer-format');
+    expect(await captureErrorCode(() => decodeTable(bytes))).toBe('store.newer-format');
     bytes[0] = 0;
-    expect(await codeOf(() => decodeTable(bytes))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeTable(bytes))).toBe('object.malformed');
   });
 
   it('cannot make the reader allocate much more memory than its own size', async () => {
@@ -208,10 +208,10 @@ describe('a corrupt table', () => {
         .varint(columnBytes)
         .raw(new Uint8Array(100))
         .finish();
-    expect(await codeOf(() => decodeTable(head(2 ** 40, 100)))).toBe('object.malformed');
-    expect(await codeOf(() => decodeTable(head(2 ** 40, 2 ** 46)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeTable(head(2 ** 40, 100)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeTable(head(2 ** 40, 2 ** 46)))).toBe('object.malformed');
     expect(
-      await codeOf(() =>
+      await captureErrorCode(() =>
         decodeTable(
           new ByteWriter()
             .u8(1)

@@ -20,7 +20,7 @@ import {
 import { generateIdentity } from '../keys/secret-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { signObject } from '../objects/signed-object.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterById, clusterByName, listCluster } from '../cluster/cluster.ts';
 import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
 import { readEpochStartTimes } from './epoch-announcements.ts';
@@ -49,11 +49,11 @@ const identities = {
 } as const;
 type Person = keyof typeof identities | 'safe';
 
-const keyOf = (person: Person): KeyFileFor =>
+const keyFor = (person: Person): KeyFileFor =>
   person === 'safe'
     ? { passphrase: 'in the safe', workFactor: 4 }
     : { recipient: identities[person].recipient };
-const secretsOf = (person: Person): OwnerSecrets =>
+const ownerSecrets = (person: Person): OwnerSecrets =>
   person === 'safe'
     ? { identities: [], passphrases: ['in the safe'] }
     : { identities: [identities[person].identity], passphrases: [] };
@@ -62,10 +62,10 @@ async function keyFileFor(person: string, bundle: MasterBundle, to: KeyFileFor):
   const bytes = await wrapBundle(bundle, to);
   return { name: KEYS_PREFIX + keyFileName(person, bytes), bytes };
 }
-const open = (person: Person): Promise<MasterBundle> => openOwnerKeys(test.store, secretsOf(person));
+const open = (person: Person): Promise<MasterBundle> => openOwnerKeys(test.store, ownerSecrets(person));
 
 async function add(person: Person, by: MasterBundle): Promise<void> {
-  const { name, bytes } = await keyFileFor(person, by, keyOf(person));
+  const { name, bytes } = await keyFileFor(person, by, keyFor(person));
   await test.storage.put(name, bytes);
 }
 async function listKeyFiles(person: string): Promise<string[]> {
@@ -86,7 +86,7 @@ async function lose(person: string, { copies }: { readonly copies: boolean }): P
 const keyFilesFor =
   (...people: readonly Person[]) =>
   (next: MasterBundle): Promise<KeyFile[]> =>
-    Promise.all(people.map((person) => keyFileFor(person, next, keyOf(person))));
+    Promise.all(people.map((person) => keyFileFor(person, next, keyFor(person))));
 
 /** Whether a backup with these keys would be accepted. */
 async function canWrite(ring: KeyRing, now = new Date(), begun = now, warn = (_: string): void => undefined) {
@@ -137,17 +137,17 @@ describe('a series of key changes', () => {
         await removeKeyFiles(test.store, await open('safe'), names);
       },
     };
-    const epochsOf = (epochs: KeyRing['epochs']): string => epochs.map(({ epoch }) => epoch).join('');
+    const formatEpochs = (epochs: KeyRing['epochs']): string => epochs.map(({ epoch }) => epoch).join('');
     const ofOwner = (person: Person): Promise<string> =>
       open(person).then(
-        ({ epochs }) => epochsOf(epochs),
+        ({ epochs }) => formatEpochs(epochs),
         () => '-',
       );
     const ofCredential = async (epoch: number): Promise<string> => {
       const credential = issued.get(epoch);
       if (credential === undefined) return '-';
       const ring = createCredentialRing(credential);
-      return epochsOf(ring.epochs) + ((await canWrite(ring)) ? 'w' : '');
+      return formatEpochs(ring.epochs) + ((await canWrite(ring)) ? 'w' : '');
     };
     const [head, ...lines] = HISTORY.trim().split('\n');
     expect(head!.trim().split(/ {2,}/)).toHaveLength(6);
@@ -210,7 +210,7 @@ describe('concurrent key rotations', () => {
 describe('a lost epoch key file', () => {
   const warned: string[] = [];
   const openWithWarnings = (person: Person): Promise<MasterBundle> =>
-    openOwnerKeys({ ...test.store, warn: (sentence) => warned.push(sentence) }, secretsOf(person));
+    openOwnerKeys({ ...test.store, warn: (sentence) => warned.push(sentence) }, ownerSecrets(person));
   beforeEach(async () => {
     warned.length = 0;
     await add('alice', test.bundle);
@@ -249,8 +249,8 @@ describe('a revoked owner', () => {
     await rotateKeys(test.store, test.bundle, { createRemainingKeyFiles: keyFilesFor('alice') });
     const carols = await open('carol');
     expect(carols.current).toBe(1);
-    expect(await codeOf(() => requireNewestEpoch(test.store, carols))).toBe('key.ended');
-    expect(await codeOf(() => rotateKeys(test.store, carols))).toBe('key.ended');
+    expect(await captureErrorCode(() => requireNewestEpoch(test.store, carols))).toBe('key.ended');
+    expect(await captureErrorCode(() => rotateKeys(test.store, carols))).toBe('key.ended');
     await expect(requireNewestEpoch(test.store, await open('alice'))).resolves.toBeUndefined();
   });
 
@@ -390,9 +390,9 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const old = issueWriterCredential(test.bundle, 'prod');
     expect(await canWrite(legacyRing(old))).toBe(false);
     const keeper = legacyRing(issueMaintenanceCredential(test.bundle));
-    expect(await codeOf(() => requireCurrentMaintenanceKey(test.store, keeper, warn))).toBe('key.ended');
+    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, keeper, warn))).toBe('key.ended');
     const store = { ...test.store, warn };
-    const owner = await openOwnerKeys(store, secretsOf('alice'));
+    const owner = await openOwnerKeys(store, ownerSecrets('alice'));
     await expect(requireNewestEpoch(test.store, owner)).resolves.toBeUndefined();
     expect(warned).toEqual([expect.stringContaining(epochName(2))]);
     expect(await canWrite(createCredentialRing(issueWriterCredential(owner, 'prod')))).toBe(true);
@@ -414,18 +414,18 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const old = issueWriterCredential(test.bundle, 'prod');
     for (const ring of [createCredentialRing(old), legacyRing(old)]) expect(await canWrite(ring)).toBe(false);
     for (const ring of [createCredentialRing(stolen), legacyRing(stolen)])
-      expect(await codeOf(() => requireCurrentMaintenanceKey(test.store, ring, warn))).toBe('key.ended');
+      expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, ring, warn))).toBe('key.ended');
     expect(await canWrite(createCredentialRing(issueWriterCredential(rotated, 'prod')))).toBe(true);
   });
 
   it('does not lock owners out of a later epoch or prevent another rotation', async () => {
     const rotated = await rotateKeys(test.store, await rotateKeys(test.store, test.bundle));
     await announceLegacy(test.bundle);
-    expect(await openOwnerKeys({ ...test.store, warn }, secretsOf('alice'))).toEqual(rotated);
+    expect(await openOwnerKeys({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(rotated);
     expect(warned).toEqual([expect.stringContaining(epochName(2))]);
     const again = await rotateKeys(test.store, rotated);
     warned.length = 0;
-    expect(await openOwnerKeys({ ...test.store, warn }, secretsOf('alice'))).toEqual(again);
+    expect(await openOwnerKeys({ ...test.store, warn }, ownerSecrets('alice'))).toEqual(again);
     expect(warned).toEqual([]);
     expect(await canWrite(ownerRing(test.bundle))).toBe(false);
   });

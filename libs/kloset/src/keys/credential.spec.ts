@@ -5,7 +5,7 @@ import { type ObjectContext } from '../crypto/object-context.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from './credential.ts';
 import { type KeyRing } from './key-ring.ts';
 import { addEpoch, createMasterBundle, ownerRing } from './master-bundle.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
@@ -44,9 +44,9 @@ describe('the key roles', () => {
         expect(Buffer.from(plain).toString()).toBe('record');
       }
       const testWriter = createCredentialRing(issueWriterCredential(bundle, 'test'));
-      expect(await codeOf(() => testWriter.metadataKey(prod, 1))).toBe('key.wrong-cluster');
+      expect(await captureErrorCode(() => testWriter.metadataKey(prod, 1))).toBe('key.wrong-cluster');
       const wrongKey = testWriter.metadataKey(test, 1);
-      expect(await codeOf(() => decryptMetadata({ key: wrongKey, context }, sealed))).toBe(
+      expect(await captureErrorCode(() => decryptMetadata({ key: wrongKey, context }, sealed))).toBe(
         'seal.does-not-open',
       );
     }
@@ -62,7 +62,7 @@ describe('the key roles', () => {
       expect(Buffer.from(opener.open(0, sealed[0]!)).toString()).toBe('rows');
     }
     for (const ring of [writer, prodWriter, keeper]) {
-      expect(await codeOf(() => ring.dataPrivateKey(1))).toBe('key.needs-owner');
+      expect(await captureErrorCode(() => ring.dataPrivateKey(1))).toBe('key.needs-owner');
     }
   });
 
@@ -73,26 +73,26 @@ describe('the key roles', () => {
       for (const to of [owner, writer, prodWriter, keeper]) {
         const check = (): unknown =>
           verifySignature(to.keeperPublicKey(1), context, Buffer.from('old'), signature);
-        expect(await codeOf(check)).toBe('it did not fail');
+        expect(await captureErrorCode(check)).toBe('it did not fail');
       }
     }
-    expect(await codeOf(() => writer.keeperKey(1))).toBe('key.needs-keeper');
-    expect(await codeOf(() => prodWriter.keeperKey(1))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => writer.keeperKey(1))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => prodWriter.keeperKey(1))).toBe('key.needs-keeper');
   });
 
   it('give the row hash key to owners and writers, but not to maintenance keys', async () => {
     expect(writer.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
     expect(prodWriter.idKey(prod, 1)).toEqual(owner.idKey(prod, 1));
-    expect(await codeOf(() => keeper.idKey(prod, 1))).toBe('key.needs-writer');
-    expect(await codeOf(() => keeper.dataPublicKey(1))).toBe('key.needs-writer');
+    expect(await captureErrorCode(() => keeper.idKey(prod, 1))).toBe('key.needs-writer');
+    expect(await captureErrorCode(() => keeper.dataPublicKey(1))).toBe('key.needs-writer');
   });
 
   it('restrict a single-cluster writer to its cluster', async () => {
     expect(prodWriter.clusterOnly).toEqual({ id: prod, name: 'prod' });
-    expect(await codeOf(() => prodWriter.clusterIdOf('test'))).toBe('key.wrong-cluster');
-    expect(await codeOf(() => prodWriter.metadataKey(test, 1))).toBe('key.wrong-cluster');
-    expect(await codeOf(() => prodWriter.idKey(test, 1))).toBe('key.wrong-cluster');
-    expect(await codeOf(() => prodWriter.metadataKey(undefined, 1))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.clusterIdOf('test'))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.metadataKey(test, 1))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.idKey(test, 1))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => prodWriter.metadataKey(undefined, 1))).toBe('key.wrong-cluster');
   });
 
   it('give a single-cluster writer no key from which other clusters’ keys can be derived', () => {
@@ -155,16 +155,16 @@ describe('a rotation', () => {
 
   it('prevents old credentials from reading new objects', async () => {
     for (const ring of [writer, prodWriter, keeper]) {
-      expect(await codeOf(() => ring.metadataKey(prod, 2))).toBe('key.epoch');
-      expect(await codeOf(() => ring.keeperPublicKey(2))).toBe('key.epoch');
+      expect(await captureErrorCode(() => ring.metadataKey(prod, 2))).toBe('key.epoch');
+      expect(await captureErrorCode(() => ring.keeperPublicKey(2))).toBe('key.epoch');
     }
     const context = contextIn(prod, 'table', 2);
     const sealed = encryptMetadata({ key: ownerRing(rotated).metadataKey(prod, 2), context }, Buffer.of(1));
     const open = (): unknown => decryptMetadata({ key: writer.metadataKey(prod, 1), context }, sealed);
-    expect(await codeOf(open)).toBe('seal.does-not-open');
+    expect(await captureErrorCode(open)).toBe('seal.does-not-open');
   });
 
   it('reports key.epoch for an epoch that does not exist', async () => {
-    expect(await codeOf(() => owner.dataPrivateKey(0))).toBe('key.epoch');
+    expect(await captureErrorCode(() => owner.dataPrivateKey(0))).toBe('key.epoch');
   });
 });

@@ -4,8 +4,8 @@ import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.t
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, snapshotName } from '../format/names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { versionedStorage, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
+import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { type ExtendedLocks, extendLocks, requireRequestedLocksEnforced, surveyLocks } from './locks.ts';
 
 const DAY = 86_400_000;
@@ -19,7 +19,7 @@ let refuse: (name: string) => void;
 let underWay: { now: number; most: number };
 
 beforeEach(async () => {
-  test = await makeTestStore(versionedStorage);
+  test = await makeTestStore(withSimulatedVersioning);
   parts = await putSnapshot(test, {
     cluster: 'prod',
     chunks: [sampleRows(2, 20)],
@@ -174,7 +174,7 @@ describe('extending locks', () => {
   );
 
   it('fails on a storage without object locks', async () => {
-    expect(await codeOf(() => surveyLocks({ storage: test.storage }))).toBe('store.no-locks');
+    expect(await captureErrorCode(() => surveyLocks({ storage: test.storage }))).toBe('store.no-locks');
   });
 });
 
@@ -184,7 +184,7 @@ describe('the location of a new store', () => {
 
   it('is rejected only if its URL requests locks that are not enforced', async () => {
     const ask = (wanted: ObjectLock['wanted'], enforced: boolean | undefined): Promise<string | undefined> =>
-      codeOf(() => {
+      captureErrorCode(() => {
         requireRequestedLocksEnforced(place(wanted), { ...report, enforced });
       });
     expect(await ask(lock.wanted, false)).toBe('store.not-locked');

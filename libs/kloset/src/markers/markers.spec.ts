@@ -2,7 +2,7 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { markerName } from '../format/names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster.ts';
 import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
 
@@ -35,7 +35,7 @@ describe('a marker', () => {
 
   it('cannot be written with a writer key', async () => {
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
-    expect(await codeOf(() => putMarker(writer, 'forgotten', id, {}, now))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => putMarker(writer, 'forgotten', id, {}, now))).toBe('key.needs-keeper');
   });
 
   it('is invalid when copied to another snapshot, cluster or kind', async () => {
@@ -50,7 +50,7 @@ describe('a marker', () => {
       () => readMarker(cluster, 'forgotten', id),
       () => readMarker(elsewhere, 'pinned', id),
     ]) {
-      expect(await codeOf(read)).toBe('seal.not-the-keeper');
+      expect(await captureErrorCode(read)).toBe('seal.not-the-keeper');
     }
   });
 

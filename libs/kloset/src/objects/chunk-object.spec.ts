@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { CHUNK_KINDS, type ChunkKind, openChunk, encryptChunk } from './chunk-object.ts';
 
 const bundle = addEpoch(createMasterBundle());
@@ -51,15 +51,15 @@ describe('a chunk', () => {
 
   it('cannot be decrypted in another cluster or store, or with another key', async () => {
     const elsewhere = { ...here, cluster: ring.clusterIdOf('test') };
-    expect(await codeOf(() => open(object, elsewhere).index())).toBe('seal.does-not-open');
-    expect(await codeOf(() => open(object, { ...here, store: '0'.repeat(32) }).index())).toBe(
+    expect(await captureErrorCode(() => open(object, elsewhere).index())).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => open(object, { ...here, store: '0'.repeat(32) }).index())).toBe(
       'seal.does-not-open',
     );
     const other = ownerRing(createMasterBundle());
-    expect(await codeOf(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index())).toBe(
+    expect(await captureErrorCode(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index())).toBe(
       'seal.does-not-open',
     );
-    expect(await codeOf(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').index())).toBe(
+    expect(await captureErrorCode(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').index())).toBe(
       'seal.does-not-open',
     );
   });
@@ -74,7 +74,7 @@ describe('a chunk', () => {
     for (const flip of flips) {
       const altered = Buffer.from(object);
       altered[flip >> 3]! ^= 1 << (flip & 7);
-      const code = await codeOf(() => {
+      const code = await captureErrorCode(() => {
         const opened = open(altered);
         // A flip in one section leaves the other intact, so decrypt both.
         opened.index();
@@ -86,17 +86,17 @@ describe('a chunk', () => {
 
   it('is malformed if it is truncated or extended', async () => {
     for (let length = 0; length < object.length; length += 7)
-      expect(await codeOf(() => open(object.subarray(0, length)))).toBe('object.malformed');
-    expect(await codeOf(() => open(Buffer.concat([object, Buffer.of(0)])))).toBe('object.malformed');
+      expect(await captureErrorCode(() => open(object.subarray(0, length)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => open(Buffer.concat([object, Buffer.of(0)])))).toBe('object.malformed');
   });
 
   it('is rejected for an unknown kind or an unknown key epoch', async () => {
     for (const kind of [0, 4]) {
       const altered = Buffer.from(object);
       altered[9] = kind;
-      expect(await codeOf(() => open(altered))).toBe('object.malformed');
+      expect(await captureErrorCode(() => open(altered))).toBe('object.malformed');
     }
     const later = Buffer.concat(encryptChunk(ring.dataPublicKey(2), keyIn(3), 'rows', { index, values }));
-    expect(await codeOf(() => open(later))).toBe('key.epoch');
+    expect(await captureErrorCode(() => open(later))).toBe('key.epoch');
   });
 });

@@ -4,7 +4,7 @@ import { XWing } from '@hpke/hybridkem-x-wing';
 import { createSectionDecrypter, encryptSections } from './chunk-object.ts';
 import { encodeContext, type ObjectContext } from '../crypto/object-context.ts';
 import { generateXWingSeed, X_WING, deriveXWingPublicKey } from '../crypto/x-wing.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const privateKey = generateXWingSeed();
 const publicKey = deriveXWingPublicKey(privateKey);
@@ -31,7 +31,7 @@ describe('the encrypted sections of a chunk', () => {
       altered[bit >> 3]! ^= 1 << (bit & 7);
       const open = (): unknown =>
         createSectionDecrypter(privateKey, altered, context, 1).open(0, sealed[0]!, header);
-      expect(await codeOf(open)).toBe('seal.does-not-open');
+      expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
 
@@ -41,23 +41,23 @@ describe('the encrypted sections of a chunk', () => {
     for (const wrong of [enc.subarray(1), new Uint8Array(0), zero]) {
       const open = (): unknown =>
         createSectionDecrypter(privateKey, wrong, context, 1).open(0, sealed[0]!, header);
-      expect(await codeOf(open)).toBe('seal.does-not-open');
+      expect(await captureErrorCode(open)).toBe('seal.does-not-open');
     }
   });
 
   it('cannot be swapped, dropped, repeated or used with another header', async () => {
     const { enc, sealed } = encryptSections(publicKey, context, [keys, values]);
     const both = createSectionDecrypter(privateKey, enc, context, 2);
-    expect(await codeOf(() => both.open(0, sealed[1]!, header))).toBe('seal.does-not-open');
-    expect(await codeOf(() => both.open(1, sealed[0]!, header))).toBe('seal.does-not-open');
-    expect(await codeOf(() => both.open(1, sealed[1]!, Buffer.from('Header')))).toBe('seal.does-not-open');
-    expect(await codeOf(() => both.open(1, sealed[1]!))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(0, sealed[1]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, sealed[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, sealed[1]!, Buffer.from('Header')))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, sealed[1]!))).toBe('seal.does-not-open');
     for (const count of [1, 3]) {
       const other = createSectionDecrypter(privateKey, enc, context, count);
-      expect(await codeOf(() => other.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
+      expect(await captureErrorCode(() => other.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
     }
     const second = encryptSections(publicKey, context, [keys, values]);
-    expect(await codeOf(() => both.open(0, second.sealed[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(0, second.sealed[0]!, header))).toBe('seal.does-not-open');
   });
 
   it.each<[string, Partial<ObjectContext>]>([
@@ -67,7 +67,7 @@ describe('the encrypted sections of a chunk', () => {
   ])('fail to decrypt in %s', async (_where, change) => {
     const { enc, sealed } = encryptSections(publicKey, context, [keys]);
     const opener = createSectionDecrypter(privateKey, enc, { ...context, ...change }, 1);
-    expect(await codeOf(() => opener.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opener.open(0, sealed[0]!, header))).toBe('seal.does-not-open');
   });
 
   it('can be decrypted with another HPKE implementation, as documented', async () => {

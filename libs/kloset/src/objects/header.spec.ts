@@ -1,4 +1,4 @@
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { decodeHeader, encodeHeader, HEADER_BYTES, type Magic } from './header.ts';
 
 const KINDS: readonly Magic[] = ['KLC', 'KLT', 'KLS', 'KLN', 'KLG'];
@@ -18,9 +18,9 @@ describe('the header of an object', () => {
   it('is rejected if it has another kind or is too short', async () => {
     const bytes = encodeHeader('KLT', 1);
     for (const magic of KINDS.filter((each) => each !== 'KLT'))
-      expect(await codeOf(() => decodeHeader(magic, bytes, 'x'))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decodeHeader(magic, bytes, 'x'))).toBe('object.malformed');
     for (let length = 0; length < HEADER_BYTES; length++)
-      expect(await codeOf(() => decodeHeader('KLT', bytes.subarray(0, length), 'x'))).toBe(
+      expect(await captureErrorCode(() => decodeHeader('KLT', bytes.subarray(0, length), 'x'))).toBe(
         'object.malformed',
       );
   });
@@ -34,7 +34,7 @@ describe('the header of an object', () => {
   ])('with byte %d set to %d is %s, and the error names the object', async (at, value, code) => {
     const bytes = encodeHeader('KLS', 1);
     bytes[at] = value;
-    expect(await codeOf(() => decodeHeader('KLS', bytes, 'clusters/x'))).toBe(code);
+    expect(await captureErrorCode(() => decodeHeader('KLS', bytes, 'clusters/x'))).toBe(code);
     expect(() => decodeHeader('KLS', bytes, 'clusters/x')).toThrow('clusters/x');
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type MetadataKind, decryptObject, compressWithSize, encryptObject, decompressWithSize } from './metadata-object.ts';
 import { compress } from '../format/compress.ts';
 
@@ -18,15 +18,15 @@ describe('packed bytes', () => {
   it('are malformed if they are truncated or declare the wrong size', async () => {
     const packed = Buffer.from(compressWithSize([Buffer.from('some plain text')]));
     for (let length = 0; length < packed.length; length++)
-      expect(await codeOf(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe('object.malformed');
     for (const size of [0, 14, 16, 2 ** 32 - 1]) {
       packed.writeUInt32LE(size);
-      expect(await codeOf(() => decompressWithSize(packed, 'it'))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decompressWithSize(packed, 'it'))).toBe('object.malformed');
     }
   });
 
   it('cannot be written above the size that readers accept', async () => {
-    expect(await codeOf(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)]))).toBe(
+    expect(await captureErrorCode(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)]))).toBe(
       'object.malformed',
     );
   });
@@ -36,7 +36,7 @@ describe('packed bytes', () => {
     const claim = Buffer.alloc(4);
     claim.writeUInt32LE(size);
     const frame = Buffer.concat([claim, compress(Buffer.alloc(1000))]);
-    expect(await codeOf(() => decompressWithSize(frame, 'it'))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decompressWithSize(frame, 'it'))).toBe('object.malformed');
     const cause = { message: expect.stringContaining(`claims ${size}`) as string };
     expect(() => decompressWithSize(frame, 'it')).toThrow(
       expect.objectContaining({ cause: expect.objectContaining(cause) as Error }) as Error,
@@ -67,9 +67,9 @@ describe.each([
     expect(opened(object, what, ownerRing(addEpoch(bundle)))).toEqual(plain);
     expect(opened(object, what, createCredentialRing(issueWriterCredential(bundle, 'prod')))).toEqual(plain);
     const stranger = ownerRing(createMasterBundle());
-    expect(await codeOf(() => opened(object, what, stranger))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(object, what, stranger))).toBe('seal.does-not-open');
     const older = ownerRing(bundle);
-    expect(await codeOf(() => opened(encrypt(what, ownerRing(addEpoch(bundle))), what, older))).toBe(
+    expect(await captureErrorCode(() => opened(encrypt(what, ownerRing(addEpoch(bundle))), what, older))).toBe(
       'key.epoch',
     );
   });
@@ -77,12 +77,12 @@ describe.each([
   it('cannot be decrypted as another cluster, kind or id', async () => {
     const object = encrypt(what);
     const elsewhere = ring.clusterIdOf('test');
-    expect(await codeOf(() => opened(object, what, ring, elsewhere))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(object, what, ring, elsewhere))).toBe('seal.does-not-open');
     const others = ['table', 'note', 'config'] as const;
     for (const kind of others.filter((each) => each !== what.kind))
-      expect(await codeOf(() => opened(object, { ...what, kind }))).toBe('seal.does-not-open');
+      expect(await captureErrorCode(() => opened(object, { ...what, kind }))).toBe('seal.does-not-open');
     if (what.id !== '') {
-      expect(await codeOf(() => opened(object, { ...what, id: `${what.id.slice(0, -1)}9` }))).toBe(
+      expect(await captureErrorCode(() => opened(object, { ...what, id: `${what.id.slice(0, -1)}9` }))).toBe(
         'seal.does-not-open',
       );
     }
@@ -93,7 +93,7 @@ describe.each([
     for (let bit = 0; bit < object.length * 8; bit += 3) {
       const altered = Buffer.from(object);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      const code = await codeOf(() => opened(altered, what));
+      const code = await captureErrorCode(() => opened(altered, what));
       // An object with a trailer fails its checksum before anything else is checked.
       const expected =
         what.id === ''
@@ -102,7 +102,7 @@ describe.each([
       expect(expected).toContain(code);
     }
     for (let length = 0; length < object.length; length++)
-      expect(await codeOf(() => opened(object.subarray(0, length), what))).not.toBe('it did not fail');
+      expect(await captureErrorCode(() => opened(object.subarray(0, length), what))).not.toBe('it did not fail');
   });
 });
 

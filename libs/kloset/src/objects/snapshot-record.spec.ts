@@ -3,7 +3,7 @@ import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.t
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { decryptMap, decryptSummary, parseSnapshotRecord, encryptRecord } from './snapshot-record.ts';
 
@@ -81,23 +81,23 @@ describe('a snapshot record', () => {
 
   it('cannot be decrypted under another id, in another cluster, or with another store’s key', async () => {
     const renamed = summary.id.replace(/.$/, '0');
-    expect(await codeOf(() => opened(object, renamed))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(object, renamed))).toBe('seal.does-not-open');
     const record = parseSnapshotRecord(object, 'x');
-    expect(await codeOf(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe('seal.does-not-open');
     const elsewhere = ring.clusterIdOf('test');
-    expect(await codeOf(() => opened(object, summary.id, ring, elsewhere))).toBe('seal.does-not-open');
-    expect(await codeOf(() => decryptMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
+    expect(await captureErrorCode(() => opened(object, summary.id, ring, elsewhere))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decryptMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );
     const stranger = ownerRing(createMasterBundle());
-    expect(await codeOf(() => opened(object, summary.id, stranger))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(object, summary.id, stranger))).toBe('seal.does-not-open');
   });
 
   it('is rejected after any bit flip', async () => {
     for (let bit = 0; bit < object.length * 8; bit += 5) {
       const altered = Buffer.from(object);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      const code = await codeOf(() => opened(altered));
+      const code = await captureErrorCode(() => opened(altered));
       expect(
         bit < 40 ? ['object.malformed', 'store.newer-format', 'object.rotten'] : ['object.rotten'],
       ).toContain(code);
@@ -107,7 +107,7 @@ describe('a snapshot record', () => {
   it('is rejected if it is truncated anywhere', async () => {
     for (let length = 0; length < object.length; length++)
       expect(['object.malformed', 'object.rotten']).toContain(
-        await codeOf(() => parseSnapshotRecord(object.subarray(0, length), 'x')),
+        await captureErrorCode(() => parseSnapshotRecord(object.subarray(0, length), 'x')),
       );
   });
 
@@ -119,7 +119,7 @@ describe('a snapshot record', () => {
     const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, shorter]));
     const record = parseSnapshotRecord(forged, 'x');
     expect(record.needs.at(-1)).toMatchObject({ size: 8 });
-    expect(await codeOf(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe('seal.does-not-open');
   });
 
   it('cannot be decrypted with its summary and map swapped', async () => {
@@ -128,7 +128,7 @@ describe('a snapshot record', () => {
     swapped.writeUInt32LE(encryptedMap.length, 9);
     swapped.writeUInt32LE(encryptedSummary.length, 13);
     const forged = Buffer.concat(appendChecksumTrailer([swapped, encryptedMap, encryptedSummary, list]));
-    expect(await codeOf(() => opened(forged))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(forged))).toBe('seal.does-not-open');
   });
 
   it.each([
@@ -140,7 +140,7 @@ describe('a snapshot record', () => {
     const changed = Buffer.from(list);
     change(changed);
     const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, changed]));
-    expect(await codeOf(() => parseSnapshotRecord(forged, 'x'))).toBe('object.malformed');
+    expect(await captureErrorCode(() => parseSnapshotRecord(forged, 'x'))).toBe('object.malformed');
   });
 
   it.each([9, 13, 17])('is rejected if the size at byte %d is wrong', async (at) => {
@@ -148,7 +148,7 @@ describe('a snapshot record', () => {
       const body = Buffer.from(object.subarray(0, -32));
       body.writeUInt32LE(size, at);
       expect(['object.malformed', 'seal.does-not-open']).toContain(
-        await codeOf(() => opened(Buffer.concat(appendChecksumTrailer([body])))),
+        await captureErrorCode(() => opened(Buffer.concat(appendChecksumTrailer([body])))),
       );
     }
   });
@@ -156,6 +156,6 @@ describe('a snapshot record', () => {
   it('reports a newer format before it checks the trailer', async () => {
     const newer = Buffer.from(object);
     newer[3] = 2;
-    expect(await codeOf(() => parseSnapshotRecord(newer, 'x'))).toBe('store.newer-format');
+    expect(await captureErrorCode(() => parseSnapshotRecord(newer, 'x'))).toBe('store.newer-format');
   });
 });

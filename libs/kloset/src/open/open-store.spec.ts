@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { createStore, openStore, type KeyFile } from './open-store.ts';
 
 const id = (digit: string): string => digit.repeat(32);
@@ -52,19 +52,19 @@ describe('a store', () => {
     await createStore(watched, id('a'), [keyFile('one'), keyFile('two')]);
     expect(order.at(-1)).toBe('kloset.json');
     await storage.delete('kloset.json');
-    expect(await codeOf(() => openStore(storage))).toBe('store.not-a-store');
+    expect(await captureErrorCode(() => openStore(storage))).toBe('store.not-a-store');
   });
 
   it('is not created over an existing store or its cluster folders', async () => {
     await createStore(storage, id('a'), [keyFile('one')]);
     const before = await storage.get('kloset.json');
-    expect(await codeOf(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
+    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
     expect((await storage.get('kloset.json')).equals(before)).toBe(true);
     expect(await names()).toEqual(['keys/one-0123456789abcdef.age', 'kloset.json']);
 
     await storage.delete('kloset.json');
     await storage.put(`clusters/${id('c')}/config/00000001`, Buffer.from('x'));
-    expect(await codeOf(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
+    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
   });
 
   it('is created once by concurrent calls, and only the winner’s key files remain', async () => {
@@ -136,15 +136,15 @@ describe('a store', () => {
   });
 
   it('cannot be opened if kloset.json is missing or invalid', async () => {
-    expect(await codeOf(() => openStore(storage))).toBe('store.not-a-store');
+    expect(await captureErrorCode(() => openStore(storage))).toBe('store.not-a-store');
     await storage.put('other.json', Buffer.from('{}'));
-    expect(await codeOf(() => openStore(storage))).toBe('store.not-a-store');
+    expect(await captureErrorCode(() => openStore(storage))).toBe('store.not-a-store');
     await storage.put('kloset.json', Buffer.from('{}'));
-    expect(await codeOf(() => openStore(storage))).toBe('object.rotten');
+    expect(await captureErrorCode(() => openStore(storage))).toBe('object.rotten');
   });
 
   it('does not read an oversized kloset.json', async () => {
     await storage.put('kloset.json', Buffer.alloc(100_000, ' '));
-    expect(await codeOf(() => openStore(storage))).toBe('object.rotten');
+    expect(await captureErrorCode(() => openStore(storage))).toBe('object.rotten');
   });
 });

@@ -3,7 +3,7 @@ import { checkStore } from '../check/check-store.ts';
 import { clusterPrefix, configName, KEYS_PREFIX, newTimestampedId, rootCopyName, STORE_FILE } from '../format/names.ts';
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
 import { keyFileName, type OwnerSecrets, wrapBundle } from '../keys/key-file.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { listCluster } from '../cluster/cluster.ts';
 import {
   renewRootCopyIfDue,
@@ -39,30 +39,30 @@ describe('kloset.json', () => {
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const altered = Buffer.from(bytes);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      expect(['object.rotten', 'store.newer-format']).toContain(await codeOf(() => decode(altered)));
+      expect(['object.rotten', 'store.newer-format']).toContain(await captureErrorCode(() => decode(altered)));
     }
     for (let length = 0; length < bytes.length; length++)
-      expect(await codeOf(() => decode(bytes.subarray(0, length)))).toBe('object.rotten');
-    expect(await codeOf(() => decode(`${bytes.toString()}\n`))).toBe('object.rotten');
-    expect(await codeOf(() => decode(bytes.toString().replace('":1', '": 1')))).toBe('object.rotten');
+      expect(await captureErrorCode(() => decode(bytes.subarray(0, length)))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(`${bytes.toString()}\n`))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(bytes.toString().replace('":1', '": 1')))).toBe('object.rotten');
   });
 
   it.each(['', '{}', 'null', '[]', '1', '"x"', '{"format":1,"suite":1}'])(
     'is corrupt if its content is %j',
     async (content) => {
-      expect(await codeOf(() => decode(content))).toBe('object.rotten');
+      expect(await captureErrorCode(() => decode(content))).toBe('object.rotten');
     },
   );
 
   it('is corrupt if its id or format is invalid, even with a correct checksum', async () => {
-    expect(await codeOf(() => decode(encodeStoreFile({ ...file, store: 'x' })))).toBe('object.rotten');
-    expect(await codeOf(() => decode(encodeStoreFile({ ...file, format: 0 })))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, store: 'x' })))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, format: 0 })))).toBe('object.rotten');
   });
 
   it('reports a newer format or suite, and the supported one', async () => {
     for (const newer of [{ format: 2 }, { suite: 2 }]) {
       const content = encodeStoreFile({ ...file, ...newer });
-      expect(await codeOf(() => decode(content))).toBe('store.newer-format');
+      expect(await captureErrorCode(() => decode(content))).toBe('store.newer-format');
       expect(() => decode(content)).toThrow(/file:\/\/\/store.*supports format 1, suite 1/);
     }
   });
@@ -89,14 +89,14 @@ beforeEach(async () => {
 
 afterEach(() => test.remove());
 
-const idOf = (cluster: string): string => test.ring.clusterIdOf(cluster);
+const idFor = (cluster: string): string => test.ring.clusterIdOf(cluster);
 
 const open = (options: OpenStoreOptions = {}): Promise<Store> =>
   openStore(test.storage, { warn, ...options });
 
 /** Simulates the last step of a backup. */
 async function backUp(cluster = 'prod', now = new Date()): Promise<void> {
-  const place = { store: { ...test.store, warn }, id: idOf(cluster) };
+  const place = { store: { ...test.store, warn }, id: idFor(cluster) };
   await test.storage.put(configName(place.id, 1), Buffer.from('x'));
   await renewRootCopyIfDue(place, await listCluster(place), now);
 }
@@ -107,7 +107,7 @@ async function names(prefix = ''): Promise<string[]> {
   return all;
 }
 
-const copies = (cluster = 'prod'): Promise<string[]> => names(`${clusterPrefix(idOf(cluster))}roots/`);
+const copies = (cluster = 'prod'): Promise<string[]> => names(`${clusterPrefix(idFor(cluster))}roots/`);
 
 async function addOwner(label: string, word: string, of: MasterBundle = test.bundle): Promise<string> {
   const bytes = await wrapBundle(of, { passphrase: word, workFactor: 4 });
@@ -133,7 +133,7 @@ describe('kloset.json and the key files', () => {
   });
 
   it('cause no warning if a failed backup has closed the storage', async () => {
-    const place = { store: { ...test.store, warn }, id: idOf('prod') };
+    const place = { store: { ...test.store, warn }, id: idFor('prod') };
     const listing = await listCluster(place);
     await test.storage.close();
     await renewRootCopyIfDue(place, listing);
@@ -142,7 +142,7 @@ describe('kloset.json and the key files', () => {
 
   it('have copies that become obsolete only after two newer complete ones, regardless of forged copies', async () => {
     for (let week = 0; week < 5; week++) await backUp('prod', new Date(Date.now() + week * 8 * DAY_MS));
-    const place = { store: test.store, id: idOf('prod') };
+    const place = { store: test.store, id: idFor('prod') };
     const needless = async () => findObsoleteRootCopies(place, (await listCluster(place)).roots);
     const all = await copies();
     expect(await needless()).toHaveLength(3);
@@ -192,7 +192,7 @@ describe('kloset.json and the key files', () => {
     const other = createMasterBundle();
     const forgedFile = { format: 1, suite: 1, store: other.store, created: new Date().toISOString() };
     await test.storage.put(
-      rootCopyName(idOf('his'), newTimestampedId(new Date())),
+      rootCopyName(idFor('his'), newTimestampedId(new Date())),
       encodeRootCopy(forgedFile, new Map(), new Date()),
     );
     await expire();
@@ -206,7 +206,7 @@ describe('kloset.json and the key files', () => {
   });
 
   it('can be reconstructed from the store id, and the error suggests init only for an empty location', async () => {
-    await test.storage.put(configName(idOf('prod'), 1), Buffer.from('x'));
+    await test.storage.put(configName(idFor('prod'), 1), Buffer.from('x'));
     await test.storage.delete(STORE_FILE);
     const refusal = { code: 'store.not-a-store', advice: expect.not.stringContaining('init') as string };
     await expect(open()).rejects.toMatchObject(refusal);
@@ -215,7 +215,7 @@ describe('kloset.json and the key files', () => {
     await store.restoreRootFiles!();
     expect((await open()).id).toBe(test.store.id);
     await test.storage.delete(STORE_FILE);
-    await test.storage.delete(configName(idOf('prod'), 1));
+    await test.storage.delete(configName(idFor('prod'), 1));
     await expect(open()).rejects.toMatchObject(refusal);
     await expire();
     await expect(open()).rejects.toMatchObject({ advice: expect.stringContaining('init') as string });
@@ -254,13 +254,13 @@ describe('a key file that an owner removed', () => {
     expect(await copies()).toHaveLength(1);
     await test.storage.put(old!, oldCopy);
     await expire();
-    expect(await codeOf(async () => openOwnerKeys(await open(), BOB))).toBe('key.wrong-passphrase');
+    expect(await captureErrorCode(async () => openOwnerKeys(await open(), BOB))).toBe('key.wrong-passphrase');
     await (
       await open()
     ).restoreRootFiles!();
     expect((await readKeyFiles(test.storage)).map(({ name }) => name)).not.toContain(bob);
     await test.storage.put(KEYS_PREFIX + bob, bytes);
-    expect(await codeOf(async () => openOwnerKeys(await open(), BOB))).toBe('key.removed');
+    expect(await captureErrorCode(async () => openOwnerKeys(await open(), BOB))).toBe('key.removed');
     await openOwnerKeys(await open(), ALICE);
     expect((await checkStore(test)).warnings).toEqual([expect.stringContaining(bob)]);
   });

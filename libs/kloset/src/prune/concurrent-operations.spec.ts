@@ -5,7 +5,7 @@ import { encodeBlocksPayload } from '../format/bucket-and-block-payloads.ts';
 import { chunkName, clusterPrefix, snapshotName } from '../format/names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, clusterByName, listCluster } from '../cluster/cluster.ts';
 import { putMarker } from '../markers/markers.ts';
 import { type DeletionTimings } from '../store/store.ts';
@@ -78,7 +78,7 @@ const isThere = async ({ summary }: SnapshotParts): Promise<boolean> =>
 async function copyBack({ summary }: SnapshotParts, record: Buffer): Promise<void> {
   await test.storage.put(snapshotName(cluster.id, summary.id), record);
 }
-const recordOf = ({ summary }: SnapshotParts): Promise<Buffer> =>
+const readRecordFor = ({ summary }: SnapshotParts): Promise<Buffer> =>
   test.storage.get(snapshotName(cluster.id, summary.id));
 
 describe('operations that overlap with a prune', () => {
@@ -104,7 +104,7 @@ describe('operations that overlap with a prune', () => {
 
   it('leave a snapshot complete that is copied back during the prune', async () => {
     const old = await backUp();
-    const record = await recordOf(old);
+    const record = await readRecordFor(old);
     await backUp();
     await forget(old);
     await run();
@@ -157,7 +157,7 @@ describe('operations that overlap with a prune', () => {
     const beginToKeep = (snapshot: SnapshotParts) => async (): Promise<void> => {
       // Advance the clock so that the caller has to wait for only 20 ms.
       clock.now = new Date(clock.now.getTime() + PACE.settledMs - 20);
-      keepOutcome = codeOf(() => keep(snapshot));
+      keepOutcome = captureErrorCode(() => keep(snapshot));
       await new Promise((resolve) => setTimeout(resolve, 10));
     };
     // This happens before the prune reads the markers again.
@@ -177,7 +177,7 @@ describe('operations that overlap with a prune', () => {
     await backUp();
     await forget(first);
     expect(await run()).toMatchObject({ removed: [first.summary.id] });
-    expect(await codeOf(() => pinSnapshot(cluster, first.summary.id))).toBe('snapshot.not-found');
+    expect(await captureErrorCode(() => pinSnapshot(cluster, first.summary.id))).toBe('snapshot.not-found');
   });
 
   it('let a copy protect the objects pending deletion that it reuses', async () => {

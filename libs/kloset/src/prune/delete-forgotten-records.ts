@@ -4,11 +4,11 @@ import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/forget.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
-import { type Folder } from './list-for-prune.ts';
+import { type PruneListing } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
-export async function deleteForgottenRecords(run: PruneRun, folder: Folder, history: History): Promise<void> {
+export async function deleteForgottenRecords(run: PruneRun, folder: PruneListing, history: History): Promise<void> {
   const { forgotten, forgottenIds, present, pinned } = history;
   // A forgotten record is deleted even if it cannot be decrypted.
   const candidates = folder.snapshots.filter((id) => forgottenIds.has(id));
@@ -54,7 +54,7 @@ export async function deleteForgottenRecords(run: PruneRun, folder: Folder, hist
   run.removed.sort();
 }
 
-async function deleteRecord(run: PruneRun, id: string, folder: Folder): Promise<void> {
+async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
   const info = folder.record.get(id)!;
   if (!(await run.removals.delete(snapshotName(run.cluster.id, id), info))) return;
   run.removals.countFreed(info.size);

@@ -4,14 +4,14 @@ import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { deletionTimings } from '../store/store.ts';
 import { findRestoredOriginals } from '../damage/replacements.ts';
-import { type Folder } from './list-for-prune.ts';
+import { type PruneListing } from './list-for-prune.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
 /**
  * Deletes the markers and notes of objects that are gone, old root file copies, and obsolete deletion
  * lists.
  */
-export async function deleteObsoleteMetadata(run: PruneRun, folder: Folder, began: Date): Promise<void> {
+export async function deleteObsoleteMetadata(run: PruneRun, folder: PruneListing, began: Date): Promise<void> {
   const existing = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
   const { marks } = folder;
   const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
@@ -48,7 +48,7 @@ export async function deleteObsoleteMetadata(run: PruneRun, folder: Folder, bega
  * Finds deletion lists whose objects are all gone or needed again. None is returned while another prune may
  * be running, because a copy must be able to see what that prune deletes.
  */
-function findObsoleteLists(run: PruneRun, folder: Folder, began: Date): string[] {
+function findObsoleteLists(run: PruneRun, folder: PruneListing, began: Date): string[] {
   const { graceMs, settledMs } = deletionTimings(run.cluster.store);
   const isPruneRunning = [...folder.doomed.values()].some(({ modified }) => +began - +modified < settledMs);
   if (isPruneRunning) return [];

@@ -4,7 +4,7 @@ import { chunkName, tableName } from '../format/names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { deletionTimings } from '../store/store.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
-import { type Folder } from './list-for-prune.ts';
+import { type PruneListing } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
@@ -12,7 +12,7 @@ import { refreshRecordsAndLists } from './read-records.ts';
 const DAY_MS = 86_400_000;
 
 /** Deletes the objects whose grace period has ended and that no record needs. */
-export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date): Promise<void> {
+export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   const { graceMs, freshMs } = deletionTimings(run.cluster.store);
   const isGracePeriodOver = ({ kind, digest }: NeededObject): boolean => {
     const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
@@ -53,7 +53,7 @@ export async function deleteDueObjects(run: PruneRun, folder: Folder, now: Date)
  * Puts unneeded objects on a deletion list. A recent object that no record has needed is skipped, because
  * it may belong to a running backup.
  */
-export async function scheduleDeletions(run: PruneRun, folder: Folder): Promise<void> {
+export async function scheduleDeletions(run: PruneRun, folder: PruneListing): Promise<void> {
   const { backupMs, graceMs } = deletionTimings(run.cluster.store);
   const now = await run.cluster.store.storage.now();
   const scheduled = listUnneededObjects(run, folder).filter(({ kind, digest }) => {
@@ -68,7 +68,7 @@ export async function scheduleDeletions(run: PruneRun, folder: Folder): Promise<
   run.removals.recordPostponed('grace', scheduled, new Date(+now + graceMs));
 }
 
-function listUnneededObjects(run: PruneRun, folder: Folder): NeededObject[] {
+function listUnneededObjects(run: PruneRun, folder: PruneListing): NeededObject[] {
   return (['chunk', 'table'] as const).flatMap((kind) =>
     [...folder[kind]]
       .filter(([digest]) => !run.isNeeded(kind, digest))

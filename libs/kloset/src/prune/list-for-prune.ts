@@ -4,7 +4,7 @@ import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cl
 import { listWithinMemoryLimit } from '../store/read-object.ts';
 
 /** A cluster's listing with the size, time and storage class of each object, as prune needs it. */
-export interface Folder extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks' | 'roots'> {
+export interface PruneListing extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks' | 'roots'> {
   readonly chunk: ReadonlyMap<string, ObjectInfo>;
   readonly table: ReadonlyMap<string, ObjectInfo>;
   readonly record: ReadonlyMap<string, ObjectInfo>;
@@ -17,7 +17,7 @@ export interface Folder extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 
 export async function listForPrune(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal: AbortSignal | undefined,
-): Promise<Folder> {
+): Promise<PruneListing> {
   const chunk = new Map<string, ObjectInfo>();
   const table = new Map<string, ObjectInfo>();
   const doomed = new Map<string, ObjectInfo>();

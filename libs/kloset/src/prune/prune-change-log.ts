@@ -5,7 +5,7 @@ import { changeLogObjectName } from '../format/names.ts';
 import { type Cluster } from '../cluster/cluster.ts';
 import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
 import { isJoinedObjectIntact, joinOldSegments } from './join-segments.ts';
-import { type Removals } from './removals.ts';
+import { type ObjectDeleter } from './removals.ts';
 import {
   MASS_DELETION_LOOKBACK_MS,
   type MassDeletionPolicy,
@@ -65,7 +65,7 @@ function expiryPredicate(
 export async function pruneChangeLog(
   cluster: Cluster,
   window: RecoveryWindow,
-  removals: Removals,
+  removals: ObjectDeleter,
   { dryRun, signal, warn }: Options,
 ): Promise<number> {
   const listed = await listSegmentObjects(cluster, { signal });
@@ -97,7 +97,7 @@ export async function pruneChangeLog(
 async function removeAll(
   cluster: Cluster,
   objects: readonly ListedSegment[],
-  removals: Removals,
+  removals: ObjectDeleter,
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
   for (let at = 0; at < objects.length; at += DELETE_CONCURRENCY) {

@@ -3,7 +3,7 @@ import { type Cluster } from '../cluster/cluster.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/forget.ts';
 import { KEEP_FOLLOWED_MS, pruneChangeLog, extendForMassDeletions } from './prune-change-log.ts';
-import { type Folder, listForPrune } from './list-for-prune.ts';
+import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
 import { deleteObsoleteMetadata } from './delete-obsolete-metadata.ts';
@@ -64,7 +64,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
 
 async function deleteExpiredSegments(
   run: PruneRun,
-  folder: Folder,
+  folder: PruneListing,
   history: History,
   now: Date,
 ): Promise<void> {
@@ -92,7 +92,7 @@ async function deleteExpiredSegments(
  */
 function findOldestSnapshotTime(
   run: PruneRun,
-  folder: Folder,
+  folder: PruneListing,
   { present, forgotten, late }: History,
 ): Date | undefined {
   const times = new Map(
@@ -105,6 +105,6 @@ function findOldestSnapshotTime(
   return Number.isFinite(oldest) ? new Date(oldest) : undefined;
 }
 
-function modificationTimes(lists: Folder['doomed']): ReadonlyMap<string, Date> {
+function modificationTimes(lists: PruneListing['doomed']): ReadonlyMap<string, Date> {
   return new Map([...lists].map(([id, { modified }]) => [id, modified]));
 }

@@ -6,7 +6,7 @@ import { deletionTimings, readStoreClock } from '../store/store.ts';
 import { applyReplacementsToNeeds, type Replacements } from '../damage/replacements.ts';
 import { type KeepReason } from '../retention/choose-kept.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
-import { type Amount, Removals, type DeferredDeletions } from './removals.ts';
+import { type Amount, ObjectDeleter, type DeferredDeletions } from './removals.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 
 export interface PrunedCluster {
@@ -45,7 +45,7 @@ export class PruneRun {
   readonly removed: string[] = [];
   readonly kept: PrunedCluster['kept'][number][] = [];
   followed = 0;
-  readonly removals: Removals;
+  readonly removals: ObjectDeleter;
   readonly warnings = new Set<string>();
   readonly needs: NeededObjectIndex = createNeededObjectIndex();
   /** The snapshots whose needed objects are in `needs` and that this run has not deleted. */
@@ -65,7 +65,7 @@ export class PruneRun {
     this.cluster = cluster;
     this.options = options;
     const warn = (warning: string): void => void this.warnings.add(warning);
-    this.removals = new Removals(cluster.store, options, warn);
+    this.removals = new ObjectDeleter(cluster.store, options, warn);
     this.lists = new DeletionLists(cluster, warn);
   }
 

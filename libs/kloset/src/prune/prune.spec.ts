@@ -6,7 +6,7 @@ import { checkStore } from '../check/check-store.ts';
 import { chunkName, markerName, snapshotName } from '../format/names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
 import { putMarker } from '../markers/markers.ts';
@@ -139,7 +139,7 @@ describe('prune', () => {
     const { removed, warnings } = await run();
     expect([removed, warnings.length]).toEqual([[], 1]);
     const writer = createCredentialRing(issueWriterCredential(test.bundle));
-    expect(await codeOf(() => prune(test.store, writer))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => prune(test.store, writer))).toBe('key.needs-keeper');
   });
 
   it('fails for a snapshot that was forgotten with a retired key, until it is forgotten with a new one', async () => {

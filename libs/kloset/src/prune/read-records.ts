@@ -9,12 +9,12 @@ import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readNeedsOfAllVersions } from '../locks/needed-names.ts';
 import { type History, readSnapshotHistory } from '../retention/forget.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
-import { type Folder, listForPrune } from './list-for-prune.ts';
+import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { unreadableRecordError } from './prune-errors.ts';
 import { type PruneRun } from './prune-run.ts';
 
 /** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
-export async function readRecords(run: PruneRun, folder: Folder): Promise<History> {
+export async function readRecords(run: PruneRun, folder: PruneListing): Promise<History> {
   const { signal } = run.options;
   const { store, id: cluster } = run.cluster;
   run.replacements = await readReplacements(run.cluster, folder.marks.replaced, { orFrozen: true });
@@ -58,7 +58,7 @@ export async function readRecords(run: PruneRun, folder: Folder): Promise<Histor
  */
 export async function requireNothingMissing(
   run: PruneRun,
-  folder: Folder,
+  folder: PruneListing,
   { incomplete }: History,
 ): Promise<void> {
   const unknown = folder.snapshots.filter((id) => !run.records.has(id) && !run.removed.includes(id));
@@ -67,7 +67,7 @@ export async function requireNothingMissing(
   const isWanted = run.needs.usedBy(
     [...run.records].filter((id) => !incomplete.has(id) && folder.record.has(id)),
   );
-  const hasMissingObjects = (existing: Folder): boolean =>
+  const hasMissingObjects = (existing: PruneListing): boolean =>
     run.needs.all.some(
       ({ kind, digest, size }) =>
         existing[kind].get(digest)?.size !== size && !run.replacements.has(digest) && isWanted(kind, digest),

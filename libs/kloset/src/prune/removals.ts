@@ -25,7 +25,7 @@ interface RemovalOptions {
 }
 
 /** Deletes objects for a prune, and keeps totals of what was freed and what has to wait. */
-export class Removals {
+export class ObjectDeleter {
   readonly #store: Store;
   readonly #options: RemovalOptions;
   readonly #warn: (sentence: string) => void;

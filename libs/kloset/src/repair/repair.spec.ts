@@ -13,8 +13,8 @@ import { listCluster } from '../cluster/cluster.ts';
 import { decryptLostKeys, readLoss } from '../damage/losses.ts';
 import { readMarker } from '../markers/markers.ts';
 import { findSnapshot, resolveSnapshot } from '../snapshots/snapshots.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { versionedStorage } from '../spec-support/versioned-storage.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
+import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
 import { planRepair } from './plan-repair.ts';
 import { type RepairOptions, type RepairResult } from './repair-types.ts';
 import { repair } from './repair.ts';
@@ -113,7 +113,7 @@ describe('a repair from another store', () => {
 
   it('is not needed for deleted objects with an older version, but overwritten ones are left alone', async () => {
     await test.remove();
-    const versioned = await makeTestStore(versionedStorage);
+    const versioned = await makeTestStore(withSimulatedVersioning);
     test = versioned;
     first = await putSnapshot(test, { cluster: 'prod', chunks: [base, sampleRows(22, 20)], time: hour(0) });
     for (const name of [chunk(first), table(first), record(first)]) await versioned.storage.hide(name);
@@ -135,7 +135,7 @@ describe('a repair from another store', () => {
     const { done, left } = await runRepair({ from });
     expect([done, left]).toEqual([[], [record(first)]]);
     const other = await makeTestStore();
-    expect(await codeOf(() => planRepair(test.store, test.ring, { from: other.store }))).toBe(
+    expect(await captureErrorCode(() => planRepair(test.store, test.ring, { from: other.store }))).toBe(
       'key.wrong-store',
     );
     await other.remove();
@@ -190,14 +190,14 @@ describe('a lost chunk without a copy', () => {
     expect(JSON.stringify(await readMarker(keeper, 'incomplete', first.summary.id))).not.toContain(
       'registry',
     );
-    expect(await codeOf(() => decryptLostKeys(keeper, first.summary.id, loss))).toBe('key.needs-owner');
+    expect(await captureErrorCode(() => decryptLostKeys(keeper, first.summary.id, loss))).toBe('key.needs-owner');
     expect(steps(await runRepair())).toEqual([]);
   });
 
   it('excludes its snapshots from latest, and they are readable only if the loss is allowed', async () => {
     await lose(gone, 0);
     await runRepair();
-    expect(await codeOf(() => findSnapshot(test.store, test.ring, 'latest'))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => findSnapshot(test.store, test.ring, 'latest'))).toBe('snapshot.none');
     const whole = await putSnapshot(test, { cluster: 'prod', chunks: [sampleRows(2, 3)], time: hour(0.5) });
     const latest = await findSnapshot(test.store, test.ring, 'latest');
     expect(latest).toMatchObject({
@@ -205,7 +205,7 @@ describe('a lost chunk without a copy', () => {
       doubt: expect.stringContaining('20 of 49 rows') as string,
     });
     const found = await findSnapshot(test.store, test.ring, second.summary.id);
-    expect(await codeOf(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
+    expect(await captureErrorCode(() => resolveSnapshot(found))).toBe('snapshot.incomplete');
     expect((await resolveSnapshot(found, true)).map.rowChunks).toHaveLength(2);
   });
 

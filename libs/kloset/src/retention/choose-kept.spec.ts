@@ -28,20 +28,20 @@ function model(times: readonly Date[], rules: RetentionRules): Set<number> {
   const kept = new Set(rules.last === -1 ? newestFirst : newestFirst.slice(0, rules.last ?? 0));
   if ((rules.last ?? 0) > newestFirst.length || rules.last === -1) kept.add(newestFirst.at(-1)!);
   const zone = rules.timeZone ?? 'UTC';
-  const dayOf = (time: number): string => formatterFor(zone, { dateStyle: 'short' })(time);
+  const formatDay = (time: number): string => formatterFor(zone, { dateStyle: 'short' })(time);
   const labels: Record<Period, (time: number) => string> = {
     hourly: (time) =>
-      `${dayOf(time)} ${formatterFor(zone, { hour: '2-digit', timeZoneName: 'longOffset' })(time)}`,
-    daily: dayOf,
+      `${formatDay(time)} ${formatterFor(zone, { hour: '2-digit', timeZoneName: 'longOffset' })(time)}`,
+    daily: formatDay,
     weekly: (time) => {
       // The week belongs to the year of its Thursday.
-      const day = new Date(`${dayOf(time)}T12:00:00Z`);
+      const day = new Date(`${formatDay(time)}T12:00:00Z`);
       day.setUTCDate(day.getUTCDate() + 4 - (day.getUTCDay() || 7));
       const first = Date.UTC(day.getUTCFullYear(), 0, 1);
       return `${day.getUTCFullYear()}-${Math.ceil(((+day - first) / (24 * HOUR) + 1) / 7)}`;
     },
-    monthly: (time) => dayOf(time).slice(0, 7),
-    yearly: (time) => dayOf(time).slice(0, 4),
+    monthly: (time) => formatDay(time).slice(0, 7),
+    yearly: (time) => formatDay(time).slice(0, 4),
   };
   for (const period of PERIODS) {
     const count = rules[period] ?? 0;

@@ -4,7 +4,7 @@ import { type SnapshotSummary } from '../format/summary.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster.ts';
 import { putMarker } from '../markers/markers.ts';
@@ -103,7 +103,7 @@ describe('planForget', () => {
     ['zero in each unit', { within: '0y0m00d0h', last: 0, timeZone: 'Europe/Berlin' }],
     ['in an unknown time zone', { daily: 1, timeZone: 'Mars/Olympus' }],
   ])('rejects rules that are %s', async (_, rules) => {
-    expect(await codeOf(() => plan(rules))).toBe('retention.bad-rules');
+    expect(await captureErrorCode(() => plan(rules))).toBe('retention.bad-rules');
   });
 });
 
@@ -111,7 +111,7 @@ describe('forgetting', () => {
   it('requires the maintenance key and can be undone', async () => {
     const ids = await hourly([0, 1, 2]);
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
-    expect(await codeOf(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } })))).toBe(
+    expect(await captureErrorCode(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } })))).toBe(
       'key.needs-keeper',
     );
     const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };

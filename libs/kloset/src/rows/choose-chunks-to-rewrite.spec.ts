@@ -1,9 +1,9 @@
 import fc from 'fast-check';
-import { MEBIBYTE, POLICY, simulate, type Cohort } from '../spec-support/simulated-store.ts';
+import { MEBIBYTE, POLICY, simulateHourlyBackups, type Cohort } from '../spec-support/simulated-store.ts';
 import { type ChunkUse } from './live-rows.ts';
 import { chunksToRewrite, YOUNG_MERGE_THRESHOLD } from './choose-chunks-to-rewrite.ts';
 
-const useOf = (held: number, live: number, rows = live > 0 ? 100 : 0): ChunkUse => ({
+const sampleChunkUse = (held: number, live: number, rows = live > 0 ? 100 : 0): ChunkUse => ({
   chunk: {
     digest: '',
     objectSize: 0,
@@ -23,12 +23,12 @@ const FULL = POLICY.chunkBytes;
 
 describe('the chunks to rewrite', () => {
   it('include every chunk that is less than a tenth live', () => {
-    const uses = [useOf(FULL, FULL), useOf(FULL, FULL * 0.09), useOf(FULL, FULL * 0.11), useOf(FULL, FULL)];
+    const uses = [sampleChunkUse(FULL, FULL), sampleChunkUse(FULL, FULL * 0.09), sampleChunkUse(FULL, FULL * 0.11), sampleChunkUse(FULL, FULL)];
     expect(chunksToRewrite(uses, 0, POLICY)).toEqual([false, true, false, false]);
   });
 
   it('include the least live chunks until enough of the total is live', () => {
-    const uses = [0.5, 0.3, 0.9, 0.2, 0.6].map((live) => useOf(FULL, FULL * live));
+    const uses = [0.5, 0.3, 0.9, 0.2, 0.6].map((live) => sampleChunkUse(FULL, FULL * live));
     // 2.5 of 5 are live. Rewriting the least live chunk makes it 2.5 of 4.2.
     expect(chunksToRewrite(uses, 0, POLICY)).toEqual([false, false, false, true, false]);
     // New rows count as live, so no rewrite is needed here.
@@ -36,40 +36,40 @@ describe('the chunks to rewrite', () => {
   });
 
   it('never include chunks without live rows', () => {
-    expect(chunksToRewrite([useOf(FULL, 0), useOf(100, 0)], 0, POLICY)).toEqual([false, false]);
+    expect(chunksToRewrite([sampleChunkUse(FULL, 0), sampleChunkUse(100, 0)], 0, POLICY)).toEqual([false, false]);
     expect(chunksToRewrite([], 5, POLICY)).toEqual([]);
   });
 
   it('include eight small chunks of one tier, but not seven, and not chunks full of short rows', () => {
     const small = (count: number, rows?: number) =>
-      Array.from({ length: count }, () => useOf(1000, 1000, rows));
+      Array.from({ length: count }, () => sampleChunkUse(1000, 1000, rows));
     expect(chunksToRewrite(small(7), 0, POLICY)).toEqual(new Array(7).fill(false));
     expect(chunksToRewrite(small(8), 0, POLICY)).toEqual(new Array(8).fill(true));
     expect(chunksToRewrite(small(8, POLICY.chunkRows / 2 - 1), 0, POLICY)).toEqual(new Array(8).fill(true));
     expect(chunksToRewrite(small(8, POLICY.chunkRows / 2), 0, POLICY)).toEqual(new Array(8).fill(false));
-    const halves = Array.from({ length: 8 }, () => useOf(FULL, FULL / 2 + 1));
-    expect(chunksToRewrite([...halves, useOf(FULL, FULL)], FULL, POLICY)).toEqual(new Array(9).fill(false));
+    const halves = Array.from({ length: 8 }, () => sampleChunkUse(FULL, FULL / 2 + 1));
+    expect(chunksToRewrite([...halves, sampleChunkUse(FULL, FULL)], FULL, POLICY)).toEqual(new Array(9).fill(false));
   });
 
   it('exclude chunks within their minimum storage duration, however dead or small', () => {
-    const uses = [useOf(FULL, 1), useOf(FULL, FULL * 0.05), useOf(FULL, FULL * 0.05)].map((use, i) => ({
+    const uses = [sampleChunkUse(FULL, 1), sampleChunkUse(FULL, FULL * 0.05), sampleChunkUse(FULL, FULL * 0.05)].map((use, i) => ({
       ...use,
       chunk: { ...use.chunk, digest: String(i) },
     }));
     expect(chunksToRewrite(uses, 0, POLICY, () => true)).toEqual([false, false, false]);
     expect(chunksToRewrite(uses, 0, POLICY, (digest) => digest === '1')).toEqual([true, false, true]);
-    const small = Array.from({ length: YOUNG_MERGE_THRESHOLD - 1 }, () => useOf(1000, 1000));
+    const small = Array.from({ length: YOUNG_MERGE_THRESHOLD - 1 }, () => sampleChunkUse(1000, 1000));
     expect(chunksToRewrite(small, 0, POLICY, () => true)).not.toContain(true);
   });
 
   it('include such young chunks only when very many small ones have accumulated', () => {
-    const small = Array.from({ length: YOUNG_MERGE_THRESHOLD }, () => useOf(1000, 1000));
+    const small = Array.from({ length: YOUNG_MERGE_THRESHOLD }, () => sampleChunkUse(1000, 1000));
     expect(chunksToRewrite(small, 0, POLICY, () => true)).toEqual(small.map(() => true));
   });
 
   it('do not include older chunks because of dead rows in young ones', () => {
     const uses = [0.1, 0.1, 0.6].map((share, i) => {
-      const use = useOf(FULL, FULL * share);
+      const use = sampleChunkUse(FULL, FULL * share);
       return { ...use, chunk: { ...use.chunk, digest: String(i) } };
     });
     expect(chunksToRewrite(uses, 0, POLICY, (digest) => digest !== '2')).toEqual([false, false, false]);
@@ -78,7 +78,7 @@ describe('the chunks to rewrite', () => {
   it('always leave more than half of the stored data live', () => {
     const use = fc
       .tuple(fc.integer({ min: 1, max: 2 * FULL }), fc.double({ min: 0, max: 1, noNaN: true }))
-      .map(([held, share]) => useOf(held, Math.floor(held * share)));
+      .map(([held, share]) => sampleChunkUse(held, Math.floor(held * share)));
     fc.assert(
       fc.property(fc.array(use, { maxLength: 40 }), fc.nat({ max: FULL }), (uses, newBytes) => {
         const rewrite = chunksToRewrite(uses, newBytes, POLICY);
@@ -105,15 +105,15 @@ describe('months of simulated hourly backups', () => {
   /** `npm test` simulates only the first few months. */
   const { randomTimes } = globalThis as { randomTimes?: number };
   const YEAR = randomTimes === undefined ? 2500 : 8760;
-  const rowsOf = (count: number, make: () => Cohort): Cohort[] => Array.from({ length: count }, make);
+  const repeatCohort = (count: number, make: () => Cohort): Cohort[] => Array.from({ length: count }, make);
   /** Seven chunks in each of the eleven tiers below half a chunk, plus the last partly filled chunk. */
   const MAX_SMALL = 78;
 
   it('of a Kubernetes-like cluster rewrite less than they add, and keep chunks few and mostly live', () => {
     const next = numbers();
     const lasting = (mean: number): number => -Math.log(1 - next()) * mean;
-    const { newBytes, rewrittenBytes, most } = simulate(YEAR, (hour) =>
-      rowsOf(hour === 0 ? 400 : 15, () => {
+    const { newBytes, rewrittenBytes, most } = simulateHourlyBackups(YEAR, (hour) =>
+      repeatCohort(hour === 0 ? 400 : 15, () => {
         const lasts = hour === 0 ? lasting(2000) : lasting([1, 1, 1, 24, 700][Math.floor(next() * 5)]!);
         return { bytes: MEBIBYTE / 4, rows: 48, dies: hour + lasts };
       }),
@@ -127,8 +127,8 @@ describe('months of simulated hourly backups', () => {
 
   it('of a large, quiet database rewrite only a small multiple of the changes', () => {
     const next = numbers();
-    const { newBytes, rewrittenBytes, most } = simulate(3000, (hour) =>
-      rowsOf(hour === 0 ? 400 : 2, () => ({
+    const { newBytes, rewrittenBytes, most } = simulateHourlyBackups(3000, (hour) =>
+      repeatCohort(hour === 0 ? 400 : 2, () => ({
         bytes: hour === 0 ? MEBIBYTE / 4 : MEBIBYTE / 10,
         rows: 20,
         dies: hour + (hour === 0 ? next() * 40_000 : next() * 1600),
@@ -143,10 +143,10 @@ describe('months of simulated hourly backups', () => {
   it('with a half-year minimum storage duration rewrite little and keep chunks few', () => {
     const next = numbers();
     const lasting = (mean: number): number => -Math.log(1 - next()) * mean;
-    const { newBytes, rewrittenBytes, earlyBytes, most } = simulate(
+    const { newBytes, rewrittenBytes, earlyBytes, most } = simulateHourlyBackups(
       1200,
       (hour) =>
-        rowsOf(hour === 0 ? 400 : 15, () => {
+        repeatCohort(hour === 0 ? 400 : 15, () => {
           const lasts = hour === 0 ? lasting(2000) : lasting([1, 1, 1, 24, 700][Math.floor(next() * 5)]!);
           return { bytes: MEBIBYTE / 4, rows: 48, dies: hour + lasts };
         }),
@@ -159,8 +159,8 @@ describe('months of simulated hourly backups', () => {
   });
 
   it('of a database that only grows rewrite each row only a few times', () => {
-    const { newBytes, rewrittenBytes, most } = simulate(2000, () =>
-      rowsOf(1, () => ({ bytes: 400_000, rows: 30, dies: Infinity })),
+    const { newBytes, rewrittenBytes, most } = simulateHourlyBackups(2000, () =>
+      repeatCohort(1, () => ({ bytes: 400_000, rows: 30, dies: Infinity })),
     );
     expect(rewrittenBytes / newBytes).toBeLessThan(3);
     expect(most.excessChunks).toBeLessThan(MAX_SMALL);
@@ -169,8 +169,8 @@ describe('months of simulated hourly backups', () => {
 
   it('of very short rows do not rewrite everything every hour', () => {
     const next = numbers();
-    const { newBytes, rewrittenBytes, most } = simulate(1000, (hour) =>
-      rowsOf(hour === 0 ? 800 : 8, () => ({ bytes: 32_768, rows: 1100, dies: hour + 500 + next() * 2000 })),
+    const { newBytes, rewrittenBytes, most } = simulateHourlyBackups(1000, (hour) =>
+      repeatCohort(hour === 0 ? 800 : 8, () => ({ bytes: 32_768, rows: 1100, dies: hour + 500 + next() * 2000 })),
     );
     expect(rewrittenBytes / newBytes).toBeLessThan(3);
     expect(most.rewrittenAtOnce).toBeLessThan(20 * MEBIBYTE);

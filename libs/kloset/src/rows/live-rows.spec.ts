@@ -3,13 +3,13 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/table.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { hashWord, storedChunks, type StoredChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
+import { hashWord, buildChunksAndTables, type StoredChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
 import { createChunkUses, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
 
 describe('the usage of a chunk by a snapshot', () => {
   const rows = Array.from({ length: 19 }, (_, i) => ({ main: 1 + i, sub: 0, content: i, live: i % 2 === 0 }));
-  const [chunk] = storedChunks([rows]).chunks;
+  const [chunk] = buildChunksAndTables([rows]).chunks;
 
   it('is collected row by row and becomes the live map', () => {
     const [use] = createChunkUses([chunk!]);
@@ -164,7 +164,7 @@ describe('the live rows of a snapshot', () => {
         fc.boolean(),
         async (contents, tables, backwards) => {
           const ordered = backwards ? contents.toReversed() : contents;
-          const stored = storedChunks(ordered, (chunk) => chunk % tables);
+          const stored = buildChunksAndTables(ordered, (chunk) => chunk % tables);
           const { loads, load } = loadFrom(stored);
           expect(await merged(stored.chunks, load)).toEqual(sorted(ordered));
           expect(new Set(loads).size).toBe(loads.length);
@@ -184,7 +184,7 @@ describe('the live rows of a snapshot', () => {
         live: true,
       }));
     const contents = [rows(1, 50_001, 2), rows(2, 20_001, 2), rows(20_002, 50_002, 2)];
-    const stored = storedChunks(contents);
+    const stored = buildChunksAndTables(contents);
     const blocks: unknown[] = [];
     const counts: number[] = [];
     for await (const block of iterateLiveRows(stored.chunks, loadFrom(stored).load)) {
@@ -201,7 +201,7 @@ describe('the live rows of a snapshot', () => {
   it('load each table once, when the merge reaches it', async () => {
     const rows = (from: number): StoredRow[] =>
       Array.from({ length: 17_000 }, (_, i) => ({ main: from + i, sub: 0, content: 0, live: true }));
-    const stored = storedChunks([rows(1), rows(20_000), rows(40_000), rows(10_000_000)], (chunk) => chunk);
+    const stored = buildChunksAndTables([rows(1), rows(20_000), rows(40_000), rows(10_000_000)], (chunk) => chunk);
     const { loads, load } = loadFrom(stored);
     const loadedAt: number[] = [];
     for await (const { count } of iterateLiveRows(stored.chunks, load)) if (count > 0) loadedAt.push(loads.length);
@@ -212,7 +212,7 @@ describe('the live rows of a snapshot', () => {
   it('release a table once all of its chunks are open', async () => {
     const rows = (from: number): StoredRow[] =>
       Array.from({ length: 17_000 }, (_, i) => ({ main: from + i, sub: 0, content: 0, live: true }));
-    const stored = storedChunks([rows(1), rows(20_000), rows(40_000), rows(60_000)], (chunk) => chunk >> 1);
+    const stored = buildChunksAndTables([rows(1), rows(20_000), rows(40_000), rows(60_000)], (chunk) => chunk >> 1);
     const given: WeakRef<readonly TableSection[]>[] = [];
     const load = (digest: string): Promise<readonly TableSection[]> => {
       const copy = [...stored.tables.get(digest)!];
@@ -232,13 +232,13 @@ describe('the live rows of a snapshot', () => {
   it('are empty without chunks, and skip chunks that have no live rows', async () => {
     expect(await merged([], () => Promise.reject(new Error('nothing to load')))).toEqual([]);
     const dead = [1, 2, 3].map((main) => ({ main, sub: 0, content: 1, live: false }));
-    const stored = storedChunks([dead, [{ main: 2, sub: 1, content: 5, live: true }], dead]);
+    const stored = buildChunksAndTables([dead, [{ main: 2, sub: 1, content: 5, live: true }], dead]);
     expect(await merged(stored.chunks, loadFrom(stored).load)).toEqual([[2, 1, 5, 1, 0]]);
   });
 
   it('fail if a table does not describe a chunk, and the error names both', async () => {
     const row = { main: 7, sub: 0, content: 1, live: true };
-    const stored = storedChunks([
+    const stored = buildChunksAndTables([
       [row],
       [
         { ...row, main: 9 },
@@ -254,7 +254,7 @@ describe('the live rows of a snapshot', () => {
       { ...second, firstMain: 8 },
       { ...second, firstSub: 1 },
     ]) {
-      expect(await codeOf(() => merged([wrong], load))).toBe('object.malformed');
+      expect(await captureErrorCode(() => merged([wrong], load))).toBe('object.malformed');
       await expect(merged([wrong], load)).rejects.toMatchObject({
         context: { table: wrong.table, chunk: wrong.digest },
       });
@@ -262,7 +262,7 @@ describe('the live rows of a snapshot', () => {
   });
 
   it('fail with the digest of a malformed table', async () => {
-    const stored = storedChunks([[{ main: 7, sub: 0, content: 1, live: true }]]);
+    const stored = buildChunksAndTables([[{ main: 7, sub: 0, content: 1, live: true }]]);
     const broken = new Map(
       [...stored.tables].map(([digest, sections]) => [
         digest,

@@ -14,7 +14,7 @@ import {
   type RowSequence,
 } from '@etcd-kloset/mvcc';
 import { type RowColumns } from '../format/table.ts';
-import { columnsOfContent, storedChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
+import { columnsOfContent, buildChunksAndTables, type StoredRow } from '../spec-support/stored-chunks.ts';
 import { iterateLiveRows, type StoredRows } from './live-rows.ts';
 import { matchRowsAgainstParent, iterateNoRows } from './match-rows.ts';
 
@@ -51,7 +51,7 @@ async function places(rows: RowSequence, parent: AsyncIterable<StoredRows>): Pro
 }
 
 function parentRows(contents: readonly (readonly StoredRow[])[]): AsyncIterable<StoredRows> {
-  const { chunks, tables } = storedChunks(contents);
+  const { chunks, tables } = buildChunksAndTables(contents);
   return iterateLiveRows(chunks, (digest) => Promise.resolve(tables.get(digest)!));
 }
 

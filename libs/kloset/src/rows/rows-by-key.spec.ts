@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { encodeRowsPayload } from '../format/rows-payload.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { joinRows, type PlainRow, plainRows, putRow } from '../spec-support/plain-rows.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
+import { joinRows, type PlainRow, plainRows, encodePutRow } from '../spec-support/plain-rows.ts';
 import { type IndexedChunk, type KeyBounds, type KeyRow, iterateRowsByKey } from './rows-by-key.ts';
 
 const CHUNKS = 5;
@@ -63,14 +63,14 @@ describe('iterateRowsByKey', () => {
 
   it('rejects a chunk whose keys are out of order, because the merge would miss some', async () => {
     const rows = ['a', 'b'].map((key, i) =>
-      putRow({ main: i + 1, key: Buffer.from(key), value: Buffer.of(1) }),
+      encodePutRow({ main: i + 1, key: Buffer.from(key), value: Buffer.of(1) }),
     );
     const { index } = encodeRowsPayload(joinRows(rows));
     const at = Buffer.from(index).indexOf('ab');
     const turned = Buffer.concat([index.subarray(0, at), Buffer.from('ba'), index.subarray(at + 2)]);
     const list = (bytes: Uint8Array) => [...iterateRowsByKey([{ index: bytes, live: undefined }])];
     expect(list(index)).toHaveLength(2);
-    expect(await codeOf(() => list(turned))).toBe('object.malformed');
+    expect(await captureErrorCode(() => list(turned))).toBe('object.malformed');
   });
 });
 

@@ -3,7 +3,7 @@ import { chooseItemsToMerge } from './choose-chunks-to-rewrite.ts';
 
 const FULL = 1 << 20;
 /** Returns the tier of a size. Each tier is four times larger than the previous one. */
-const tierOf = (size: number): number => Math.floor(Math.log(Math.max(1, size)) / Math.log(4) + 1e-9);
+const sizeTier = (size: number): number => Math.floor(Math.log(Math.max(1, size)) / Math.log(4) + 1e-9);
 
 describe('small items', () => {
   it('are merged by whole tiers of at least eight, and full items are never merged', () => {
@@ -17,9 +17,9 @@ describe('small items', () => {
         const merged = new Set(chooseItemsToMerge(sizes, FULL));
         const tiers = new Map<number, number>();
         for (const each of sizes)
-          if (each < FULL) tiers.set(tierOf(each), (tiers.get(tierOf(each)) ?? 0) + 1);
+          if (each < FULL) tiers.set(sizeTier(each), (tiers.get(sizeTier(each)) ?? 0) + 1);
         sizes.forEach((each, i) => {
-          expect(merged.has(i)).toBe(each < FULL && tiers.get(tierOf(each))! >= 8);
+          expect(merged.has(i)).toBe(each < FULL && tiers.get(sizeTier(each))! >= 8);
         });
         expect([...merged]).toEqual([...merged].toSorted((a, b) => a - b));
       }),
@@ -36,7 +36,7 @@ describe('small items', () => {
       const sum = merged.reduce((bytes, at) => bytes + things[at]!, 0);
       rewritten += sum;
       if (merged.length > 0) things = [...things.filter((_, at) => !merged.includes(at)), sum];
-      expect(things.length).toBeLessThanOrEqual(7 * (tierOf(10 * count) + 1));
+      expect(things.length).toBeLessThanOrEqual(7 * (sizeTier(10 * count) + 1));
     }
     expect(things.reduce((sum, each) => sum + each)).toBe(10 * count);
     // Each byte is rewritten at most once per tier, and there are at most eight tiers.

@@ -5,7 +5,7 @@ import { newBackdatedId, newTimestampedId, snapshotName } from '../format/names.
 import { type SnapshotSummary } from '../format/summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { clusterByName } from '../cluster/cluster.ts';
 import { findSnapshot, listSnapshots, selectClusters } from './snapshots.ts';
@@ -55,29 +55,29 @@ describe('finding a snapshot', () => {
 
   it('lists the candidates for an ambiguous prefix', async () => {
     await put('prod', A, B, C);
-    expect(await codeOf(() => find('20261124t2'))).toBe('snapshot.ambiguous');
+    expect(await captureErrorCode(() => find('20261124t2'))).toBe('snapshot.ambiguous');
     await expect(find('20261124t2')).rejects.toThrow(`${B}, ${C}`);
   });
 
   it('distinguishes an empty store from an unknown id', async () => {
-    expect(await codeOf(() => find('latest'))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => find('latest'))).toBe('snapshot.none');
     await put('prod', A);
-    expect(await codeOf(() => find('20261125'))).toBe('snapshot.not-found');
-    expect(await codeOf(() => find('aaaa0001'))).toBe('snapshot.not-found');
-    expect(['snapshot.none', 'store.no-such-cluster']).toContain(await codeOf(() => find('latest', 'test')));
+    expect(await captureErrorCode(() => find('20261125'))).toBe('snapshot.not-found');
+    expect(await captureErrorCode(() => find('aaaa0001'))).toBe('snapshot.not-found');
+    expect(['snapshot.none', 'store.no-such-cluster']).toContain(await captureErrorCode(() => find('latest', 'test')));
   });
 
   it('requires a cluster name for latest if several clusters are visible', async () => {
     await put('prod', A, B);
     await put('test', D);
-    expect(await codeOf(() => find('latest'))).toBe('snapshot.ambiguous');
+    expect(await captureErrorCode(() => find('latest'))).toBe('snapshot.ambiguous');
     expect(await find('latest', 'prod')).toBe(B);
     expect(await find('latest', 'test')).toBe(D);
     expect(await find('20261125')).toBe(D);
-    expect(await codeOf(() => find('20261125', 'prod'))).toBe('snapshot.not-found');
+    expect(await captureErrorCode(() => find('20261125', 'prod'))).toBe('snapshot.not-found');
     const writer = createCredentialRing(issueWriterCredential(test.bundle, 'test'));
     expect((await findSnapshot(test.store, writer, 'latest')).id).toBe(D);
-    expect(await codeOf(() => findSnapshot(test.store, writer, 'latest', 'prod'))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => findSnapshot(test.store, writer, 'latest', 'prod'))).toBe('key.wrong-cluster');
   });
 
   it('resolves latest to a snapshot taken after a future-dated one, with a warning', async () => {
@@ -118,7 +118,7 @@ describe('finding a snapshot', () => {
   it('never resolves latest to a backdated snapshot', async () => {
     const aside = newBackdatedId(new Date());
     await put('prod', aside);
-    expect(await codeOf(() => find('latest'))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => find('latest'))).toBe('snapshot.none');
     await put('prod', A);
     expect(await find('latest')).toBe(A);
     expect(await find(aside)).toBe(aside);

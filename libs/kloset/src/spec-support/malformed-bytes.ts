@@ -6,7 +6,7 @@ import { KlosetStoreError } from '../errors.ts';
  * Runs a parser on arbitrary bytes.
  * @returns its result or its `KlosetStoreError`. Any other error is rethrown
  */
-export function readOrRefuse<T>(read: () => T): { readonly value: T } | KlosetStoreError {
+export function parseOrReject<T>(read: () => T): { readonly value: T } | KlosetStoreError {
   try {
     return { value: read() };
   } catch (error) {
@@ -16,7 +16,7 @@ export function readOrRefuse<T>(read: () => T): { readonly value: T } | KlosetSt
 }
 
 /** Returns the error code of a call that is expected to fail. */
-export async function codeOf(call: () => unknown): Promise<string> {
+export async function captureErrorCode(call: () => unknown): Promise<string> {
   try {
     await call();
   } catch (error) {
@@ -58,23 +58,23 @@ const damage: fc.Arbitrary<Damage> = fc.oneof(
 /** Generates functions that corrupt bytes with one bit flip or a few larger changes. */
 export const damages = fc
   .oneof(fc.tuple(flip), fc.array(damage, { minLength: 1, maxLength: 3 }))
-  .map((all) => (original: Uint8Array) => all.reduce(apply, original));
+  .map((all) => (original: Uint8Array) => all.reduce(applyMutation, original));
 
-function apply(original: Uint8Array, each: Damage): Uint8Array {
-  const at = (share: number): number => Math.floor(share * original.length);
+function applyMutation(original: Uint8Array, each: Damage): Uint8Array {
+  const offsetAtFraction = (share: number): number => Math.floor(share * original.length);
   if ('flip' in each) {
     const bytes = Buffer.from(original);
-    if (bytes.length > 0) bytes[at(each.flip)]! ^= 1 << each.bit;
+    if (bytes.length > 0) bytes[offsetAtFraction(each.flip)]! ^= 1 << each.bit;
     return bytes;
   }
-  if ('cut' in each) return Buffer.from(original.subarray(0, at(each.cut)));
+  if ('cut' in each) return Buffer.from(original.subarray(0, offsetAtFraction(each.cut)));
   if ('drop' in each) {
     return Buffer.concat([
-      original.subarray(0, at(each.drop)),
-      original.subarray(at(each.drop) + each.length),
+      original.subarray(0, offsetAtFraction(each.drop)),
+      original.subarray(offsetAtFraction(each.drop) + each.length),
     ]);
   }
-  const start = 'insert' in each ? at(each.insert) : at(each.set);
+  const start = 'insert' in each ? offsetAtFraction(each.insert) : offsetAtFraction(each.set);
   const rest = 'insert' in each ? start : start + each.bytes.length;
   return Buffer.concat([original.subarray(0, start), each.bytes, original.subarray(rest)]);
 }

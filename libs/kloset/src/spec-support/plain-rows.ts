@@ -17,7 +17,7 @@ export interface PlainRow {
 
 const NONE = new Uint8Array(0);
 
-export function putRow(row: {
+export function encodePutRow(row: {
   readonly main: number;
   readonly sub?: number;
   readonly key: Uint8Array;
@@ -46,7 +46,7 @@ export function tombstoneRow(main: number, sub: number, key: Uint8Array): PlainR
 }
 
 /** Builds a raw row with an arbitrary value. */
-export function oddRow(main: number, sub: number, tombstone: boolean, value: Uint8Array): PlainRow {
+export function arbitraryRawRow(main: number, sub: number, tombstone: boolean, value: Uint8Array): PlainRow {
   const key = Buffer.allocUnsafe(18);
   const size = writeRevisionKey(key, 0, main, sub, tombstone);
   const bytes = Buffer.concat([key.subarray(0, size), value]);
@@ -102,7 +102,7 @@ const put = fc
   })
   .map(({ age, ...row }): RowFactory => (main, sub) => {
     const created = Math.max(1, Math.ceil(main * (1 - age)));
-    return putRow({ ...row, main, sub, created });
+    return encodePutRow({ ...row, main, sub, created });
   });
 const tombstone = userKey.map(
   (key): RowFactory =>
@@ -111,7 +111,7 @@ const tombstone = userKey.map(
 );
 type Numbers = { createRevision: number; modRevision: number; version: number; lease: bigint };
 
-function oddValue(
+function nonCanonicalValue(
   tombstone: boolean,
   value: string,
   numbers: (main: number) => Partial<Numbers>,
@@ -120,27 +120,27 @@ function oddValue(
     const out = Buffer.allocUnsafe(80);
     const all = { createRevision: 0, modRevision: 0, version: 0, lease: 0n, ...numbers(main) };
     const end = writeKeyValue(out, 0, Buffer.from('a'), all, Buffer.from(value));
-    return oddRow(main, sub, tombstone, out.subarray(0, end));
+    return arbitraryRawRow(main, sub, tombstone, out.subarray(0, end));
   };
 }
 
 /** KeyValues that etcd never writes and the columns cannot represent. Each violates exactly one rule. */
 const unrepresentable: readonly RowFactory[] = [
-  oddValue(false, 'v', (main) => ({ createRevision: main, modRevision: main + 1, version: 1 })),
-  oddValue(false, 'v', (main) => ({ createRevision: main, version: 1 })),
-  oddValue(false, 'v', (main) => ({ createRevision: main + 1, modRevision: main, version: 1 })),
-  oddValue(false, 'v', (main) => ({ modRevision: main, version: 1 })),
-  oddValue(true, 'v', () => ({})),
-  oddValue(true, '', (main) => ({ createRevision: main })),
-  oddValue(true, '', (main) => ({ modRevision: main })),
-  oddValue(true, '', () => ({ version: 1 })),
-  oddValue(true, '', () => ({ lease: 1n })),
+  nonCanonicalValue(false, 'v', (main) => ({ createRevision: main, modRevision: main + 1, version: 1 })),
+  nonCanonicalValue(false, 'v', (main) => ({ createRevision: main, version: 1 })),
+  nonCanonicalValue(false, 'v', (main) => ({ createRevision: main + 1, modRevision: main, version: 1 })),
+  nonCanonicalValue(false, 'v', (main) => ({ modRevision: main, version: 1 })),
+  nonCanonicalValue(true, 'v', () => ({})),
+  nonCanonicalValue(true, '', (main) => ({ createRevision: main })),
+  nonCanonicalValue(true, '', (main) => ({ modRevision: main })),
+  nonCanonicalValue(true, '', () => ({ version: 1 })),
+  nonCanonicalValue(true, '', () => ({ lease: 1n })),
 ];
 const odd = fc.oneof(
   fc.tuple(fc.boolean(), fc.uint8Array({ minLength: 1, maxLength: 20 })).map(
     ([dead, bytes]): RowFactory =>
       (main, sub) =>
-        oddRow(main, sub, dead, Buffer.concat([Uint8Array.of(0x80), bytes])),
+        arbitraryRawRow(main, sub, dead, Buffer.concat([Uint8Array.of(0x80), bytes])),
   ),
   fc.constantFrom(...unrepresentable),
 );

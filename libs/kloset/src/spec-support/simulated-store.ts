@@ -45,7 +45,7 @@ interface SimulationResult {
  *
  * @param youngHours the minimum storage duration of a chunk
  */
-export function simulate(
+export function simulateHourlyBackups(
   hours: number,
   bornIn: (hour: number) => readonly Cohort[],
   youngHours = 0,

@@ -41,7 +41,7 @@ export interface StoredChunks {
  * @param contents the rows of each chunk, in revision order
  * @param tableOf returns the number of the table that describes a chunk
  */
-export function storedChunks(
+export function buildChunksAndTables(
   contents: readonly (readonly StoredRow[])[],
   tableOf: (chunk: number) => number = () => 0,
 ): StoredChunks {

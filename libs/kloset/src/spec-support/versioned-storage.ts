@@ -24,12 +24,12 @@ export interface VersionedStorage extends Storage {
 }
 
 /** Wraps a storage to simulate a versioned bucket. */
-export function versionedStorage(real: Storage): VersionedStorage {
+export function withSimulatedVersioning(real: Storage): VersionedStorage {
   const kept = new Map<string, Version[]>();
   const versionsRead: string[] = [];
   let count = 0;
 
-  const add = (name: string, bytes: Buffer | undefined, refusal?: StorageErrorCode): void => {
+  const addVersion = (name: string, bytes: Buffer | undefined, refusal?: StorageErrorCode): void => {
     const modified = new Date(Date.UTC(2026, 0, 1, 0, 0, count));
     kept.set(name, [{ version: `v${++count}`, bytes, modified, refusal }, ...(kept.get(name) ?? [])]);
   };
@@ -37,8 +37,8 @@ export function versionedStorage(real: Storage): VersionedStorage {
     if (found?.refusal === undefined) return;
     throw new StorageError(found.refusal, `${name} cannot be read.`, { advice: `Thaw ${found.version}.` });
   };
-  const current = (name: string): Version | undefined => kept.get(name)?.[0];
-  const isHidden = (name: string): boolean => kept.has(name) && current(name)?.bytes === undefined;
+  const currentVersion = (name: string): Version | undefined => kept.get(name)?.[0];
+  const hasDeleteMarker = (name: string): boolean => kept.has(name) && currentVersion(name)?.bytes === undefined;
 
   return {
     url: real.url,
@@ -46,32 +46,32 @@ export function versionedStorage(real: Storage): VersionedStorage {
     versionsRead,
 
     async put(name, parts, options) {
-      if (!isHidden(name) && kept.has(name)) return 'exists';
+      if (!hasDeleteMarker(name) && kept.has(name)) return 'exists';
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
-      if (!isHidden(name)) {
+      if (!hasDeleteMarker(name)) {
         const outcome = await real.put(name, parts, options);
         if (outcome === 'exists') return outcome;
       }
-      add(name, bytes);
+      addVersion(name, bytes);
       return 'created';
     },
     async get(name, range, options) {
-      if (isHidden(name)) throw new StorageError('storage.not-found', `${name} is not there.`);
-      requireReadable(name, current(name));
-      const bytes = current(name)?.bytes;
+      if (hasDeleteMarker(name)) throw new StorageError('storage.not-found', `${name} is not there.`);
+      requireReadable(name, currentVersion(name));
+      const bytes = currentVersion(name)?.bytes;
       if (bytes === undefined) return real.get(name, range, options);
       if (bytes.length > (options?.maxBytes ?? Infinity))
         throw new StorageError('storage.too-large', 'too large');
       return Buffer.from(bytes.subarray(range?.offset ?? 0, range && range.offset + range.length));
     },
     async stat(name, options) {
-      if (isHidden(name)) return undefined;
+      if (hasDeleteMarker(name)) return undefined;
       const info = await real.stat(name, options);
-      return info && { ...info, size: current(name)?.bytes?.length ?? info.size };
+      return info && { ...info, size: currentVersion(name)?.bytes?.length ?? info.size };
     },
     async *list(prefix, options) {
       for await (const info of real.list(prefix, options)) {
-        if (!isHidden(info.name)) yield { ...info, size: current(info.name)?.bytes?.length ?? info.size };
+        if (!hasDeleteMarker(info.name)) yield { ...info, size: currentVersion(info.name)?.bytes?.length ?? info.size };
       }
     },
     async folders(prefix, options) {
@@ -90,14 +90,14 @@ export function versionedStorage(real: Storage): VersionedStorage {
     close: () => real.close(),
 
     async overwrite(name, bytes, refusal) {
-      add(name, Buffer.from(bytes), refusal);
+      addVersion(name, Buffer.from(bytes), refusal);
       return Promise.resolve();
     },
     freeze(name) {
       for (const each of kept.get(name) ?? []) each.refusal = 'storage.frozen';
     },
     async hide(name) {
-      add(name, undefined);
+      addVersion(name, undefined);
       return Promise.resolve();
     },
     versions: {
@@ -122,7 +122,7 @@ export function versionedStorage(real: Storage): VersionedStorage {
       removed: (prefix) =>
         Promise.resolve(
           [...kept]
-            .filter(([name]) => name.startsWith(prefix) && isHidden(name))
+            .filter(([name]) => name.startsWith(prefix) && hasDeleteMarker(name))
             .flatMap(([name, versions]) => {
               const newest = versions.find(({ bytes }) => bytes !== undefined);
               return newest === undefined

@@ -39,7 +39,7 @@ const readWithin = (mebibytes: number, what: readonly string[]): Promise<unknown
   runWithMemoryLimit(mebibytes, PROGRAM, [test.folder, credential, what.join()]);
 
 const CLUSTER = 'c'.repeat(32);
-const idOf = (at: number): string => `20261124t190000000z-${String(at).padStart(8, '0')}`;
+const idFor = (at: number): string => `20261124t190000000z-${String(at).padStart(8, '0')}`;
 
 async function preparePath(name: string): Promise<string> {
   const file = path.join(test.folder, name);
@@ -76,7 +76,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
   it('can be read despite huge records', async () => {
     // Each 60 MiB record is within the limit, but together they exceed the available memory.
     for (let at = 0; at < 11; at++)
-      await putSparse(snapshotName(CLUSTER, idOf(at)), (at < 2 ? 250 : 60) * MIB);
+      await putSparse(snapshotName(CLUSTER, idFor(at)), (at < 2 ? 250 : 60) * MIB);
     expect(await readIt('summaries', 'lists')).toEqual([
       ['object.malformed', 'object.rotten'],
       [1, 0, 11],
@@ -84,7 +84,7 @@ describe('a store that was filled with objects to exhaust its readers’ memory'
   });
 
   it('can be read despite records that list millions of objects', async () => {
-    const names = Array.from({ length: 4 }, (_, at) => snapshotName(CLUSTER, idOf(at)));
+    const names = Array.from({ length: 4 }, (_, at) => snapshotName(CLUSTER, idFor(at)));
     await putLinked(names, recordWithNeeds(1_500_000));
     expect(await readIt('summaries', 'check')).toEqual([['object.malformed'], ['malformed']]);
   });
@@ -116,7 +116,7 @@ describe('a store with decompression bombs that were written with one cluster’
   }
   async function putRecords(parts: PlainParts): Promise<void> {
     for (let at = 0; at < 3; at++) {
-      await test.storage.put(snapshotName(mine().id, idOf(at)), encryptRecordParts(mine(), idOf(at), parts));
+      await test.storage.put(snapshotName(mine().id, idFor(at)), encryptRecordParts(mine(), idFor(at), parts));
     }
   }
   const text = (words: string): Buffer => Buffer.from(words);
@@ -134,7 +134,7 @@ describe('a store with decompression bombs that were written with one cluster’
   });
 
   it('rejects a map that lists one chunk millions of times', async () => {
-    const summary = encodeSummary(sampleSummary({ cluster: 'mine', id: idOf(0) }));
+    const summary = encodeSummary(sampleSummary({ cluster: 'mine', id: idFor(0) }));
     const list = new ByteWriter(99)
       .varint(2)
       .u8(1)
@@ -169,9 +169,9 @@ describe('a store with decompression bombs that were written with one cluster’
     await test.storage.put(chunkName(id, digest), parts);
     const map = { tables: [], rowChunks: [], bucketChunks: [{ digest, size }] };
     const rows = { total: 0, new: 0 };
-    const summary = sampleSummary({ cluster: 'mine', id: idOf(0), rows });
+    const summary = sampleSummary({ cluster: 'mine', id: idFor(0), rows });
     const record = encryptRecord(ring, id, summary, map, [{ kind: 'chunk', digest, size }]);
-    await test.storage.put(snapshotName(id, idOf(0)), record);
+    await test.storage.put(snapshotName(id, idFor(0)), record);
     expect(await readIt('checkData')).toEqual([expect.arrayContaining(['unreadable'])]);
   });
 });

@@ -9,8 +9,8 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { createDiskCache } from '../cache/disk-cache.ts';
 import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
 import { ownerRing } from '../keys/master-bundle.ts';
-import { codeOf } from '../spec-support/malformed-bytes.ts';
-import { versionedStorage, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
+import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { type Cluster, readChunk, readSnapshot, readSummary, readTable } from '../cluster/cluster.ts';
 import { readConfig } from '../cluster/cluster-config.ts';
 import { findSnapshot } from '../snapshots/snapshots.ts';
@@ -71,7 +71,7 @@ let recovered: RecoveredObject[];
 let cluster: Cluster;
 
 beforeEach(async () => {
-  test = await makeTestStore(versionedStorage);
+  test = await makeTestStore(withSimulatedVersioning);
   parts = await putSnapshot(test, {
     cluster: 'prod',
     chunks: [sampleRows(2, 20)],
@@ -116,8 +116,8 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
   it('is not recovered unless the store was opened with onRecovered', async () => {
     await corrupt(chunkName(cluster.id, need('chunk')));
     await test.storage.hide(tableName(cluster.id, need('table')));
-    expect(await codeOf(() => readChunk(parts.cluster, need('chunk')))).toBe('object.rotten');
-    expect(await codeOf(() => readTable(parts.cluster, need('table')))).toBe('object.missing');
+    expect(await captureErrorCode(() => readChunk(parts.cluster, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readTable(parts.cluster, need('table')))).toBe('object.missing');
     expect(test.storage.versionsRead).toEqual([]);
   });
 
@@ -155,7 +155,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       record(),
       await test.storage.get(snapshotName(cluster.id, later.summary.id)),
     );
-    expect(await codeOf(() => readSummary(parts.cluster, parts.summary.id))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => readSummary(parts.cluster, parts.summary.id))).toBe('seal.does-not-open');
     expect((await readSummary(cluster, parts.summary.id)).id).toBe(parts.summary.id);
   });
 
@@ -164,7 +164,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     async (refusal) => {
       const names = [STORE_FILE, record(), chunkName(cluster.id, need('chunk'))];
       for (const name of names) await test.storage.overwrite(name, Buffer.from('of no use'), refusal);
-      expect(await codeOf(() => openStore(test.storage))).toBe(refusal);
+      expect(await captureErrorCode(() => openStore(test.storage))).toBe(refusal);
       await openStore(test.storage, { onRecovered: (found) => recovered.push(found) });
       await readSnapshot(cluster, parts.summary.id);
       await readChunk(cluster, need('chunk'));
@@ -175,7 +175,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       await test.storage.delete(record());
       await test.storage.put(record(), Buffer.from('rot'));
       await test.storage.overwrite(record(), Buffer.from('more'), refusal);
-      expect(await codeOf(() => readSnapshot(cluster, parts.summary.id))).toBe(refusal);
+      expect(await captureErrorCode(() => readSnapshot(cluster, parts.summary.id))).toBe(refusal);
     },
   );
 
@@ -202,7 +202,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const [key] = await readKeyFiles(test.storage);
     await test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
     await test.storage.overwrite(`keys/${key!.name}`, Buffer.from('junk'));
-    expect(await codeOf(() => openStore(test.storage))).toBe('object.rotten');
+    expect(await captureErrorCode(() => openStore(test.storage))).toBe('object.rotten');
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     expect((await openStore(test.storage, { onRecovered })).id).toBe(test.store.id);
     expect(await readKeyFiles(test.storage, undefined, onRecovered)).toEqual([key]);
@@ -218,24 +218,24 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const secrets = { identities: [], passphrases: ['open sesame'] };
     expect((await openOwnerKeys(cluster.store, secrets)).store).toBe(test.store.id);
     await test.storage.delete(`keys/${key!.name}`);
-    expect(await codeOf(() => openOwnerKeys(cluster.store, secrets))).toBe('storage.frozen');
+    expect(await captureErrorCode(() => openOwnerKeys(cluster.store, secrets))).toBe('storage.frozen');
   });
 
   it('is found by its full id if it is a deleted snapshot record', async () => {
     await test.storage.hide(record());
     const find = (id: string, store: Store) => findSnapshot(store, test.ring, id, 'prod');
-    expect(await codeOf(() => find(parts.summary.id, test.store))).toBe('snapshot.none');
-    expect(await codeOf(() => find('latest', cluster.store))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => find(parts.summary.id, test.store))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => find('latest', cluster.store))).toBe('snapshot.none');
     expect((await find(parts.summary.id, cluster.store)).id).toBe(parts.summary.id);
     const other = '20250101t000000000z-00000000';
-    expect(await codeOf(() => find(other, cluster.store))).toBe('snapshot.none');
+    expect(await captureErrorCode(() => find(other, cluster.store))).toBe('snapshot.none');
   });
 
   it('can be recovered even if every object in the store was deleted', async () => {
     const names: string[] = [];
     for await (const { name } of test.storage.list('')) names.push(name);
     for (const name of names) await test.storage.hide(name);
-    expect(await codeOf(() => openStore(test.storage))).toBe('store.not-a-store');
+    expect(await captureErrorCode(() => openStore(test.storage))).toBe('store.not-a-store');
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     const store = await openStore(test.storage, { onRecovered });
     const bundle = await openOwnerKeys(store, { identities: [], passphrases: ['open sesame'] });
@@ -250,7 +250,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await test.storage.delete(name);
     await test.storage.put(name, Buffer.from('rot'));
     await test.storage.overwrite(name, Buffer.from('more rot'));
-    expect(await codeOf(() => readChunk(cluster, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readChunk(cluster, need('chunk')))).toBe('object.rotten');
     expect(recovered).toEqual([]);
   });
 
@@ -280,7 +280,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
         },
       },
     };
-    expect(await codeOf(() => readChunk(withRecoveryOn(hostile), need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readChunk(withRecoveryOn(hostile), need('chunk')))).toBe('object.rotten');
     expect(reads).toHaveLength(16);
   });
 
@@ -298,7 +298,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     };
     await corrupt(chunkName(cluster.id, need('chunk')));
     const shy = withRecoveryOn({ ...test.storage, versions: { list: denied, get: denied } });
-    expect(await codeOf(() => readChunk(shy, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readChunk(shy, need('chunk')))).toBe('object.rotten');
   });
 
   const withRecoveryOn = (storage: Storage): Cluster => withRecovery({ ...test.store, storage });

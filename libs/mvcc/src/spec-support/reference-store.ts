@@ -36,7 +36,7 @@ export class ReferenceStore {
       const lives = this.rows.findLast((row) => row.userKey === userKey)?.tombstone === false;
       if ('delete' in operation && !lives) continue;
       const tombstone = 'delete' in operation;
-      const value = tombstone ? message(userKey) : message(userKey, { main, value: operation.value });
+      const value = tombstone ? encodeKeyValue(userKey) : encodeKeyValue(userKey, { main, value: operation.value });
       this.rows.push({
         main,
         sub,
@@ -63,7 +63,7 @@ export class ReferenceStore {
    * is kept.
    */
   removeCompacted(): void {
-    const keep = this.keep(this.compactRevision);
+    const keep = this.rowsKeptAt(this.compactRevision);
     this.rows = this.rows.filter(
       (row) =>
         row.main > this.compactRevision ||
@@ -73,14 +73,14 @@ export class ReferenceStore {
   }
 
   /** For each key that is alive at `revision`, its newest row up to there. */
-  keep(revision: number): Set<ReferenceRow> {
+  rowsKeptAt(revision: number): Set<ReferenceRow> {
     const newest = new Map<string, ReferenceRow>();
     for (const row of this.rows) if (row.main <= revision) newest.set(row.userKey, row);
     return new Set([...newest.values()].filter(({ tombstone }) => !tombstone));
   }
 
   hashKV(revision: number, compactRevision = this.compactRevision): number {
-    const keep = this.keep(revision);
+    const keep = this.rowsKeptAt(revision);
     const parts: Uint8Array[] = [Buffer.from('key')];
     for (const row of this.rows) {
       if (row.main > revision) continue;
@@ -102,8 +102,8 @@ function revisionKey(main: number, sub: number, tombstone: boolean): Uint8Array 
 }
 
 /** Encodes a KeyValue with small numbers and short strings, so that each varint is one byte. */
-function message(userKey: string, put?: { readonly main: number; readonly value: string }): Uint8Array {
-  const field = (tag: number, text: string): number[] => [tag, text.length, ...Buffer.from(text)];
+function encodeKeyValue(userKey: string, put?: { readonly main: number; readonly value: string }): Uint8Array {
+  const encodeField = (tag: number, text: string): number[] => [tag, text.length, ...Buffer.from(text)];
   const numbers = put === undefined ? [] : [0x10, 1, 0x18, put.main & 0x7f, 0x20, 1];
-  return Uint8Array.from([...field(0x0a, userKey), ...numbers, ...(put ? field(0x2a, put.value) : [])]);
+  return Uint8Array.from([...encodeField(0x0a, userKey), ...numbers, ...(put ? encodeField(0x2a, put.value) : [])]);
 }

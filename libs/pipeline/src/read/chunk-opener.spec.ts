@@ -30,16 +30,16 @@ describe('createChunkOpener', () => {
     await storage.close();
     await rm(folder, { recursive: true });
   });
-  const clusterOf = () => clusterByName({ storage, id: ring.store, created: '' }, ring, 'prod');
+  const clusterFor = () => clusterByName({ storage, id: ring.store, created: '' }, ring, 'prod');
 
   it('rejects a chunk that would not fit in memory, but reports a corrupt one as corrupt', async () => {
-    const { id } = clusterOf();
+    const { id } = clusterFor();
     // Both section headers declare the largest possible size.
     const chunk = Buffer.alloc(2000, 0xff);
     const [sound, damaged] = [hash('sha256', chunk, 'hex'), 'b'.repeat(64)];
     for (const digest of [sound, damaged]) await storage.put(chunkName(id, digest), chunk);
     const open = createChunkOpener(
-      { cluster: clusterOf(), map: { tables: [], rowChunks: [], bucketChunks: [] } },
+      { cluster: clusterFor(), map: { tables: [], rowChunks: [], bucketChunks: [] } },
       threads,
     );
     await expect(open(sound)).rejects.toMatchObject({
@@ -50,7 +50,7 @@ describe('createChunkOpener', () => {
   });
 
   it('does not read an object that is larger than the record says', async () => {
-    const cluster = clusterOf();
+    const cluster = clusterFor();
     const [row, bucket] = ['a'.repeat(64), 'b'.repeat(64)];
     for (const digest of [row, bucket]) await storage.put(chunkName(cluster.id, digest), Buffer.alloc(100));
     const chunk = { digest: row, objectSize: 99, table: '', section: 0, rows: 1, plainBytes: 1 };
@@ -74,7 +74,7 @@ const ring = ownerRing(createMasterBundle());
 
 const key = { store: ring.store, cluster: ring.clusterIdOf('prod'), epoch: 1 };
 
-function jobOf(index: Uint8Array, values: Uint8Array): OpenJob {
+function sampleJob(index: Uint8Array, values: Uint8Array): OpenJob {
   const { digest, parts } = withDigest(encryptChunk(ring.dataPublicKey(1), key, 'rows', { index, values }));
   const { store, cluster } = key;
   const privateKeys = [[1, ring.dataPrivateKey(1)]] as const;
@@ -87,7 +87,7 @@ describe('opening chunks in the main thread', () => {
     async (size) => {
       const index = Buffer.from('index');
       const values = Buffer.alloc(size, 'some values, ');
-      const opened = await mainThreadWork.openChunk(jobOf(index, values));
+      const opened = await mainThreadWork.openChunk(sampleJob(index, values));
       expect(opened.kind).toBe('rows');
       expect(index.equals(opened.index)).toBe(true);
       expect(values.equals(opened.values)).toBe(true);
@@ -96,7 +96,7 @@ describe('opening chunks in the main thread', () => {
   );
 
   it('rejects a corrupt chunk', async () => {
-    const job = jobOf(Buffer.from('index'), Buffer.alloc(100_000));
+    const job = sampleJob(Buffer.from('index'), Buffer.alloc(100_000));
     job.bytes[job.bytes.length - 1]! ^= 1;
     await expect(mainThreadWork.openChunk(job)).rejects.toMatchObject({ code: 'object.rotten' });
   });

@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { BoltError } from '@etcd-kloset/bbolt';
 import { expectMatchesPlainWalk, generateWrites } from '../testing/scan-assertions.ts';
 import { buildEtcdFile, walkBuckets } from '../testing/etcd-file.ts';
-import { ID_KEY, scanInSlices, Scratch } from '../testing/scanned-file.ts';
+import { ID_KEY, scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { StreamScan } from './stream-scan.ts';
 
 const KIB = 1024;
 
-let scratch: Scratch;
-beforeAll(() => (scratch = new Scratch()));
+let scratch: ScratchFolder;
+beforeAll(() => (scratch = new ScratchFolder()));
 afterEach(() => scratch.closeFiles());
 afterAll(() => scratch.remove());
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describeWith, EtcdCluster, fillKube, requireEtcd, type KeyValue } from '@etcd-kloset/testing';
-import { scanInSlices, Scratch } from '../testing/scanned-file.ts';
+import { scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type KubernetesFindings } from './scan-result.ts';
 
 const REGISTRY = '/registry';
@@ -10,7 +10,7 @@ const MOST_WRITES = 100;
 
 await describeWith(requireEtcd(), 'the etcd of a Kubernetes cluster', () => {
   const clusters: EtcdCluster[] = [];
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let objects: readonly KeyValue[];
 
   async function start(): Promise<EtcdCluster> {
@@ -28,7 +28,7 @@ await describeWith(requireEtcd(), 'the etcd of a Kubernetes cluster', () => {
   }
 
   beforeAll(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     const client = await (await start()).client();
     await fillKube(client, { scale: 0.005, encryptSecrets: true });
     objects = (await client.range('\0', { rangeEnd: '\0' })).kvs;

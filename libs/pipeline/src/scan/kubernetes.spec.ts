@@ -1,10 +1,10 @@
 import { buildBboltFile, buildEtcdFile, type Row, encodeRow, type Write } from '../testing/etcd-file.ts';
-import { scanInSlices, Scratch } from '../testing/scanned-file.ts';
+import { scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type KubernetesFindings } from './scan-result.ts';
 import { parseEncryptionPrefix, isEncrypted, isKubernetesSnapshot } from './kubernetes.ts';
 
-let scratch: Scratch;
-beforeAll(() => (scratch = new Scratch()));
+let scratch: ScratchFolder;
+beforeAll(() => (scratch = new ScratchFolder()));
 afterAll(() => scratch.remove());
 
 function findings(file: Uint8Array): KubernetesFindings | undefined {

@@ -27,7 +27,7 @@ function scanned(
 }
 
 /** The leaves of the bucket `key`. */
-function leavesOf(file: Uint8Array): { id: number; overflow: number; firstMain: number; rows: number }[] {
+function listLeaves(file: Uint8Array): { id: number; overflow: number; firstMain: number; rows: number }[] {
   for (const bucket of BoltFile.open(memorySource(file)).buckets()) {
     if (Buffer.from(bucket.name).toString() !== 'key') continue;
     return Array.from(bucket.leaves(), ({ id, overflow, page }) => ({
@@ -51,7 +51,7 @@ const mixed = writes(400, (i) => (i % 9 === 0 ? 30_000 : i % 60 === 1 ? 300_000 
 describe.each([4, 16, 64])('streamed leaves with a page size of %d KiB', (pageKib) => {
   const pageSize = pageKib * KIB;
   const file = buildEtcdFile(mixed, pageSize);
-  const leaves = leavesOf(file);
+  const leaves = listLeaves(file);
 
   it.each([
     ['in slices of 1 MiB', [1024 * KIB]],
@@ -74,7 +74,7 @@ describe.each([4, 16, 64])('streamed leaves with a page size of %d KiB', (pageKi
 describe('streamed pages', () => {
   const pageSize = 4 * KIB;
   const file = buildEtcdFile(mixed, pageSize);
-  const leaves = leavesOf(file);
+  const leaves = listLeaves(file);
 
   it('are not recorded unless they are leaves with etcd rows', () => {
     const { scanner } = scanned(file);
@@ -134,7 +134,7 @@ describe('streamed pages', () => {
       value.writeUInt32LE(0, at + 12);
     }
     const lookalike = buildEtcdFile([{ main: 2, key: 'k', value }]);
-    const [leaf] = leavesOf(lookalike);
+    const [leaf] = listLeaves(lookalike);
     expect(scanned(lookalike).scanner.findRecordedLeaf(leaf!.id)).toMatchObject({ rows: 1, overflow: leaf!.overflow });
   });
 
@@ -149,7 +149,7 @@ describe('streamed pages', () => {
       })),
     ]);
     const { scanner } = scanned(huge);
-    for (const { id, overflow, rows } of leavesOf(huge)) {
+    for (const { id, overflow, rows } of listLeaves(huge)) {
       if (overflow > 1000) expect(scanner.findRecordedLeaf(id)).toBeUndefined();
       else expect(scanner.findRecordedLeaf(id)?.rows).toBe(rows);
     }
@@ -161,7 +161,7 @@ describe('streamed pages', () => {
       writes(300, () => 1000),
       1024,
     );
-    const last = leavesOf(many).at(-1)!;
+    const last = listLeaves(many).at(-1)!;
     const far = 200_000;
     const leaf = Buffer.from(many.subarray(last.id * 1024, (last.id + 1 + last.overflow) * 1024));
     writePageHeader(leaf, 0, 1024, { id: far, flags: 2, count: last.rows, overflow: last.overflow });

@@ -10,7 +10,7 @@ import {
   type EtcdClient,
 } from '@etcd-kloset/testing';
 import { walkBuckets } from '../testing/etcd-file.ts';
-import { listScannedRows, scanInSlices, Scratch } from '../testing/scanned-file.ts';
+import { listScannedRows, scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type DecodedFile } from './scan-result.ts';
 
 /** A pseudo-random generator with a fixed seed. */
@@ -30,12 +30,12 @@ interface Taken {
 // The status hash comes from etcdutl, which etcd 3.4 does not have.
 for (const version of testedEtcdVersions('3.5')) {
   await describeWith(requireEtcd(version), `the database of a real etcd ${version}`, ({ etcdutl }) => {
-    let scratch: Scratch;
+    let scratch: ScratchFolder;
     let cluster: EtcdCluster;
     let client: EtcdClient;
     const next = numbers();
     beforeAll(async () => {
-      scratch = new Scratch();
+      scratch = new ScratchFolder();
       cluster = await EtcdCluster.start({ version });
       client = await cluster.client();
     });

@@ -10,14 +10,14 @@ import {
   type Row,
   type Write,
 } from '../testing/etcd-file.ts';
-import { listScannedRows, scanInSlices, Scratch } from '../testing/scanned-file.ts';
+import { listScannedRows, scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type Analysis } from './scan-result.ts';
 
 const KIB = 1024;
 const LEAF = 2;
 
-let scratch: Scratch;
-beforeAll(() => (scratch = new Scratch()));
+let scratch: ScratchFolder;
+beforeAll(() => (scratch = new ScratchFolder()));
 afterEach(() => scratch.closeFiles());
 afterAll(() => scratch.remove());
 
@@ -231,7 +231,7 @@ describe('a long leaf whose value looks like pages', () => {
 });
 
 describe('rows that are not in etcd’s canonical encoding', () => {
-  const analysisOf = (rows: readonly Row[], others = OTHER_BUCKETS): { analysis: Analysis; file: Buffer } => {
+  const analyze = (rows: readonly Row[], others = OTHER_BUCKETS): { analysis: Analysis; file: Buffer } => {
     const file = buildBboltFile({ ...others, key: rows });
     return { file, analysis: scanInSlices(scratch, file).analysis };
   };
@@ -243,7 +243,7 @@ describe('rows that are not in etcd’s canonical encoding', () => {
       Buffer.of(0x20, 1, 0x0a, 1, 0x61, 0x38, 5),
     ];
     const empty: Row = [encodeRow({ main: 9, key: 'a', value: 'b' })[0], Buffer.alloc(0)];
-    const { analysis, file } = analysisOf([sound, odd, empty]);
+    const { analysis, file } = analyze([sound, odd, empty]);
     expectMatchesPlainWalk(analysis, file);
     const [first, second, third] = listScannedRows(requireDecoded(analysis), file);
     expect(second!.keyHash).toBe(first!.keyHash);
@@ -262,7 +262,7 @@ describe('rows that are not in etcd’s canonical encoding', () => {
     ['a sub revision past 2^32', [[longSub, sound[1]]]],
     ['a put and a tombstone of one revision', [sound, dead]],
   ])('make the file undecodable: %s', (_, rows) => {
-    const { analysis } = analysisOf(rows);
+    const { analysis } = analyze(rows);
     expect(analysis).toMatchObject({
       decoded: false,
       pageSize: 4096,
@@ -271,7 +271,7 @@ describe('rows that are not in etcd’s canonical encoding', () => {
   });
 
   it('are not reported for an empty bucket', () => {
-    const { analysis, file } = analysisOf([]);
+    const { analysis, file } = analyze([]);
     expectMatchesPlainWalk(analysis, file);
     expect(requireDecoded(analysis)).toMatchObject({ revision: 5, compactRevision: 5, kubernetes: undefined });
   });

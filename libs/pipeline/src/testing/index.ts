@@ -14,5 +14,5 @@ export { compressLzw, createZip } from './archive-fixtures.ts';
 export { CONFIG, putSnapshot, type PutSnapshot } from './put-snapshot.ts';
 export { RandomWrites, createSeededRandom } from './random-writes.ts';
 export { sampleSummary } from './sample-summary.ts';
-export { ID_KEY, listScannedRows, scanInSlices, Scratch } from './scanned-file.ts';
+export { ID_KEY, listScannedRows, scanInSlices, ScratchFolder } from './scanned-file.ts';
 export { bindStorageMethods, makeTestStore, type TestStore } from './test-store.ts';

@@ -25,7 +25,7 @@ import { StreamScan } from '../scan/stream-scan.ts';
 export const ID_KEY = new Uint8Array(32).fill(9);
 
 /** A temporary folder for one test file, with helpers that create files in it. */
-export class Scratch {
+export class ScratchFolder {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'pipeline-spec-'));
   readonly #open: number[] = [];
   #files = 0;
@@ -60,7 +60,7 @@ export class Scratch {
  * Scans a file in slices, cycling through the given sizes. The spool contains the whole file from the start.
  */
 export function scanInSlices(
-  scratch: Scratch,
+  scratch: ScratchFolder,
   file: Uint8Array,
   slices: readonly number[] = [1024 * 1024],
   options: {

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from '../testing/etcd-file.ts';
-import { Scratch } from '../testing/scanned-file.ts';
+import { ScratchFolder } from '../testing/scanned-file.ts';
 import { PipelineThreads } from './pipeline-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenJob } from './thread-messages.ts';
 
@@ -25,12 +25,12 @@ const pieces = rows.flatMap(([key, value], i) =>
   i % 4 === 3 ? [key, value, Buffer.from('gap')] : [key, value],
 );
 
-let scratch: Scratch;
+let scratch: ScratchFolder;
 let spool: number;
 let threads: PipelineThreads;
 let listening: jest.SpiedFunction<Worker['on']>;
 beforeAll(() => {
-  scratch = new Scratch();
+  scratch = new ScratchFolder();
   spool = scratch.openUnlinkedFile(Buffer.concat(pieces));
 });
 afterAll(() => scratch.remove());

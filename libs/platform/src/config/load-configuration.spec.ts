@@ -249,7 +249,7 @@ api:
 
   it('are reported at each use if they are unset', () => {
     expect(
-      folder.mistakes('stores:\n  a: { url: "${A}" }\n  b: { url: "${B}${C}" }', { B_FILE: '/nowhere' }),
+      folder.loadErrorLines('stores:\n  a: { url: "${A}" }\n  b: { url: "${B}${C}" }', { B_FILE: '/nowhere' }),
     ).toEqual([
       'line 2, column 8: stores.a.url needs the environment variable A, which is not set (nor is A_FILE).',
       expect.stringMatching(
@@ -291,7 +291,7 @@ api:
   });
 
   it('are named in errors instead of a line number', () => {
-    expect(folder.mistakes('ops: { port: 1 }', { ETCD_KLOSET_OPS_PORT: 'many' })).toEqual([
+    expect(folder.loadErrorLines('ops: { port: 1 }', { ETCD_KLOSET_OPS_PORT: 'many' })).toEqual([
       'ops.port (of the variable ETCD_KLOSET_OPS_PORT) is not a whole number.',
     ]);
   });
@@ -311,11 +311,11 @@ describe('the Redis URL', () => {
   it('is never echoed in its error', () => {
     folder.write('redis', 'https://:password@host');
     const mistakes = [
-      ...folder.mistakes('redis: { urlFile: redis }'),
-      ...folder.mistakes('redis: { urlFile: nowhere }'),
-      ...folder.mistakes('redis: { url: "redis://a:password@h:1/x" }'),
-      ...folder.mistakes('', { REDIS_URL: 'password' }),
-      ...folder.mistakes('redis: { url: "redis://a", urlFile: redis }'),
+      ...folder.loadErrorLines('redis: { urlFile: redis }'),
+      ...folder.loadErrorLines('redis: { urlFile: nowhere }'),
+      ...folder.loadErrorLines('redis: { url: "redis://a:password@h:1/x" }'),
+      ...folder.loadErrorLines('', { REDIS_URL: 'password' }),
+      ...folder.loadErrorLines('redis: { url: "redis://a", urlFile: redis }'),
     ];
     expect(mistakes).toEqual([
       expect.stringContaining('redis.urlFile names a file whose text is not a Redis URL.'),

@@ -37,7 +37,7 @@ api:
 workers: 3
 frobnicate: 1
 `;
-    const mistakes = folder.mistakes(yaml);
+    const mistakes = folder.loadErrorLines(yaml);
     expect(mistakes).toEqual([
       'line 2, column 3: redis.url is not a Redis URL. Write it as redis://host:6379, or as rediss://user:password@host:6379 with TLS.',
       'line 4, column 3: stores.main.url is missing.',
@@ -83,7 +83,7 @@ frobnicate: 1
     ['- s3cret', 'line 1, column 1: This is not a map of keys and values.'],
     ['s3cret', 'line 1, column 1: This is not a map of keys and values.'],
   ])('in the YAML %j is reported without echoing the input', (yaml, first) => {
-    const mistakes = folder.mistakes(yaml);
+    const mistakes = folder.loadErrorLines(yaml);
     expect(mistakes[0]).toBe(first);
     expect(mistakes.join()).not.toContain('s3cret');
   });
@@ -265,7 +265,7 @@ frobnicate: 1
       .replaceAll('HASH', `sha256:${'a'.repeat(64)}`);
     const stores =
       yaml.includes('stores: {') || yaml.includes('store: a') ? '' : 'stores: { main: { url: /m } }\n';
-    const mistakes = folder.mistakes(stores + whole);
+    const mistakes = folder.loadErrorLines(stores + whole);
     expect(mistakes.join('\n')).toContain(sentence);
     expect(mistakes.filter((line) => !line.includes(sentence))).toEqual([]);
     expect(mistakes.join()).not.toContain('s3cret');
@@ -301,7 +301,7 @@ frobnicate: 1
     ['attach: x', 'attach is not a list.'],
   ])('in a cluster, such as %j, is reported', (part, sentence) => {
     const endpoints = part.startsWith('endpoints') ? '' : ", endpoints: ['h:1']";
-    const [mistake, ...more] = folder.mistakes(
+    const [mistake, ...more] = folder.loadErrorLines(
       `stores: { main: { url: /m } }\nclusters: { c: { store: main${endpoints}, ${part} } }`,
     );
     expect(mistake).toMatch(/^line 2, column \d+: clusters\.c\./);
@@ -366,7 +366,7 @@ describe('any file content', () => {
       fc.property(file, fc.boolean(), (value, quoted) => {
         const json = JSON.stringify(value);
         // Without quotes the text is often not valid YAML.
-        const mistakes = folder.mistakes(quoted ? json : json.replaceAll('"', '').replaceAll(':', ': '));
+        const mistakes = folder.loadErrorLines(quoted ? json : json.replaceAll('"', '').replaceAll(':', ': '));
         expect(mistakes.join('\n')).not.toContain(SECRET);
       }),
       { numRuns: 200 },

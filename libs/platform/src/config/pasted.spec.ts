@@ -70,13 +70,13 @@ describe('a configuration that cannot be read as it was saved', () => {
   });
 
   it('reports typographic quotes', () => {
-    expect(folder.mistakes('stores:\n  main:\n    url: “/srv/etcd”\n')).toEqual([
+    expect(folder.loadErrorLines('stores:\n  main:\n    url: “/srv/etcd”\n')).toEqual([
       'line 3, column 5: stores.main.url is in typographic quotes: use plain quotes, or none.',
     ]);
   });
 
   it('reports only the first errors of an unrelated file', () => {
-    const mistakes = folder.mistakes('a: b: c\n'.repeat(100));
+    const mistakes = folder.loadErrorLines('a: b: c\n'.repeat(100));
     expect(mistakes).toHaveLength(21);
     expect(mistakes.at(-1)).toMatch(/^and \d+ more$/);
   });

@@ -18,39 +18,39 @@ import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
-import { code, definition, ENDPOINT, namesIn, RegistryPlace } from '../spec-support/registry-place.ts';
+import { captureErrorCode, sampleDefinition, ENDPOINT, listClusterVersions, RegistryFixture } from '../spec-support/registry-place.ts';
 
 type Change = Parameters<typeof writeDefinition>[2];
 
 await describeWith(requireRedis(), 'the authentication of cluster definitions', (program) => {
   let server: RedisServer;
-  let place: RegistryPlace;
+  let place: RegistryFixture;
 
   beforeAll(async () => {
     server = await RedisServer.start(program);
   });
   afterAll(() => server.stop());
   beforeEach(async () => {
-    place = await RegistryPlace.make(server.url);
+    place = await RegistryFixture.make(server.url);
   });
   afterEach(() => place.remove());
 
   /** Writes a definition directly to the store, as any holder of this key could. */
   async function writeWith(ring: KeyRing, cluster: string, what: Change): Promise<void> {
-    const storage = await openStorage(place.main.at('store'));
+    const storage = await openStorage(place.main.pathInFolder('store'));
     await writeDefinition(clusterByName(await openStore(storage), ring, cluster), cluster, what, new Date());
     await storage.close();
   }
 
   it('stores a fallback for older releases that connects to the given endpoints only', async () => {
-    const limited = definition('prod', { allowedEndpoints: ['*.example.net'] });
-    await place.newProcess().save(limited);
-    expect(await place.newProcess().getFromStore('prod')).toMatchObject({ ...limited, onlyEndpoints: false });
+    const limited = sampleDefinition('prod', { allowedEndpoints: ['*.example.net'] });
+    await place.newRegistry().save(limited);
+    expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ ...limited, onlyEndpoints: false });
     // Older releases do not read `full`.
     const [entry] = (await createRegistryCache(place.redis).all([])).entries;
     const { full: _, ...outer } = entry!.sealed as { full: unknown };
     await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', { definition: outer });
-    expect(await place.newProcess().getFromStore('prod')).toMatchObject({
+    expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
       endpoints: [ENDPOINT],
       onlyEndpoints: true,
       allowedEndpoints: undefined,
@@ -58,7 +58,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   });
 
   describe('an unauthenticated definition', () => {
-    const evil = definition('prod', {
+    const evil = sampleDefinition('prod', {
       endpoints: ['evil.example.net:2379'],
       auth: { user: 'root', passwordFile: 'other-team/password' },
     });
@@ -69,28 +69,28 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     it('from a single-cluster key is ignored and reported, and a store-wide key can replace it', async () => {
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle, 'prod'));
       await writeAs('prod', { definition: buildSignedEnvelope(ring, 'prod', evil) });
-      const registry = place.newProcess();
+      const registry = place.newRegistry();
       expect(await registry.rebuild()).toEqual([
         expect.objectContaining({ kind: 'unreadable', store: 'main', cluster: 'prod' }),
       ]);
       expect(await registry.get('prod')).toBeUndefined();
       expect(await registry.list()).toEqual([]);
-      expect((await registry.save(definition('prod'), 'new')).version).toBe(2);
+      expect((await registry.save(sampleDefinition('prod'), 'new')).version).toBe(2);
       expect((await registry.get('prod'))?.endpoints).toEqual([ENDPOINT]);
     });
 
     it('that was moved from another cluster is ignored', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('test'));
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('test'));
       const [entry] = (await createRegistryCache(place.redis).all([])).entries;
       await writeAs('prod', { definition: entry!.sealed });
       await registry.rebuild();
-      expect(await namesIn(registry)).toEqual(['main/test@1']);
+      expect(await listClusterVersions(registry)).toEqual(['main/test@1']);
     });
 
     it('that was written directly to Redis is ignored', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('prod'));
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('prod'));
       const ring = createCredentialRing(issueWriterCredential(place.other.bundle));
       for (const sealed of [
         buildSignedEnvelope(ring, 'prod', evil),
@@ -119,12 +119,12 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     });
 
     it('can remove its own cluster', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('prod'));
-      await registry.save(definition('test'));
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('prod'));
+      await registry.save(sampleDefinition('test'));
       await writeAs('prod', 'removed');
       await registry.rebuild();
-      expect(await namesIn(registry)).toEqual(['main/test@1']);
+      expect(await listClusterVersions(registry)).toEqual(['main/test@1']);
     });
   });
 
@@ -132,7 +132,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     const pair = newDefinitionKeys();
     const api = parseDefinitionKeys(pair.signingKey, pair.publicKey);
     const worker = parseDefinitionKeys(undefined, pair.publicKey);
-    const evil = definition('prod', { endpoints: ['evil.example.net:2379'] });
+    const evil = sampleDefinition('prod', { endpoints: ['evil.example.net:2379'] });
     /** A definition that any store-wide writer or maintenance key could produce. */
     const forge = (): object =>
       buildSignedEnvelope(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', evil);
@@ -147,45 +147,45 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     const copied = async () => (await createRegistryCache(place.redis).all([])).entries[0]!;
 
     it('uses what it signed, and nothing that has only a store MAC', async () => {
-      const registry = place.newProcess({ definitionKeys: api });
-      const saved = await registry.save(definition('prod'), 'new');
-      const reader = place.newProcess({ definitionKeys: worker });
+      const registry = place.newRegistry({ definitionKeys: api });
+      const saved = await registry.save(sampleDefinition('prod'), 'new');
+      const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.getFromStore('prod')).toEqual(saved);
       // A process without the public key still accepts the store MAC.
-      expect(await place.newProcess().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 1 });
+      expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 1 });
       const { api: signature } = (await copied()).sealed as { api: object };
       for (const change of [{}, { api: signature }]) {
         await putIntoStore({ definition: { ...forge(), ...change } });
         await place.redis.client.flushall();
-        const later = place.newProcess({ definitionKeys: worker });
+        const later = place.newRegistry({ definitionKeys: worker });
         expect(await later.rebuild()).toEqual([
           expect.objectContaining({ message: expect.stringContaining('services sign') as string }),
         ]);
         expect(await later.get('prod')).toBeUndefined();
         expect(await later.getFromStore('prod')).toBeUndefined();
       }
-      expect((await registry.save(definition('prod'), 'new')).version).toBe(4);
-      expect(await place.newProcess({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
+      expect((await registry.save(sampleDefinition('prod'), 'new')).version).toBe(4);
+      expect(await place.newRegistry({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
         version: 4,
       });
     });
 
     it('ignores an older definition that is replayed in Redis or in the store', async () => {
-      const registry = place.newProcess({ definitionKeys: api });
-      await registry.save(definition('prod', { endpoints: ['old.example.net:2379'] }));
+      const registry = place.newRegistry({ definitionKeys: api });
+      await registry.save(sampleDefinition('prod', { endpoints: ['old.example.net:2379'] }));
       const old = await copied();
-      await registry.save(definition('prod'));
+      await registry.save(sampleDefinition('prod'));
       for (const version of [1, 2, 9]) {
         await putIntoRedis(version, old.sealed);
-        const reader = place.newProcess({ definitionKeys: worker });
+        const reader = place.newRegistry({ definitionKeys: worker });
         expect(await reader.getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
         // Without the API's key, the store still decides which version is newest.
         await putIntoRedis(version, old.sealed);
-        expect(await place.newProcess().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
+        expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
       }
       await putIntoStore({ definition: old.sealed });
       await place.redis.client.flushall();
-      const reader = place.newProcess({ definitionKeys: worker });
+      const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.getFromStore('prod')).toBeUndefined();
       expect(reader.problems()).toEqual([
         expect.objectContaining({
@@ -193,45 +193,45 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         }),
       ]);
       // The replayed definition does not block a new registration.
-      expect((await registry.save(definition('prod'), 'new')).version).toBe(4);
-      expect(await place.newProcess({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
+      expect((await registry.save(sampleDefinition('prod'), 'new')).version).toBe(4);
+      expect(await place.newRegistry({ definitionKeys: worker }).getFromStore('prod')).toMatchObject({
         version: 4,
       });
     });
 
     it('falls back to the previous definition if the newest is corrupt, also after a backup rewrites it', async () => {
-      const registry = place.newProcess({ definitionKeys: api });
-      await registry.save(definition('prod'));
-      await registry.save(definition('prod', { proof: 'none' }));
-      const storage = await openStorage(place.main.at('store'));
+      const registry = place.newRegistry({ definitionKeys: api });
+      await registry.save(sampleDefinition('prod'));
+      await registry.save(sampleDefinition('prod', { proof: 'none' }));
+      const storage = await openStorage(place.main.pathInFolder('store'));
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const cluster = clusterByName(await openStore(storage), ring, 'prod');
-      const newest = path.join(place.main.at('store'), configName(cluster.id, 2));
+      const newest = path.join(place.main.pathInFolder('store'), configName(cluster.id, 2));
       chmodSync(newest, 0o600);
       writeFileSync(newest, readFileSync(newest).fill(0, 40, 50));
       await ensureConfig(cluster, 'prod', ['00000001', '00000002'], new Date());
       await storage.close();
       await place.redis.client.flushall();
-      const reader = place.newProcess({ definitionKeys: worker });
+      const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.getFromStore('prod')).toMatchObject({ version: 3, proof: 'all' });
     });
 
     it('enforces the signed secrets folder despite tampering', async () => {
       const auth = { user: 'root', passwordFile: 'red/password' };
-      const registry = place.newProcess({ definitionKeys: api });
-      await registry.save(definition('prod', { auth }), 'new', { secretsFolder: 'red' });
+      const registry = place.newRegistry({ definitionKeys: api });
+      await registry.save(sampleDefinition('prod', { auth }), 'new', { secretsFolder: 'red' });
       const { secretsFolder: _, ...wide } = (await copied()).sealed as { secretsFolder: string };
       await putIntoRedis(1, wide);
-      const reader = place.newProcess({ definitionKeys: worker });
+      const reader = place.newRegistry({ definitionKeys: worker });
       // The store still has the signed original.
       expect(await reader.get('prod')).toMatchObject({ secretsFolder: 'red' });
     });
 
     it('uses a definition as soon as an administrator has signed it', async () => {
-      await place.newProcess().save(definition('prod'));
-      const reader = place.newProcess({ definitionKeys: worker });
+      await place.newRegistry().save(sampleDefinition('prod'));
+      const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.get('prod')).toBeUndefined();
-      const storage = await openStorage(place.main.at('store'));
+      const storage = await openStorage(place.main.pathInFolder('store'));
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const store = await openStore(storage);
       const [found] = await listUnsignedDefinitions(store, ring, api.known);
@@ -242,17 +242,17 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     });
 
     it('signs nothing unreviewed, and writes nothing that workers would ignore', async () => {
-      await place.newProcess().save(definition('prod'));
+      await place.newRegistry().save(sampleDefinition('prod'));
       const before = parseDefinitionKeys(pair.signingKey, undefined);
-      const registry = place.newProcess({ definitionKeys: before });
+      const registry = place.newRegistry({ definitionKeys: before });
       const found = (await registry.getFromStore('prod'))!;
       expect(found.isSigned).toBe(false);
       const again = await registry.save(toEditableDefinition(found), found.version, found);
       expect(again.isSigned).toBe(false);
-      expect(await place.newProcess({ definitionKeys: worker }).get('prod')).toBeUndefined();
+      expect(await place.newRegistry({ definitionKeys: worker }).get('prod')).toBeUndefined();
       expect((await registry.save(toEditableDefinition(found), again.version)).isSigned).toBe(true);
-      expect(await place.newProcess({ definitionKeys: worker }).get('prod')).toMatchObject({ version: 3 });
-      expect(await code(place.newProcess({ definitionKeys: worker }).save(definition('prod')))).toBe(
+      expect(await place.newRegistry({ definitionKeys: worker }).get('prod')).toMatchObject({ version: 3 });
+      expect(await captureErrorCode(place.newRegistry({ definitionKeys: worker }).save(sampleDefinition('prod')))).toBe(
         'definitions.no-key',
       );
     });

@@ -3,7 +3,7 @@ import { toEditableDefinition, parseDefinition } from './parse-definition.ts';
 
 const right = { name: 'prod', store: 'main', endpoints: ['a:2379'] };
 
-function problemsOf(given: unknown): string[] {
+function listProblems(given: unknown): string[] {
   try {
     parseDefinition(given);
     return [];
@@ -93,10 +93,10 @@ describe('a definition', () => {
     [null, ' has no value.'],
   ])('is refused with %j', (part, sentence) => {
     const given: unknown = typeof part === 'object' && part !== null ? { ...right, ...part } : part;
-    expect(problemsOf(given).join('\n')).toContain(sentence);
+    expect(listProblems(given).join('\n')).toContain(sentence);
   });
 
   it('is refused for all that is wrong with it at once', () => {
-    expect(problemsOf({ endpoints: ['x'], labels: 1, more: 2 })).toHaveLength(5);
+    expect(listProblems({ endpoints: ['x'], labels: 1, more: 2 })).toHaveLength(5);
   });
 });

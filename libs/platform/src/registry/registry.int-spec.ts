@@ -5,64 +5,64 @@ import { keys } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { type StoreConfig } from '../config/configuration.ts';
 import { configurationFrom } from '../config/load-configuration.ts';
-import { storesOf } from '../spec-support/local-store.ts';
+import { indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
-import { code, definition, namesIn, RegistryPlace, untilListed } from '../spec-support/registry-place.ts';
+import { captureErrorCode, sampleDefinition, listClusterVersions, RegistryFixture, waitUntilListed } from '../spec-support/registry-place.ts';
 
 await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   let server: RedisServer;
-  let place: RegistryPlace;
+  let place: RegistryFixture;
 
   beforeAll(async () => {
     server = await RedisServer.start(program);
   });
   afterAll(() => server.stop());
   beforeEach(async () => {
-    place = await RegistryPlace.make(server.url);
+    place = await RegistryFixture.make(server.url);
   });
   afterEach(() => place.remove());
 
   describe('a change', () => {
     it('is stored encrypted when the call returns, and every process sees it at once', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
       const saved = await one.save(
-        definition('prod', { labels: { team: 'a' }, objectiveSeconds: 3600 }),
+        sampleDefinition('prod', { labels: { team: 'a' }, objectiveSeconds: 3600 }),
         'new',
       );
       expect(saved).toMatchObject({ name: 'prod', store: 'main', version: 1, origin: 'store', proof: 'all' });
       expect(await two.get('prod')).toEqual(saved);
       expect(await two.list()).toEqual([saved]);
-      expect(textsIn(place.main.at('store'))).not.toContain('etcd.example.net');
+      expect(textsIn(place.main.pathInFolder('store'))).not.toContain('etcd.example.net');
       // Only the store has it.
       await place.redis.client.flushall();
-      expect(await place.newProcess().get('prod')).toEqual(saved);
+      expect(await place.newRegistry().get('prod')).toEqual(saved);
     });
 
     it('increments the version, and is refused if it is based on an older one', async () => {
-      const registry = place.newProcess();
-      const { version } = await registry.save(definition('prod'), 'new');
-      expect(await code(registry.save(definition('prod'), 'new'))).toBe('cluster.exists');
-      const second = await registry.save(definition('prod', { proof: 'source' }), version);
+      const registry = place.newRegistry();
+      const { version } = await registry.save(sampleDefinition('prod'), 'new');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod'), 'new'))).toBe('cluster.exists');
+      const second = await registry.save(sampleDefinition('prod', { proof: 'source' }), version);
       expect(second.version).toBe(2);
-      expect(await code(registry.save(definition('prod'), version))).toBe('cluster.conflict');
-      expect(await code(registry.save(definition('test'), version))).toBe('cluster.unknown');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod'), version))).toBe('cluster.conflict');
+      expect(await captureErrorCode(registry.save(sampleDefinition('test'), version))).toBe('cluster.unknown');
       expect((await registry.save(toEditableDefinition(second))).version).toBe(3);
       expect(await registry.get('prod')).toEqual({ ...second, version: 3 });
     });
 
     it('succeeds for exactly one of several concurrent registrations', async () => {
-      const registries = [place.newProcess(), place.newProcess(), place.newProcess(), place.newProcess()];
-      const codes = await Promise.all(registries.map((each) => code(each.save(definition('prod'), 'new'))));
+      const registries = [place.newRegistry(), place.newRegistry(), place.newRegistry(), place.newRegistry()];
+      const codes = await Promise.all(registries.map((each) => captureErrorCode(each.save(sampleDefinition('prod'), 'new'))));
       expect(codes.filter((each) => each === 'none')).toHaveLength(1);
       for (const each of codes) expect(['none', 'cluster.exists', 'cluster.conflict']).toContain(each);
     });
 
     it('keeps the labels of a removed cluster, also for later processes, until it is registered again', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
-      await one.save(definition('prod', { labels: { team: 'a' } }));
-      await one.save(definition('prod', { labels: { team: 'b' } }));
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('prod', { labels: { team: 'a' } }));
+      await one.save(sampleDefinition('prod', { labels: { team: 'b' } }));
       await one.remove('prod');
       expect(one.formerLabels('prod')).toEqual({ team: 'b' });
       await two.rebuild();
@@ -70,16 +70,16 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(two.formerLabels('prod')).toEqual({ team: 'b' });
       // Only the store has them.
       await place.redis.client.flushall();
-      const three = place.newProcess();
+      const three = place.newRegistry();
       await three.get('prod');
       expect(three.formerLabels('prod')).toEqual({ team: 'b' });
-      await three.save(definition('prod', { labels: { team: 'c' } }));
+      await three.save(sampleDefinition('prod', { labels: { team: 'c' } }));
       expect(three.formerLabels('prod')).toBeUndefined();
     });
 
     it('ignores labels from Redis, which could expose the backups of one team to another', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
-      await one.save(definition('prod', { labels: { team: 'a' } }));
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('prod', { labels: { team: 'a' } }));
       await two.list();
       const lie = JSON.stringify({ version: 99, labels: { team: 'b' } });
       await place.redis.client.hset(keys.registry(place.redis.prefix), 'main/prod', lie);
@@ -88,34 +88,34 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
     });
 
     it('removes a cluster for all processes, and allows registering it again', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
-      await one.save(definition('prod'));
-      expect(await code(two.remove('prod', 7))).toBe('cluster.conflict');
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('prod'));
+      expect(await captureErrorCode(two.remove('prod', 7))).toBe('cluster.conflict');
       await two.remove('prod', 1);
       expect(await one.get('prod')).toBeUndefined();
       expect(await one.list()).toEqual([]);
-      expect(await code(one.remove('prod'))).toBe('cluster.unknown');
-      expect(await code(one.save(definition('prod'), 1))).toBe('cluster.unknown');
+      expect(await captureErrorCode(one.remove('prod'))).toBe('cluster.unknown');
+      expect(await captureErrorCode(one.save(sampleDefinition('prod'), 1))).toBe('cluster.unknown');
       await one.rebuild();
       expect(await two.list()).toEqual([]);
-      expect((await one.save(definition('prod'), 'new')).version).toBe(3);
+      expect((await one.save(sampleDefinition('prod'), 'new')).version).toBe(3);
     });
 
     it('makes no second cluster whose name looks the same', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('Größe'));
-      expect(await code(registry.save(definition('Gro\u0308ße'), 'new'))).toBe('cluster.exists');
-      expect(await code(registry.save(definition('Große'), 'new'))).toBe('none');
-      expect((await registry.save(definition('Größe'))).version).toBe(2);
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('Größe'));
+      expect(await captureErrorCode(registry.save(sampleDefinition('Gro\u0308ße'), 'new'))).toBe('cluster.exists');
+      expect(await captureErrorCode(registry.save(sampleDefinition('Große'), 'new'))).toBe('none');
+      expect((await registry.save(sampleDefinition('Größe'))).version).toBe(2);
     });
 
     it('cannot move a cluster to another store', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('prod'));
-      const moved = definition('prod', { store: 'other' });
-      expect(await code(registry.save(moved))).toBe('cluster.other-store');
-      expect(await code(registry.save(moved, 'new'))).toBe('cluster.exists');
-      expect(await code(registry.save(definition('prod', { store: 'mian' })))).toBe('store.unknown');
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('prod'));
+      const moved = sampleDefinition('prod', { store: 'other' });
+      expect(await captureErrorCode(registry.save(moved))).toBe('cluster.other-store');
+      expect(await captureErrorCode(registry.save(moved, 'new'))).toBe('cluster.exists');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod', { store: 'mian' })))).toBe('store.unknown');
       await registry.remove('prod');
       expect((await registry.save(moved, 'new')).store).toBe('other');
     });
@@ -123,10 +123,10 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
 
   describe('by an author with a secrets folder', () => {
     const withPassword = (passwordFile: string) =>
-      definition('prod', { auth: { user: 'root', passwordFile } });
+      sampleDefinition('prod', { auth: { user: 'root', passwordFile } });
 
     it('can name files only in that folder', async () => {
-      const registry = place.newProcess();
+      const registry = place.newRegistry();
       for (const file of ['blue/password', 'redder/password', 'red']) {
         const failing = registry.save(withPassword(file), undefined, { secretsFolder: 'red' });
         await expect(failing).rejects.toMatchObject({
@@ -136,17 +136,17 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       }
       const saved = await registry.save(withPassword('red/password'), undefined, { secretsFolder: 'red' });
       expect(saved.secretsFolder).toBe('red');
-      expect(await place.newProcess().get('prod')).toEqual(saved);
+      expect(await place.newRegistry().get('prod')).toEqual(saved);
     });
 
     it('is also restricted when the definition is read', async () => {
-      const registry = place.newProcess();
+      const registry = place.newRegistry();
       await registry.save(withPassword('blue/password'));
       const copy = createRegistryCache(place.redis);
       const [entry] = (await copy.all([])).entries;
       const sealed = { ...(entry!.sealed as object), secretsFolder: 'red' };
       await copy.put({ ...entry!, sealed });
-      const reader = place.newProcess();
+      const reader = place.newRegistry();
       expect(await reader.get('prod')).toBeUndefined();
       expect(reader.problems()).toEqual([
         expect.objectContaining({ kind: 'unreadable', message: expect.stringContaining('red/') as string }),
@@ -161,22 +161,22 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
     });
 
     it('is there without Redis and stores, and cannot be changed here', async () => {
-      const registry = place.newProcess({ clusters });
+      const registry = place.newRegistry({ clusters });
       await server.kill();
       expect(await registry.get('prod')).toMatchObject({ origin: 'configuration', version: 0 });
-      expect(await code(registry.save(definition('prod')))).toBe('cluster.in-configuration');
-      expect(await code(registry.remove('prod'))).toBe('cluster.in-configuration');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod')))).toBe('cluster.in-configuration');
+      expect(await captureErrorCode(registry.remove('prod'))).toBe('cluster.in-configuration');
       await server.restart();
     });
 
     it('takes precedence over one of the same name in a store, which is reported', async () => {
-      await place.newProcess().save(definition('prod'));
-      const registry = place.newProcess({ clusters });
+      await place.newRegistry().save(sampleDefinition('prod'));
+      const registry = place.newRegistry({ clusters });
       const problems = await registry.rebuild();
       expect(problems.map(({ kind, store, cluster }) => [kind, store, cluster])).toEqual([
         ['shadowed', 'main', 'prod'],
       ]);
-      expect(await namesIn(registry)).toEqual(['main/prod@0']);
+      expect(await listClusterVersions(registry)).toEqual(['main/prod@0']);
       expect((await registry.get('prod'))?.endpoints).toEqual(['file:2379']);
     });
   });
@@ -184,25 +184,25 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   describe('whose snapshots are copied to another store', () => {
     /** The store that gets the copies comes first. */
     const replicated = (both = false): StoreConfig[] => [
-      { ...place.main.config('copy'), url: place.main.at('copy'), replicateTo: both ? ['main'] : [] },
+      { ...place.main.config('copy'), url: place.main.pathInFolder('copy'), replicateTo: both ? ['main'] : [] },
       { ...place.main.config('main'), replicateTo: ['copy'] },
     ];
     const copyAll = () =>
-      cp(place.main.at('store'), place.main.at('copy'), { recursive: true, force: false });
+      cp(place.main.pathInFolder('store'), place.main.pathInFolder('copy'), { recursive: true, force: false });
 
     it.each([false, true])('is backed up as its own store defines it, not as the copy does', async (both) => {
       const stores = replicated(both);
       await copyAll();
-      const registry = place.newProcess({ stores });
-      await registry.save(definition('prod'), 'new');
+      const registry = place.newRegistry({ stores });
+      await registry.save(sampleDefinition('prod'), 'new');
       await copyAll();
-      await registry.save(definition('prod', { labels: { changed: 'later' } }));
-      await registry.save(definition('gone'), 'new');
+      await registry.save(sampleDefinition('prod', { labels: { changed: 'later' } }));
+      await registry.save(sampleDefinition('gone'), 'new');
       await copyAll();
       await registry.remove('gone');
 
       await place.redis.client.flushall();
-      const another = place.newProcess({ stores });
+      const another = place.newRegistry({ stores });
       expect(await another.rebuild()).toEqual([]);
       expect(await another.list()).toMatchObject([
         { name: 'prod', store: 'main', labels: { changed: 'later' } },
@@ -213,99 +213,99 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
     it('does not use the replicated definition even if Redis presents it as the original', async () => {
       const stores = replicated();
       await copyAll();
-      const registry = place.newProcess({ stores });
-      await registry.save(definition('prod', { endpoints: ['old.example.net:2379'] }), 'new');
+      const registry = place.newRegistry({ stores });
+      await registry.save(sampleDefinition('prod', { endpoints: ['old.example.net:2379'] }), 'new');
       await copyAll();
-      await registry.save(definition('prod'));
-      const text = JSON.stringify(definition('prod', { store: 'copy' }));
+      await registry.save(sampleDefinition('prod'));
+      const text = JSON.stringify(sampleDefinition('prod', { store: 'copy' }));
       await place.redis.client.hset(keys.registry(place.redis.prefix), {
         'main/prod': JSON.stringify({ version: 9 }),
         'copy/prod': JSON.stringify({ version: 1, sealed: { v: 1, epoch: 1, text, cluster: '' } }),
       });
-      expect(await place.newProcess({ stores }).getFromStore('prod')).toBeUndefined();
+      expect(await place.newRegistry({ stores }).getFromStore('prod')).toBeUndefined();
     });
 
     it('is not backed up into the replication target while its own store is unavailable', async () => {
       const stores = replicated();
       await copyAll();
-      await place.newProcess({ stores }).save(definition('prod'), 'new');
+      await place.newRegistry({ stores }).save(sampleDefinition('prod'), 'new');
       await copyAll();
       await place.redis.client.flushall();
-      await rename(place.main.at('store'), place.main.at('away'));
-      const another = place.newProcess({ stores });
+      await rename(place.main.pathInFolder('store'), place.main.pathInFolder('away'));
+      const another = place.newRegistry({ stores });
       expect(await another.get('prod')).toBeUndefined();
-      await rename(place.main.at('away'), place.main.at('store'));
+      await rename(place.main.pathInFolder('away'), place.main.pathInFolder('store'));
       await another.rebuild();
       expect(await another.get('prod')).toMatchObject({ store: 'main' });
     });
   });
 
   it('reports a name that two stores have, and uses the first', async () => {
-    await place.newProcess({ stores: [place.main.config('main')] }).save(definition('prod'));
+    await place.newRegistry({ stores: [place.main.config('main')] }).save(sampleDefinition('prod'));
     await place
-      .newProcess({ stores: [place.other.config('other')] })
-      .save(definition('prod', { store: 'other' }));
-    const registry = place.newProcess();
+      .newRegistry({ stores: [place.other.config('other')] })
+      .save(sampleDefinition('prod', { store: 'other' }));
+    const registry = place.newRegistry();
     expect((await registry.rebuild()).map(({ kind, store }) => [kind, store])).toEqual([
       ['duplicate', 'other'],
     ]);
-    expect(await namesIn(registry)).toEqual(['main/prod@1']);
+    expect(await listClusterVersions(registry)).toEqual(['main/prod@1']);
     expect((await registry.get('prod'))?.store).toBe('main');
   });
 
   describe('when Redis', () => {
     it('was flushed, every process reads the stores again', async () => {
-      const registry = place.newProcess();
-      for (const name of ['a', 'b', 'c']) await registry.save(definition(name));
+      const registry = place.newRegistry();
+      for (const name of ['a', 'b', 'c']) await registry.save(sampleDefinition(name));
       await registry.remove('b');
       await place.redis.client.flushall();
-      await untilListed(place.newProcess(), ['main/a@1', 'main/c@1']);
-      expect(await namesIn(registry)).toEqual(['main/a@1', 'main/c@1']);
+      await waitUntilListed(place.newRegistry(), ['main/a@1', 'main/c@1']);
+      expect(await listClusterVersions(registry)).toEqual(['main/a@1', 'main/c@1']);
       expect(await registry.get('b')).toBeUndefined();
     });
 
     it('has lost recent writes, a process that knows them keeps them and restores them for all', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
       const copy = keys.registry(place.redis.prefix);
-      await one.save(definition('changed'));
-      await one.save(definition('removed'));
-      await untilListed(two, ['main/changed@1', 'main/removed@1']);
+      await one.save(sampleDefinition('changed'));
+      await one.save(sampleDefinition('removed'));
+      await waitUntilListed(two, ['main/changed@1', 'main/removed@1']);
       const before = await place.redis.client.hgetall(copy);
-      await one.save(definition('changed', { proof: 'none' }));
-      await one.save(definition('new'));
+      await one.save(sampleDefinition('changed', { proof: 'none' }));
+      await one.save(sampleDefinition('new'));
       await one.remove('removed');
       await place.redis.client.multi().del(copy).hset(copy, before).exec();
       expect(await one.get('new')).toMatchObject({ version: 1 });
       expect(await one.get('changed')).toMatchObject({ version: 2 });
       expect(await one.get('removed')).toBeUndefined();
-      expect(await namesIn(one)).toEqual(['main/changed@2', 'main/new@1']);
-      await untilListed(two, ['main/changed@2', 'main/new@1']);
+      expect(await listClusterVersions(one)).toEqual(['main/changed@2', 'main/new@1']);
+      await waitUntilListed(two, ['main/changed@2', 'main/new@1']);
     });
 
     it('is unavailable, known definitions apply and changes are stored, and Redis is updated later', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
-      await one.save(definition('a'));
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('a'));
       await one.list();
       await server.kill();
       expect(await one.get('a')).toMatchObject({ version: 1 });
-      expect((await one.save(definition('a', { proof: 'none' }), 1)).version).toBe(2);
-      await one.save(definition('b'));
-      expect(await namesIn(one)).toEqual(['main/a@2', 'main/b@1']);
+      expect((await one.save(sampleDefinition('a', { proof: 'none' }), 1)).version).toBe(2);
+      await one.save(sampleDefinition('b'));
+      expect(await listClusterVersions(one)).toEqual(['main/a@2', 'main/b@1']);
       expect(place.warnings).toContainEqual(expect.stringContaining('Could not update Redis'));
       // A process that has read nothing yet asks the stores.
       expect((await two.get('a'))?.version).toBe(2);
       await server.restart();
       await one.list();
-      expect((await place.newProcess().get('a'))?.proof).toBe('none');
-      expect(await namesIn(two)).toEqual(['main/a@2', 'main/b@1']);
+      expect((await place.newRegistry().get('a'))?.proof).toBe('none');
+      expect(await listClusterVersions(two)).toEqual(['main/a@2', 'main/b@1']);
     });
 
     it('has a newer definition than a writer, the newer one stays', async () => {
-      const registry = place.newProcess();
-      await registry.save(definition('a'));
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('a'));
       const copy = createRegistryCache(place.redis);
       const [old] = (await copy.all([])).entries;
-      await registry.save(definition('a', { proof: 'none' }));
+      await registry.save(sampleDefinition('a', { proof: 'none' }));
       await copy.put(old!);
       await copy.exchange(old!, undefined);
       expect((await registry.get('a'))?.version).toBe(2);
@@ -314,62 +314,62 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
 
   describe('when a store', () => {
     it('is unavailable, its clusters stay unchanged, it is reported, and it is read when it is back', async () => {
-      await place.newProcess().save(definition('a'));
-      await place.newProcess().save(definition('b', { store: 'other' }));
-      await rename(place.main.at('store'), place.main.at('away'));
-      const registry = place.newProcess();
+      await place.newRegistry().save(sampleDefinition('a'));
+      await place.newRegistry().save(sampleDefinition('b', { store: 'other' }));
+      await rename(place.main.pathInFolder('store'), place.main.pathInFolder('away'));
+      const registry = place.newRegistry();
       const problems = await registry.rebuild();
       expect(problems.map(({ kind, store }) => [kind, store])).toEqual([['unreachable', 'main']]);
-      expect(await namesIn(registry)).toEqual(['main/a@1', 'other/b@1']);
+      expect(await listClusterVersions(registry)).toEqual(['main/a@1', 'other/b@1']);
       expect(await registry.get('a')).toMatchObject({ name: 'a' });
-      expect(await code(registry.save(definition('a')))).toBe('storage.missing');
-      await rename(place.main.at('away'), place.main.at('store'));
+      expect(await captureErrorCode(registry.save(sampleDefinition('a')))).toBe('storage.missing');
+      await rename(place.main.pathInFolder('away'), place.main.pathInFolder('store'));
       expect(await registry.rebuild()).toEqual([]);
-      expect((await registry.save(definition('a'), 1)).version).toBe(2);
+      expect((await registry.save(sampleDefinition('a'), 1)).version).toBe(2);
     });
 
     it('was restored to an earlier state, that state applies', async () => {
-      const [one, two] = [place.newProcess(), place.newProcess()];
-      await one.save(definition('a'));
-      await cp(place.main.at('store'), place.main.at('before'), { recursive: true });
-      await one.save(definition('a', { proof: 'none' }));
-      await one.save(definition('b'));
-      expect(await namesIn(two)).toEqual(['main/a@2', 'main/b@1']);
-      await rm(place.main.at('store'), { recursive: true });
-      await rename(place.main.at('before'), place.main.at('store'));
-      const later = place.newProcess();
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('a'));
+      await cp(place.main.pathInFolder('store'), place.main.pathInFolder('before'), { recursive: true });
+      await one.save(sampleDefinition('a', { proof: 'none' }));
+      await one.save(sampleDefinition('b'));
+      expect(await listClusterVersions(two)).toEqual(['main/a@2', 'main/b@1']);
+      await rm(place.main.pathInFolder('store'), { recursive: true });
+      await rename(place.main.pathInFolder('before'), place.main.pathInFolder('store'));
+      const later = place.newRegistry();
       await later.rebuild();
       // The first rebuild detects the replaced folder, and the second one reopens it.
       for (let times = 0; times < 2; times++) await one.rebuild();
-      for (const registry of [later, one, two]) await untilListed(registry, ['main/a@1']);
+      for (const registry of [later, one, two]) await waitUntilListed(registry, ['main/a@1']);
     });
 
     it('hangs before its first read, other stores are listed and the read continues', async () => {
-      await place.newProcess({ stores: [place.main.config('main')] }).save(definition('a'));
+      await place.newRegistry({ stores: [place.main.config('main')] }).save(sampleDefinition('a'));
       const elsewhere = { stores: [place.other.config('other')], redis: place.connect('elsewhere') };
-      await place.newProcess(elsewhere).save(definition('b', { store: 'other' }));
-      const config = storesOf(place.main.config('main'), place.other.config('other'));
+      await place.newRegistry(elsewhere).save(sampleDefinition('b', { store: 'other' }));
+      const config = indexStoresByName(place.main.config('main'), place.other.config('other'));
       const pool = createStorePool({ stores: config });
       place.closing.push(() => pool.close());
       const gate = Promise.withResolvers<undefined>();
-      const registry = place.newProcess({
+      const registry = place.newRegistry({
         open: async (name, need) => {
           if (name === 'other') await gate.promise;
           return pool.open(name, need);
         },
       });
-      expect(await namesIn(registry)).toEqual(['main/a@1']);
+      expect(await listClusterVersions(registry)).toEqual(['main/a@1']);
       gate.resolve(undefined);
-      await untilListed(registry, ['main/a@1', 'other/b@1']);
+      await waitUntilListed(registry, ['main/a@1', 'other/b@1']);
     });
 
     it('has many clusters, all are read', async () => {
-      const registry = place.newProcess();
+      const registry = place.newRegistry();
       const names = Array.from({ length: 40 }, (_, index) => `c${String(index).padStart(2, '0')}`);
-      await Promise.all(names.map((name) => registry.save(definition(name))));
+      await Promise.all(names.map((name) => registry.save(sampleDefinition(name))));
       await place.redis.client.flushall();
-      await untilListed(
-        place.newProcess(),
+      await waitUntilListed(
+        place.newRegistry(),
         names.map((name) => `main/${name}@1`),
       );
     });
@@ -377,27 +377,27 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
 
   it('works with a single-cluster key for that cluster', async () => {
     const writerKeyFile = await place.main.writeKey('prod-key', 'writer', 'prod');
-    const narrow = place.newProcess({ stores: [place.main.config('main', { writerKeyFile })] });
-    expect((await narrow.save(definition('prod'), 'new')).version).toBe(1);
+    const narrow = place.newRegistry({ stores: [place.main.config('main', { writerKeyFile })] });
+    expect((await narrow.save(sampleDefinition('prod'), 'new')).version).toBe(1);
     expect(await narrow.get('prod')).toMatchObject({ version: 1 });
-    expect(await code(narrow.save(definition('test')))).toBe('key.wrong-cluster');
-    await place.newProcess().save(definition('wide'));
-    expect(await namesIn(narrow)).toEqual(['main/prod@1']);
+    expect(await captureErrorCode(narrow.save(sampleDefinition('test')))).toBe('key.wrong-cluster');
+    await place.newRegistry().save(sampleDefinition('wide'));
+    expect(await listClusterVersions(narrow)).toEqual(['main/prod@1']);
   });
 
   it('uses the owner key if there is no writer key', async () => {
-    const owner = place.newProcess({
-      stores: [place.main.config('main', { identityFile: place.main.at('identity') })],
+    const owner = place.newRegistry({
+      stores: [place.main.config('main', { identityFile: place.main.pathInFolder('identity') })],
     });
-    await owner.save(definition('prod'));
-    expect(await place.newProcess().get('prod')).toMatchObject({ version: 1 });
+    await owner.save(sampleDefinition('prod'));
+    expect(await place.newRegistry().get('prod')).toMatchObject({ version: 1 });
     // Without the store the keys are unavailable, so cached definitions are listed but not used.
-    rmSync(place.main.at('store'), { recursive: true });
-    const later = place.newProcess({
-      stores: [place.main.config('main', { identityFile: place.main.at('identity') })],
+    rmSync(place.main.pathInFolder('store'), { recursive: true });
+    const later = place.newRegistry({
+      stores: [place.main.config('main', { identityFile: place.main.pathInFolder('identity') })],
     });
-    expect(await namesIn(later)).toEqual(['main/prod@1']);
-    expect(await code(later.get('prod'))).toBe('storage.missing');
+    expect(await listClusterVersions(later)).toEqual(['main/prod@1']);
+    expect(await captureErrorCode(later.get('prod'))).toBe('storage.missing');
   });
 });
 

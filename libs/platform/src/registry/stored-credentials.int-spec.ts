@@ -17,7 +17,7 @@ import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, makeCertificates, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
-import { code, definition, ENDPOINT, RegistryPlace } from '../spec-support/registry-place.ts';
+import { captureErrorCode, sampleDefinition, ENDPOINT, RegistryFixture } from '../spec-support/registry-place.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './cluster-registry.ts';
 import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
 import { type DefinitionEnvelope, readPayload, buildSignedEnvelope } from './definition-envelope.ts';
@@ -28,7 +28,7 @@ import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
 
 await describeWith(requireRedis(), 'stored credentials and attachments', (program) => {
   let server: RedisServer;
-  let place: RegistryPlace;
+  let place: RegistryFixture;
   let registry: ClusterRegistry;
   let credentials: Required<Credentials>;
   let otherCa: string;
@@ -40,8 +40,8 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
   });
   afterAll(() => server.stop());
   beforeEach(async () => {
-    place = await RegistryPlace.make(server.url);
-    const certificates = await makeCertificates(place.other.at('pki'));
+    place = await RegistryFixture.make(server.url);
+    const certificates = await makeCertificates(place.other.pathInFolder('pki'));
     const client = await certificates.client('root');
     const read = (file: string): string => readFileSync(file, 'utf8');
     credentials = {
@@ -51,20 +51,20 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
       password: 'hunter2',
     };
     [otherCa, otherKey] = [read(certificates.stranger.ca), read(certificates.stranger.client.key)];
-    registry = place.newProcess();
+    registry = place.newRegistry();
     await registry.save(request({ credentials, attachments }));
   });
   afterEach(() => place.remove());
 
   const request = (more: Partial<ClusterRequest> = {}): ClusterRequest => ({
-    ...definition('prod'),
+    ...sampleDefinition('prod'),
     auth: { user: 'root' },
     ...more,
   });
   const read = async (from = registry): Promise<ClusterSecrets> =>
     from.readSecrets((await from.getFromStore('prod'))!);
   async function openCluster(): Promise<ReturnType<typeof clusterByName>> {
-    const storage = await openStorage(place.main.at('store'));
+    const storage = await openStorage(place.main.pathInFolder('store'));
     place.closing.push(() => storage.close());
     return clusterByName(
       await openStore(storage),
@@ -75,7 +75,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('are read from the store by another process after Redis was emptied, and never copied to Redis', async () => {
     await place.redis.client.flushall();
-    const other = place.newProcess();
+    const other = place.newRegistry();
     expect((await read(other)).credentials).toEqual(credentials);
     await other.save(request({ objectiveSeconds: 600 }));
     const [entry] = (await createRegistryCache(place.redis).all([])).entries;
@@ -111,7 +111,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('do not return with a cluster that is removed and registered again', async () => {
     await registry.remove('prod');
-    await registry.save(definition('prod'));
+    await registry.save(sampleDefinition('prod'));
     expect(await read()).toEqual({ credentials: {}, attachments: [] });
   });
 
@@ -129,7 +129,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
       { auth: { user: 'other' } },
     ];
     for (const change of changes)
-      expect([change, await code(registry.save(request(change)))]).toEqual([
+      expect([change, await captureErrorCode(registry.save(request(change)))]).toEqual([
         change,
         'cluster.credentials-required',
       ]);
@@ -144,7 +144,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
     const sealed = { ...buildSignedEnvelope(cluster.ring, 'prod', moved), payload: readPayload(stored) };
     await writeDefinition(cluster, 'prod', { definition: sealed }, new Date());
-    expect(await code(read())).toBe('credentials.unreadable');
+    expect(await captureErrorCode(read())).toBe('credentials.unreadable');
   });
 
   it('are refused with the field that is wrong, and the stored ones stay', async () => {
@@ -175,16 +175,16 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('survive a rotation of the store keys, and are encrypted with the new key at the next change', async () => {
     const credential = encodeCredential(issueWriterCredential(addEpoch(place.main.bundle)));
-    writeFileSync(place.main.at('writer'), credential);
+    writeFileSync(place.main.pathInFolder('writer'), credential);
     expect((await read()).credentials).toEqual(credentials);
     expect((await registry.save(request())).storedSecrets?.credentials?.epoch).toBe(2);
     expect((await read()).credentials).toEqual(credentials);
   });
 
   it('are usable from a replica that takes the place of their store', async () => {
-    cpSync(place.main.at('store'), place.main.at('replica'), { recursive: true });
-    const replica = { ...place.main.config('offsite'), url: place.main.at('replica') };
-    expect((await read(place.newProcess({ stores: [replica] }))).credentials).toEqual(credentials);
+    cpSync(place.main.pathInFolder('store'), place.main.pathInFolder('replica'), { recursive: true });
+    const replica = { ...place.main.config('offsite'), url: place.main.pathInFolder('replica') };
+    expect((await read(place.newRegistry({ stores: [replica] }))).credentials).toEqual(credentials);
   });
 
   it('survive signing with a new definitions key', async () => {
@@ -193,18 +193,18 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const { store, ring } = await openCluster();
     const [unsigned] = await listUnsignedDefinitions(store, ring, keys.known);
     await signDefinition(store, ring, unsigned!, keys.signing!, new Date());
-    expect((await read(place.newProcess({ definitionKeys: keys }))).credentials).toEqual(credentials);
+    expect((await read(place.newRegistry({ definitionKeys: keys }))).credentials).toEqual(credentials);
   });
 
   it('need the credentials key once it is configured, which can be replaced', async () => {
-    const credentialsKeyFile = place.main.at('credentials.key');
+    const credentialsKeyFile = place.main.pathInFolder('credentials.key');
     const [first, second] = ['a'.repeat(32), 'b'.repeat(32)];
-    const withKey = place.newProcess({ credentialsKeyFile });
+    const withKey = place.newRegistry({ credentialsKeyFile });
     writeFileSync(credentialsKeyFile, 'short');
-    expect(await code(withKey.save(request()))).toBe('secret.unreadable');
+    expect(await captureErrorCode(withKey.save(request()))).toBe('secret.unreadable');
     writeFileSync(credentialsKeyFile, `${first}\r\n`);
     await withKey.save(request());
-    expect(await code(read(registry))).toBe('credentials.unreadable');
+    expect(await captureErrorCode(read(registry))).toBe('credentials.unreadable');
     writeFileSync(credentialsKeyFile, `${second}\n${first}\n`);
     await withKey.save(request());
     writeFileSync(credentialsKeyFile, second);

@@ -2,7 +2,7 @@ import { cp } from 'node:fs/promises';
 import { type StoreConfig } from '../config/configuration.ts';
 import { configurationFrom } from '../config/load-configuration.ts';
 import { createLogger } from '../logs/logger.ts';
-import { LocalStore, storesOf } from '../spec-support/local-store.ts';
+import { LocalStore, indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { type ServiceName } from './boot.ts';
 import { requireSameKeys } from './start-service.ts';
@@ -14,7 +14,7 @@ describe('a service whose stores are replicated', () => {
   beforeEach(async () => {
     lines = [];
     [main, other] = await Promise.all([LocalStore.make(), LocalStore.make()]);
-    await cp(main.at('store'), main.at('copy'), { recursive: true });
+    await cp(main.pathInFolder('store'), main.pathInFolder('copy'), { recursive: true });
   });
   afterEach(() => {
     main.remove();
@@ -22,7 +22,7 @@ describe('a service whose stores are replicated', () => {
   });
 
   async function start(service: ServiceName, target: StoreConfig): Promise<void> {
-    const stores = storesOf({ ...main.config('main'), replicateTo: [target.name] }, target);
+    const stores = indexStoresByName({ ...main.config('main'), replicateTo: [target.name] }, target);
     const pool = createStorePool({ stores });
     const log = createLogger({ service, level: 'warn', destination: { write: (line) => lines.push(line) } });
     try {
@@ -33,7 +33,7 @@ describe('a service whose stores are replicated', () => {
   }
 
   it('starts when the stores have the same keys', async () => {
-    await start('storage-writer', { ...main.config('copy'), url: main.at('copy') });
+    await start('storage-writer', { ...main.config('copy'), url: main.pathInFolder('copy') });
     expect(lines).toEqual([]);
   });
 
@@ -50,7 +50,7 @@ describe('a service whose stores are replicated', () => {
   });
 
   it('starts with a warning when one of them is unavailable', async () => {
-    await start('api', { ...main.config('gone'), url: main.at('nowhere') });
+    await start('api', { ...main.config('gone'), url: main.pathInFolder('nowhere') });
     expect(lines.join()).toContain('storage.missing');
   });
 });

@@ -12,7 +12,7 @@ interface Line {
   readonly names?: readonly string[];
 }
 
-function warningsOf(
+function collectWarnings(
   service: ServiceName,
   input: ConfigurationInput,
   config: Configuration = configurationFrom(input),
@@ -37,7 +37,7 @@ it('an empty configuration file is refused by services that need one, and the ot
   expect(() => requireConfigurationContent(configurationFrom({}), 'api')).not.toThrow();
   for (const service of ['chunk-worker', 'embedded'] as const) {
     requireConfigurationContent(config, service);
-    expect(warningsOf(service, {}, config).map(({ msg }) => msg)).toContainEqual(
+    expect(collectWarnings(service, {}, config).map(({ msg }) => msg)).toContainEqual(
       expect.stringContaining('The file is empty'),
     );
   }
@@ -60,7 +60,7 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
   expect(other!.retention).toMatchObject({ daily: 7 });
   expect(() => requireConfigurationContent(config, 'store-keeper')).not.toThrow();
-  const told = warningsOf('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
+  const told = collectWarnings('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
   const places = ['stores.main.retention', 'stores.main.retentionFor[0]', 'clusters.own.retention'];
   expect(told.map(({ msg }) => msg)).toEqual(
     places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),
@@ -72,7 +72,7 @@ it('clusters whose names look the same are reported', () => {
   const cluster = { store: 'main', endpoints: ['127.0.0.1:1'] };
   const stores = { main: { url: '/srv/etcd' } };
   const told = (...names: string[]): string[] =>
-    warningsOf('storage-writer', {
+    collectWarnings('storage-writer', {
       stores,
       clusters: Object.fromEntries(names.map((name) => [name, cluster])),
     }).map(({ msg }) => msg);
@@ -94,7 +94,7 @@ describe('the startup log of the API', () => {
   ];
 
   it.each(['api', 'embedded'] as const)('of %s names team keys that can reach every secret', (service) => {
-    const [warning, ...others] = warningsOf(service, { api: { keys } }).filter((line) => line.names);
+    const [warning, ...others] = collectWarnings(service, { api: { keys } }).filter((line) => line.names);
     expect(warning).toMatchObject({
       names: ['b'],
       advice: expect.stringContaining('secretsFolder') as string,
@@ -103,15 +103,15 @@ describe('the startup log of the API', () => {
   });
 
   it('names no key if each has a folder, or in a service without API keys', () => {
-    expect(warningsOf('api', { api: { keys: [keys[2]!] } }).filter((line) => line.names)).toEqual([]);
-    expect(warningsOf('chunk-worker', { api: { keys } }).filter((line) => line.names)).toEqual([]);
+    expect(collectWarnings('api', { api: { keys: [keys[2]!] } }).filter((line) => line.names)).toEqual([]);
+    expect(collectWarnings('chunk-worker', { api: { keys } }).filter((line) => line.names)).toEqual([]);
   });
 });
 
 describe('the startup log of services that send passwords', () => {
   const definitions = { publicKeyFile: '/keys/signing.key.pub' };
   const warned = (service: ServiceName, input: ConfigurationInput): boolean =>
-    warningsOf(service, input).some(({ advice }) => advice?.includes('definitions.publicKeyFile'));
+    collectWarnings(service, input).some(({ advice }) => advice?.includes('definitions.publicKeyFile'));
 
   it.each([
     ['api', true],

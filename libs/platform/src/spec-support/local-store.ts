@@ -31,12 +31,12 @@ export class LocalStore {
     const { bundle } = await newStore(storage, { recipient: identity.recipient });
     await storage.close();
     const made = new LocalStore(folder, bundle);
-    await writeIdentityFile(made.at('identity'), identity);
+    await writeIdentityFile(made.pathInFolder('identity'), identity);
     await made.writeKey('writer');
     return made;
   }
 
-  at(name: string): string {
+  pathInFolder(name: string): string {
     return path.join(this.folder, name);
   }
 
@@ -46,16 +46,16 @@ export class LocalStore {
       kind === 'writer'
         ? issueWriterCredential(this.bundle, cluster)
         : issueMaintenanceCredential(this.bundle);
-    await writeFile(this.at('new-key'), encodeCredential(credential), { mode: 0o600 });
-    await rename(this.at('new-key'), this.at(file));
-    return this.at(file);
+    await writeFile(this.pathInFolder('new-key'), encodeCredential(credential), { mode: 0o600 });
+    await rename(this.pathInFolder('new-key'), this.pathInFolder(file));
+    return this.pathInFolder(file);
   }
 
   /** The store's configuration entry, with the writer key by default. */
-  config(name: string, keys: Partial<StoreConfig> = { writerKeyFile: this.at('writer') }): StoreConfig {
+  config(name: string, keys: Partial<StoreConfig> = { writerKeyFile: this.pathInFolder('writer') }): StoreConfig {
     return {
       name,
-      url: this.at('store'),
+      url: this.pathInFolder('store'),
       kind: 'local',
       writerKeyFile: undefined,
       keeperKeyFile: undefined,
@@ -80,6 +80,6 @@ export class LocalStore {
 }
 
 /** Stores by name, as a configuration has them. */
-export function storesOf(...configs: readonly StoreConfig[]): Record<string, StoreConfig> {
+export function indexStoresByName(...configs: readonly StoreConfig[]): Record<string, StoreConfig> {
   return Object.fromEntries(configs.map((config) => [config.name, config]));
 }

@@ -6,12 +6,12 @@ import { type ClusterDefinitionInput } from '../config/definition-schema.ts';
 import { type ClusterRegistry } from '../registry/cluster-registry.ts';
 import { type DefinitionKeys } from '../registry/definition-keys.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
-import { LocalStore, storesOf } from './local-store.ts';
+import { LocalStore, indexStoresByName } from './local-store.ts';
 import { createClusterRegistry } from '../registry/registry.ts';
 
 export const ENDPOINT = 'etcd.example.net:2379';
 
-export const definition = (
+export const sampleDefinition = (
   name: string,
   more: Partial<ClusterDefinitionInput> = {},
 ): ClusterDefinitionInput => ({
@@ -22,7 +22,7 @@ export const definition = (
 });
 
 /** The error code with which the work fails. */
-export async function code(work: Promise<unknown>): Promise<string> {
+export async function captureErrorCode(work: Promise<unknown>): Promise<string> {
   const error: unknown = await work.then(
     () => undefined,
     (each: unknown) => each,
@@ -41,7 +41,7 @@ interface ProcessOptions {
 }
 
 /** A test fixture with two stores and an empty Redis, which creates one registry per simulated process. */
-export class RegistryPlace {
+export class RegistryFixture {
   readonly main: LocalStore;
   readonly other: LocalStore;
   readonly redis: RedisHandle;
@@ -57,9 +57,9 @@ export class RegistryPlace {
   }
 
   /** @param url of a Redis, which is emptied */
-  static async make(url: string): Promise<RegistryPlace> {
+  static async make(url: string): Promise<RegistryFixture> {
     const [main, other] = await Promise.all([LocalStore.make(), LocalStore.make()]);
-    const place = new RegistryPlace(url, main, other);
+    const place = new RegistryFixture(url, main, other);
     await place.redis.client.flushall();
     return place;
   }
@@ -77,11 +77,11 @@ export class RegistryPlace {
   }
 
   /** The registry of one more process. */
-  newProcess({
+  newRegistry({
     stores = [this.main.config('main'), this.other.config('other')],
     ...options
   }: ProcessOptions = {}): ClusterRegistry {
-    const config = { stores: storesOf(...stores), clusters: options.clusters ?? {} };
+    const config = { stores: indexStoresByName(...stores), clusters: options.clusters ?? {} };
     const pool = createStorePool({ stores: config.stores });
     this.closing.push(() => pool.close());
     return createClusterRegistry({
@@ -95,10 +95,10 @@ export class RegistryPlace {
   }
 }
 
-export const namesIn = async (registry: ClusterRegistry): Promise<string[]> =>
+export const listClusterVersions = async (registry: ClusterRegistry): Promise<string[]> =>
   (await registry.list()).map(({ name, store, version }) => `${store}/${name}@${version}`);
 
 /** Polls, because `list` waits only briefly for unread stores. */
-export async function untilListed(registry: ClusterRegistry, names: readonly string[]): Promise<void> {
-  while (!isDeepStrictEqual(await namesIn(registry), names)) await sleep(10);
+export async function waitUntilListed(registry: ClusterRegistry, names: readonly string[]): Promise<void> {
+  while (!isDeepStrictEqual(await listClusterVersions(registry), names)) await sleep(10);
 }

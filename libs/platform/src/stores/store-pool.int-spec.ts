@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type RetriedFailure } from '@etcd-kloset/storage';
 import { type StoreConfig } from '../config/configuration.ts';
-import { LocalStore, storesOf } from '../spec-support/local-store.ts';
+import { LocalStore, indexStoresByName } from '../spec-support/local-store.ts';
 import { type StoreRequest } from './observed-storage.ts';
 import { createStorePool, type StorePool, type StorePoolOptions } from './store-pool.ts';
 
@@ -32,7 +32,7 @@ afterEach(async () => {
   other.remove();
 });
 
-function poolOf(stores: StorePoolOptions['stores'], more: Partial<StorePoolOptions> = {}): StorePool {
+function createPool(stores: StorePoolOptions['stores'], more: Partial<StorePoolOptions> = {}): StorePool {
   return (pool = createStorePool({
     stores,
     healthTimeoutMs: 60_000,
@@ -44,8 +44,8 @@ function poolOf(stores: StorePoolOptions['stores'], more: Partial<StorePoolOptio
 
 describe('a store of the pool', () => {
   it('is opened with the least privileged key that suffices', async () => {
-    const stores = poolOf(
-      storesOf(main.config('main', { writerKeyFile: main.at('writer'), identityFile: main.at('identity') })),
+    const stores = createPool(
+      indexStoresByName(main.config('main', { writerKeyFile: main.pathInFolder('writer'), identityFile: main.pathInFolder('identity') })),
     );
     expect((await stores.open('main', 'read')).ring.role).toBe('writer');
     expect((await stores.open('main', 'backup')).ring.role).toBe('writer');
@@ -56,14 +56,14 @@ describe('a store of the pool', () => {
   });
 
   it("is read with the owner's key where the writer key is configured but not mounted", async () => {
-    const keys = { writerKeyFile: main.at('absent'), identityFile: main.at('identity') };
-    const stores = poolOf(storesOf(main.config('main', keys)));
+    const keys = { writerKeyFile: main.pathInFolder('absent'), identityFile: main.pathInFolder('identity') };
+    const stores = createPool(indexStoresByName(main.config('main', keys)));
     expect((await stores.open('main', 'read')).ring.role).toBe('owner');
     await expect(stores.open('main', 'backup')).rejects.toMatchObject({ code: 'key.file-failed' });
   });
 
   it('uses the owner key for backups if there is no other', async () => {
-    const stores = poolOf(storesOf(main.config('main', { identityFile: main.at('identity') })));
+    const stores = createPool(indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })));
     expect((await stores.open('main', 'backup')).ring.role).toBe('owner');
     expect(stores.can('main', 'decrypt')).toBe(true);
   });
@@ -71,12 +71,12 @@ describe('a store of the pool', () => {
   it('must match the configured id or the writer key, even if the owner key opens it', async () => {
     const { store: id } = main.bundle;
     // A different store for the same owner replaces it.
-    const identityFile = other.at('identity');
-    const url = other.at('store');
-    const right = { identityFile: main.at('identity') };
+    const identityFile = other.pathInFolder('identity');
+    const url = other.pathInFolder('store');
+    const right = { identityFile: main.pathInFolder('identity') };
     const wrong = { url, identityFile };
     const code = async (config: Partial<StoreConfig>, need: 'read' | 'backup' | 'decrypt') => {
-      const stores = poolOf(storesOf(main.config('main', config)));
+      const stores = createPool(indexStoresByName(main.config('main', config)));
       const outcome = await stores.open('main', need).then(
         () => 'opened',
         (error: unknown) => (error as { code: string }).code,
@@ -90,14 +90,14 @@ describe('a store of the pool', () => {
         'store.changed',
       ]);
     }
-    expect(await code({ ...wrong, writerKeyFile: main.at('writer') }, 'decrypt')).toBe('key.wrong-store');
+    expect(await code({ ...wrong, writerKeyFile: main.pathInFolder('writer') }, 'decrypt')).toBe('key.wrong-store');
     expect(warnings).toEqual([]);
     expect(await code(wrong, 'decrypt')).toBe('opened');
     expect(warnings).toEqual([expect.stringContaining(`add id: "${other.bundle.store}" to stores.main`)]);
   });
 
   it('says that the key of an owner is needed where it is not configured', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     expect([stores.can('main', 'read'), stores.can('main', 'decrypt')]).toEqual([true, false]);
     await expect(stores.open('main', 'decrypt')).rejects.toMatchObject({
       code: 'key.needs-owner',
@@ -108,9 +108,9 @@ describe('a store of the pool', () => {
 
   it('is maintained with a maintenance key alone, which also reads if there is no other', async () => {
     const keeperKeyFile = await main.writeKey('keeper', 'keeper');
-    const missing = main.at('not-here');
-    const rolesOf = async (keys: Partial<StoreConfig>): Promise<string[]> => {
-      const stores = poolOf(storesOf(main.config('main', keys)));
+    const missing = main.pathInFolder('not-here');
+    const listRoles = async (keys: Partial<StoreConfig>): Promise<string[]> => {
+      const stores = createPool(indexStoresByName(main.config('main', keys)));
       const roles = (['read', 'keep'] as const).map((need) =>
         stores.open('main', need).then(
           ({ ring }) => ring.role,
@@ -122,19 +122,19 @@ describe('a store of the pool', () => {
       await stores.close();
       return found;
     };
-    const writerKeyFile = main.at('writer');
-    expect(await rolesOf({ writerKeyFile: missing, keeperKeyFile })).toEqual(['keeper', 'keeper']);
-    expect(await rolesOf({ writerKeyFile, keeperKeyFile })).toEqual(['writer', 'keeper']);
-    expect(await rolesOf({ writerKeyFile, keeperKeyFile: missing })).toEqual(['writer', 'key.needs-keeper']);
-    expect(await rolesOf({ writerKeyFile })).toEqual(['writer', 'key.needs-keeper']);
-    expect(await rolesOf({ writerKeyFile, identityFile: main.at('identity') })).toEqual(['writer', 'owner']);
+    const writerKeyFile = main.pathInFolder('writer');
+    expect(await listRoles({ writerKeyFile: missing, keeperKeyFile })).toEqual(['keeper', 'keeper']);
+    expect(await listRoles({ writerKeyFile, keeperKeyFile })).toEqual(['writer', 'keeper']);
+    expect(await listRoles({ writerKeyFile, keeperKeyFile: missing })).toEqual(['writer', 'key.needs-keeper']);
+    expect(await listRoles({ writerKeyFile })).toEqual(['writer', 'key.needs-keeper']);
+    expect(await listRoles({ writerKeyFile, identityFile: main.pathInFolder('identity') })).toEqual(['writer', 'owner']);
   });
 
   it('notices when the owner key is removed and restored', async () => {
-    const identityFile = main.at('taken-along');
-    const stores = poolOf(storesOf(main.config('main', { identityFile })));
+    const identityFile = main.pathInFolder('taken-along');
+    const stores = createPool(indexStoresByName(main.config('main', { identityFile })));
     for (const isThere of [false, true, false]) {
-      if (isThere) await copyFile(main.at('identity'), identityFile);
+      if (isThere) await copyFile(main.pathInFolder('identity'), identityFile);
       else await rm(identityFile, { force: true });
       const opening = stores.open('main', 'decrypt').then(
         () => 'opened',
@@ -151,7 +151,7 @@ describe('a store of the pool', () => {
   });
 
   it('can be used without a key, but not opened', async () => {
-    const stores = poolOf(storesOf(main.config('main', {})));
+    const stores = createPool(indexStoresByName(main.config('main', {})));
     const { storage, id } = await stores.openWithoutKey('main');
     expect(id).toBe(main.bundle.store);
     expect(await storage.put('clusters/x/y', Buffer.from('z'))).toBe('created');
@@ -160,7 +160,7 @@ describe('a store of the pool', () => {
   });
 
   it('is opened once for concurrent callers', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     const opened = await Promise.all(Array.from({ length: 20 }, () => stores.open('main', 'backup')));
     await stores.open('main', 'read');
     expect(new Set(opened.map(({ ring }) => ring)).size).toBe(1);
@@ -168,7 +168,7 @@ describe('a store of the pool', () => {
   });
 
   it('cannot be opened under an unknown name', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     for (const name of ['mian', 'constructor']) {
       await expect(stores.open(name, 'read')).rejects.toMatchObject({ code: 'store.unknown' });
       expect(() => stores.config(name)).toThrow('There is no store');
@@ -178,13 +178,13 @@ describe('a store of the pool', () => {
 
 describe('a key', () => {
   it('that is wrong, or missing, fails its own store alone, and is read again when it was replaced', async () => {
-    const stores = poolOf(
-      storesOf(
+    const stores = createPool(
+      indexStoresByName(
         main.config('sound'),
-        main.config('other', { writerKeyFile: other.at('writer') }),
-        main.config('missing', { writerKeyFile: main.at('later') }),
+        main.config('other', { writerKeyFile: other.pathInFolder('writer') }),
+        main.config('missing', { writerKeyFile: main.pathInFolder('later') }),
         main.config('kind', { writerKeyFile: await main.writeKey('keeper', 'keeper') }),
-        main.config('owner', { identityFile: other.at('identity') }),
+        main.config('owner', { identityFile: other.pathInFolder('identity') }),
       ),
     );
     const failures = ['other', 'missing', 'kind', 'owner'].map(async (name) => {
@@ -206,18 +206,18 @@ describe('a key', () => {
   });
 
   it('is used from the next call after it was replaced', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     const { ring } = await stores.open('main', 'backup');
     expect(ring.clusterOnly).toBeUndefined();
     await main.writeKey('writer', 'writer', 'prod');
     const { ring: narrower } = await stores.open('main', 'backup');
     expect(narrower.clusterOnly?.name).toBe('prod');
-    await unlink(main.at('writer'));
+    await unlink(main.pathInFolder('writer'));
     await expect(stores.open('main', 'backup')).rejects.toMatchObject({ code: 'key.file-failed' });
   });
 
   it('of an owner is read again some minutes after those of its store were rotated', async () => {
-    const stores = poolOf(storesOf(main.config('main', { identityFile: main.at('identity') })));
+    const stores = createPool(indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })));
     const { store, ring } = await stores.open('main', 'backup');
     await rotateKeys(store, main.bundle);
     expect(ring.epoch).toBe(1);
@@ -233,64 +233,64 @@ describe('a key', () => {
   it('with loose permissions is used, with one warning', async () => {
     await main.writeKey('open');
 
-    await chmod(main.at('open'), 0o644);
-    const stores = poolOf(storesOf(main.config('main', { writerKeyFile: main.at('open') })));
+    await chmod(main.pathInFolder('open'), 0o644);
+    const stores = createPool(indexStoresByName(main.config('main', { writerKeyFile: main.pathInFolder('open') })));
     await stores.open('main', 'read');
     await main.writeKey('open');
-    await chmod(main.at('open'), 0o644);
+    await chmod(main.pathInFolder('open'), 0o644);
     await stores.open('main', 'read');
     expect(warnings).toEqual([expect.stringMatching(/^main: .*accessible to other users.*chmod 600/)]);
   });
 
   it('of a writer is available while its store is not', async () => {
-    const stores = poolOf(
-      storesOf(main.config('writer'), main.config('owner', { identityFile: main.at('identity') })),
+    const stores = createPool(
+      indexStoresByName(main.config('writer'), main.config('owner', { identityFile: main.pathInFolder('identity') })),
     );
-    await rename(main.at('store'), main.at('away'));
+    await rename(main.pathInFolder('store'), main.pathInFolder('away'));
     expect((await stores.keyOf('writer')).store).toBe(main.bundle.store);
     await expect(stores.keyOf('owner')).rejects.toMatchObject({ code: 'storage.missing' });
-    await rename(main.at('away'), main.at('store'));
+    await rename(main.pathInFolder('away'), main.pathInFolder('store'));
     expect((await stores.keyOf('owner')).role).toBe('owner');
   });
 });
 
 describe('a store with outages', () => {
   it('is opened when it first becomes available', async () => {
-    await rename(main.at('store'), main.at('away'));
-    const stores = poolOf(storesOf(main.config('main'), other.config('other')));
+    await rename(main.pathInFolder('store'), main.pathInFolder('away'));
+    const stores = createPool(indexStoresByName(main.config('main'), other.config('other')));
     await expect(stores.open('main', 'read')).rejects.toMatchObject({ code: 'storage.missing' });
     expect((await stores.open('other', 'read')).store.id).toBe(other.bundle.store);
-    await rename(main.at('away'), main.at('store'));
+    await rename(main.pathInFolder('away'), main.pathInFolder('store'));
     expect((await stores.open('main', 'read')).store.id).toBe(main.bundle.store);
   });
 
   it('works again for existing holders, also after a remount', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     const { store, ring, storage } = await stores.open('main', 'backup');
     const cluster = clusterByName(store, ring, 'prod');
     await storage.put(`clusters/${cluster.id}/x`, Buffer.from('1'));
-    await rename(main.at('store'), main.at('away'));
+    await rename(main.pathInFolder('store'), main.pathInFolder('away'));
     await expect(storage.put(`clusters/${cluster.id}/y`, Buffer.from('1'))).rejects.toMatchObject({
       code: 'storage.missing',
     });
     // A new folder with the same contents, as after a remount.
-    await cp(main.at('away'), main.at('store'), { recursive: true });
+    await cp(main.pathInFolder('away'), main.pathInFolder('store'), { recursive: true });
     expect(await storage.put(`clusters/${cluster.id}/y`, Buffer.from('1'))).toBe('created');
     expect((await storage.get(`clusters/${cluster.id}/x`)).toString()).toBe('1');
     expect((await stores.open('main', 'backup')).store.id).toBe(main.bundle.store);
   });
 
   it('is opened from the backup copies of kloset.json and the key files, which are then restored', async () => {
-    const { store, ring } = await poolOf(storesOf(main.config('main'))).open('main', 'backup');
+    const { store, ring } = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
     const cluster = clusterByName(store, ring, 'prod');
     await renewRootCopyIfDue(cluster, await listCluster(cluster));
     await pool!.close();
-    const keyFiles = await readdir(main.at('store/keys'));
+    const keyFiles = await readdir(main.pathInFolder('store/keys'));
     for (const name of ['kloset.json', ...keyFiles.map((each) => `keys/${each}`)])
-      await unlink(main.at(`store/${name}`));
-    const opened = await poolOf(storesOf(main.config('main'))).open('main', 'backup');
+      await unlink(main.pathInFolder(`store/${name}`));
+    const opened = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
     expect(opened.store.id).toBe(main.bundle.store);
-    expect(await readdir(main.at('store/keys'))).toEqual(keyFiles);
+    expect(await readdir(main.pathInFolder('store/keys'))).toEqual(keyFiles);
     expect(warnings).toEqual([
       expect.stringContaining('is used'),
       expect.stringMatching(/restored from a copy: keys.*, kloset\.json/),
@@ -298,29 +298,29 @@ describe('a store with outages', () => {
   });
 
   it('is not used when another one has taken its place', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     const { storage } = await stores.open('main', 'backup');
-    await rename(main.at('store'), main.at('away'));
-    await symlink(other.at('store'), main.at('store'));
+    await rename(main.pathInFolder('store'), main.pathInFolder('away'));
+    await symlink(other.pathInFolder('store'), main.pathInFolder('store'));
     const put = () => storage.put('clusters/x', Buffer.from('1'));
     await expect(put()).rejects.toMatchObject({ code: 'storage.missing' });
     // The first attempt detects a different folder, and the second one the different store id.
     await expect(put()).rejects.toMatchObject({ code: 'store.changed' });
     expect(await stores.health('main')).toMatchObject({ healthy: false, error: { code: 'store.changed' } });
-    await rm(main.at('store'));
-    await rename(main.at('away'), main.at('store'));
+    await rm(main.pathInFolder('store'));
+    await rename(main.pathInFolder('away'), main.pathInFolder('store'));
     expect(await put()).toBe('created');
   });
 });
 
 describe('the health of a store', () => {
   it('is good if its root file is readable, and otherwise reports the error', async () => {
-    await mkdir(main.at('empty'));
-    const stores = poolOf(
-      storesOf(
+    await mkdir(main.pathInFolder('empty'));
+    const stores = createPool(
+      indexStoresByName(
         main.config('main'),
-        main.config('gone', { url: main.at('nowhere') }),
-        main.config('empty', { url: main.at('empty') }),
+        main.config('gone', { url: main.pathInFolder('nowhere') }),
+        main.config('empty', { url: main.pathInFolder('empty') }),
         main.config('s3', { url: 's3://bucket/x', kind: 's3' }),
       ),
     );
@@ -345,7 +345,7 @@ describe('the health of a store', () => {
 
 describe('requests to a store', () => {
   it('are reported with their duration and any error', async () => {
-    const stores = poolOf(storesOf(main.config('main')));
+    const stores = createPool(indexStoresByName(main.config('main')));
     const { storage } = await stores.openWithoutKey('main');
     requests.length = 0;
     await storage.put('clusters/x', Buffer.from('1'));
@@ -367,7 +367,7 @@ describe('requests to a store', () => {
 
   it('after the pool was closed fail', async () => {
     const retries: RetriedFailure[] = [];
-    const stores = poolOf(storesOf(main.config('main')), { onRetry: (_, failure) => retries.push(failure) });
+    const stores = createPool(indexStoresByName(main.config('main')), { onRetry: (_, failure) => retries.push(failure) });
     const { storage } = await stores.openWithoutKey('main');
     await stores.close();
     await expect(storage.stat('x')).rejects.toMatchObject({ code: 'storage.closed' });
@@ -377,9 +377,9 @@ describe('requests to a store', () => {
 
 describe('the cache of a remote store', () => {
   it('avoids repeated reads, also across processes, and is not used for local stores', async () => {
-    const cache = { folder: main.at('cache'), maxBytes: 1_000_000 };
+    const cache = { folder: main.pathInFolder('cache'), maxBytes: 1_000_000 };
     const named = async (kind: StoreConfig['kind']): Promise<string[]> => {
-      const stores = poolOf(storesOf(main.config('main', { kind, writerKeyFile: main.at('writer') })), {
+      const stores = createPool(indexStoresByName(main.config('main', { kind, writerKeyFile: main.pathInFolder('writer') })), {
         cache,
       });
       const { store, ring } = await stores.open('main', 'read');
@@ -390,7 +390,7 @@ describe('the cache of a remote store', () => {
       await stores.close();
       return requests.map(({ operation }) => operation);
     };
-    const { store, ring } = await poolOf(storesOf(main.config('main'))).open('main', 'backup');
+    const { store, ring } = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
     await writeDefinition(clusterByName(store, ring, 'prod'), 'prod', { definition: { a: 1 } }, new Date());
     await pool?.close();
     expect(await named('local')).toEqual(['list', 'get']);

@@ -42,7 +42,7 @@ function onHost(name: string, content: string): void {
   writeFileSync(path.join(root, name), content);
 }
 const read = (name: string): string => readFileSync(path.join(root, name), 'utf8');
-const modeOf = (name: string): string => (statSync(path.join(root, name)).mode & 0o777).toString(8);
+const fileMode = (name: string): string => (statSync(path.join(root, name)).mode & 0o777).toString(8);
 
 const CA = file('etc/kubernetes/pki/ca.crt', { mode: 0o644 });
 const SA = file('etc/kubernetes/pki/sa.key');
@@ -122,13 +122,13 @@ describe('restoreHostFiles', () => {
       // The manifest comes last, because it starts a pod that needs the other files.
       [CA, SA, token, MANIFEST].map(({ name }) => path.join(root, name)),
     );
-    expect([read(CA.name), modeOf(CA.name), modeOf(SA.name)]).toEqual([`bytes of ${CA.name}`, '644', '600']);
-    expect(['etc/kubernetes', 'etc/kubernetes/pki', 'etc/kubernetes/manifests'].map(modeOf)).toEqual([
+    expect([read(CA.name), fileMode(CA.name), fileMode(SA.name)]).toEqual([`bytes of ${CA.name}`, '644', '600']);
+    expect(['etc/kubernetes', 'etc/kubernetes/pki', 'etc/kubernetes/manifests'].map(fileMode)).toEqual([
       '755',
       '755',
       '700',
     ]);
-    expect(['var/lib/rancher/k3s', 'var/lib/rancher/k3s/server'].map(modeOf)).toEqual(['755', '700']);
+    expect(['var/lib/rancher/k3s', 'var/lib/rancher/k3s/server'].map(fileMode)).toEqual(['755', '700']);
     expect(readdirSync(path.join(root, 'etc/kubernetes/pki'))).toEqual(['ca.crt', 'sa.key']);
     expect(await restoreHostFiles([MANIFEST, CA, SA, token], root)).toEqual([]);
   });

@@ -11,7 +11,7 @@ import { type RestoreTool } from './restore-tool.ts';
 
 type Summary = OpenedSnapshot['summary'];
 
-const summaryOf = (version: string, keys = 0): Summary =>
+const summaryWith = (version: string, keys = 0): Summary =>
   ({
     id: '20261124t203716661z-e0c66143',
     encoding: 'rows',
@@ -19,17 +19,17 @@ const summaryOf = (version: string, keys = 0): Summary =>
     kubernetes: keys === 0 ? undefined : { keys, encrypted: [] },
   }) as unknown as Summary;
 
-const toolOf = (version: string, program: RestoreTool['program'] = 'etcdutl'): RestoreTool => ({
+const sampleTool = (version: string, program: RestoreTool['program'] = 'etcdutl'): RestoreTool => ({
   path: `/usr/bin/${program}`,
   program,
   version,
   canBumpRevision: true,
 });
 
-function noticesOf(
+function collectNotices(
   summary: Summary,
   options: Omit<DataDirOptions, 'dataDir'> = {},
-  tool = toolOf('3.5.16'),
+  tool = sampleTool('3.5.16'),
 ): { readonly warnings: string; readonly notes: string } {
   const { warnings, notes } = collectDataDirNotices(summary, options, resolveRestoreOptions({ summary }, options), tool);
   return { warnings: warnings.join('\n'), notes: notes.join('\n') };
@@ -37,45 +37,45 @@ function noticesOf(
 
 describe('the notices before a data directory is created', () => {
   it('explain that a member of a running cluster is replaced without a restore', () => {
-    const { notes } = noticesOf(summaryOf('3.5.16', 5));
+    const { notes } = collectNotices(summaryWith('3.5.16', 5));
     expect(notes).toMatch(/member remove.*member add.*empty data directory/);
     expect(notes).not.toMatch(/joins? a running cluster/);
   });
 
   it('name the token that all other members need, and say where a later member gets it', () => {
     const initialCluster = 'm1=http://a:1,m2=http://b:1';
-    const { warnings } = noticesOf(summaryOf('3.5.16'), { name: 'm2', initialCluster });
+    const { warnings } = collectNotices(summaryWith('3.5.16'), { name: 'm2', initialCluster });
     expect(warnings).toMatch(
       /token 20261124t203716661z-e0c66143-[0-9a-f]{8}: all other members need the same/,
     );
     expect(warnings).toMatch(/restored before.*pass its --initial-cluster-token/);
     const told = { name: 'm2', initialCluster, initialClusterToken: 'x' };
-    expect(noticesOf(summaryOf('3.5.16'), told).warnings).toBe('');
-    expect(noticesOf(summaryOf('3.5.16')).warnings).toBe('');
+    expect(collectNotices(summaryWith('3.5.16'), told).warnings).toBe('');
+    expect(collectNotices(summaryWith('3.5.16')).warnings).toBe('');
   });
 
   it('name the etcd release to upgrade through after etcdctl 3.4, which keeps removed members', () => {
-    const tool = toolOf('3.4.27', 'etcdctl');
-    expect(noticesOf(summaryOf('3.4.27'), {}, tool).notes).toMatch(
+    const tool = sampleTool('3.4.27', 'etcdctl');
+    expect(collectNotices(summaryWith('3.4.27'), {}, tool).notes).toMatch(
       /upgrade to etcd 3\.6, run 3\.5\.26 or later/,
     );
-    expect(noticesOf(summaryOf('3.5.16')).notes).toBe('');
+    expect(collectNotices(summaryWith('3.5.16')).notes).toBe('');
   });
 });
 
 describe('an etcdutl that is older than the snapshot', () => {
   it('is rejected from 3.6 on, because the matching etcd would not start', () => {
     const tooOld = expect.objectContaining({ code: 'restore.etcdutl-too-old' }) as Error;
-    expect(() => requireCompatibleTool(summaryOf('3.7.0'), undefined, toolOf('3.6.16'))).toThrow(tooOld);
+    expect(() => requireCompatibleTool(summaryWith('3.7.0'), undefined, sampleTool('3.6.16'))).toThrow(tooOld);
     // The cluster version counts, not the release of an individual member.
-    expect(() => requireCompatibleTool(summaryOf('3.6.1'), '3.7.0', toolOf('3.6.16'))).toThrow(tooOld);
-    expect(() => requireCompatibleTool(summaryOf('3.7.0'), '3.6.0', toolOf('3.6.16'))).not.toThrow();
-    expect(() => requireCompatibleTool(summaryOf('3.6.1'), undefined, toolOf('3.7.0'))).not.toThrow();
+    expect(() => requireCompatibleTool(summaryWith('3.6.1'), '3.7.0', sampleTool('3.6.16'))).toThrow(tooOld);
+    expect(() => requireCompatibleTool(summaryWith('3.7.0'), '3.6.0', sampleTool('3.6.16'))).not.toThrow();
+    expect(() => requireCompatibleTool(summaryWith('3.6.1'), undefined, sampleTool('3.7.0'))).not.toThrow();
   });
 
   it('is accepted with a warning before 3.6, which does not check the version', () => {
-    expect(() => requireCompatibleTool(summaryOf('3.7.0'), '3.7.0', toolOf('3.5.16'))).not.toThrow();
-    expect(noticesOf(summaryOf('3.7.0')).warnings).toMatch(/newer than this etcdutl \(3\.5\.16\)/);
+    expect(() => requireCompatibleTool(summaryWith('3.7.0'), '3.7.0', sampleTool('3.5.16'))).not.toThrow();
+    expect(collectNotices(summaryWith('3.7.0')).warnings).toMatch(/newer than this etcdutl \(3\.5\.16\)/);
   });
 });
 
@@ -126,7 +126,7 @@ describe('checkDataDirOptions', () => {
 });
 
 describe('restoring a single member', () => {
-  const summaryOf = (learners: readonly boolean[]) => ({
+  const summaryWith = (learners: readonly boolean[]) => ({
     etcd: {
       members: learners.map((learner, at) => ({ id: String(at), name: `m${at}`, learner, peerUrls: [] })),
       alarms: [],
@@ -134,11 +134,11 @@ describe('restoring a single member', () => {
   });
 
   it('warns if the cluster had several voters and --initial-cluster is not given', () => {
-    expect(singleMemberWarnings(summaryOf([false, false, false]), {})).toEqual([
+    expect(singleMemberWarnings(summaryWith([false, false, false]), {})).toEqual([
       expect.stringMatching(/had 3 voting members.*--initial-cluster/),
     ]);
-    expect(singleMemberWarnings(summaryOf([false, true]), {})).toEqual([]);
-    expect(singleMemberWarnings(summaryOf([]), {})).toEqual([]);
-    expect(singleMemberWarnings(summaryOf([false, false]), { initialCluster: 'm1=http://a:1' })).toEqual([]);
+    expect(singleMemberWarnings(summaryWith([false, true]), {})).toEqual([]);
+    expect(singleMemberWarnings(summaryWith([]), {})).toEqual([]);
+    expect(singleMemberWarnings(summaryWith([false, false]), { initialCluster: 'm1=http://a:1' })).toEqual([]);
   });
 });

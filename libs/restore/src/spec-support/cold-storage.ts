@@ -29,11 +29,11 @@ export interface ColdStorage {
 }
 
 /** @param classOf returns the storage class of a chunk by name, or undefined if it is immediately readable */
-export function coldStorage(real: Storage, classOf: (name: string) => string | undefined): ColdStorage {
+export function withSimulatedColdStorage(real: Storage, classOf: (name: string) => string | undefined): ColdStorage {
   const states: ColdStorage['states'] = new Map();
   const asked: { name: string; wish: ThawParameters }[] = [];
   const test: ColdStorage = {
-    storage: { ...bindStorageMethods(real), cold: coldPart(), versions: NO_VERSIONS },
+    storage: { ...bindStorageMethods(real), cold: createColdAccess(), versions: NO_VERSIONS },
     asked,
     faster: undefined,
     looks: 2,
@@ -46,14 +46,14 @@ export function coldStorage(real: Storage, classOf: (name: string) => string | u
     }
   };
   storage.get = async (name, ...rest) => {
-    if (name.includes('/chunks/') && warmthOf(name).state !== 'hot' && warmthOf(name).state !== 'thawed') {
+    if (name.includes('/chunks/') && readRetrievalState(name).state !== 'hot' && readRetrievalState(name).state !== 'thawed') {
       throw new StorageError('storage.frozen', `${name} is frozen`);
     }
     return real.get(name, ...rest);
   };
   return test;
 
-  function warmthOf(name: string): Warmth {
+  function readRetrievalState(name: string): Warmth {
     const storageClass = classOf(name);
     const state = states.get(name);
     if (storageClass === undefined || state === 'hot') return { state: 'hot', storageClass };
@@ -63,13 +63,13 @@ export function coldStorage(real: Storage, classOf: (name: string) => string | u
       : { state: 'thawing', storageClass };
   }
 
-  function coldPart(): ColdObjects {
+  function createColdAccess(): ColdObjects {
     return {
       chunkClass: 'GLACIER',
       isReadable: (storageClass) => storageClass === undefined || storageClass === 'GLACIER_IR',
       async warmth(name) {
         if ((await real.stat(name)) === undefined) return undefined;
-        const warmth = warmthOf(name);
+        const warmth = readRetrievalState(name);
         const state = states.get(name);
         if (typeof state === 'object' && 'looksLeft' in state && --state.looksLeft <= 0) {
           states.set(name, { until: new Date(Date.now() + 3 * 86_400_000) });
@@ -78,7 +78,7 @@ export function coldStorage(real: Storage, classOf: (name: string) => string | u
       },
       thaw(name, wish) {
         asked.push({ name, wish });
-        const { state } = warmthOf(name);
+        const { state } = readRetrievalState(name);
         if (state === 'thawing' && wish.tier !== test.faster) return Promise.resolve('under-way');
         states.set(
           name,

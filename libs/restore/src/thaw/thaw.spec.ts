@@ -8,7 +8,7 @@ import {
   withRetry,
 } from '@etcd-kloset/storage';
 import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/pipeline/testing';
-import { coldStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
+import { withSimulatedColdStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
 import { AWS_LIST, chunksToRequest, estimateThaw, defaultPriceList, parsePriceList } from './estimate.ts';
 import { chunksToRead, isReady, planThaw, type ThawPlan } from './thaw-plan.ts';
 import { thaw, waitUntilThawed } from './thaw.ts';
@@ -36,7 +36,7 @@ describe('thawing', () => {
       wanted.set(digest, i === 5 ? undefined : bytes.length);
     }
     classes = [undefined, 'GLACIER_IR', 'GLACIER', 'GLACIER', 'GLACIER', 'DEEP_ARCHIVE'];
-    cold = coldStorage(test.storage, (name) => classes[names.indexOf(name)]);
+    cold = withSimulatedColdStorage(test.storage, (name) => classes[names.indexOf(name)]);
   });
   afterEach(() => test.remove());
 
@@ -302,7 +302,7 @@ it('thaws the original chunk if it exists, and otherwise its replacement object'
     const [lost, left, table] = needs.map(({ digest, size }) => ({ digest, size }));
     const says = { kind: 'chunk', chunk: left, table, rows: 1, plainBytes: 9, firstMain: 1, firstSub: 0 };
     await putMarker(test.cluster, 'replaced', lost!.digest, says, new Date());
-    const { storage } = coldStorage(test.storage, () => 'GLACIER');
+    const { storage } = withSimulatedColdStorage(test.storage, () => 'GLACIER');
     const cold = { ...test.cluster, store: { ...test.cluster.store, storage } };
     expect([...(await chunksToRead(cold, id)).keys()]).toEqual([lost!.digest, left!.digest]);
     await test.storage.delete(chunkName(test.cluster.id, lost!.digest));

@@ -9,15 +9,15 @@ export const abortChecks: readonly Check[] = [
       await storage.put('there', Buffer.from('x'));
       const reason = new Error('enough');
       const signal = AbortSignal.abort(reason);
-      const isReason = (error: unknown): boolean => error === reason;
-      await assert.rejects(storage.put('new', Buffer.from('x'), { signal }), isReason);
-      await assert.rejects(storage.get('there', undefined, { signal }), isReason);
-      await assert.rejects(storage.stat('there', { signal }), isReason);
-      await assert.rejects(storage.folders('', { signal }), isReason);
-      await assert.rejects(storage.delete('there', { signal }), isReason);
+      const isAbortReason = (error: unknown): boolean => error === reason;
+      await assert.rejects(storage.put('new', Buffer.from('x'), { signal }), isAbortReason);
+      await assert.rejects(storage.get('there', undefined, { signal }), isAbortReason);
+      await assert.rejects(storage.stat('there', { signal }), isAbortReason);
+      await assert.rejects(storage.folders('', { signal }), isAbortReason);
+      await assert.rejects(storage.delete('there', { signal }), isAbortReason);
       await assert.rejects(async () => {
         for await (const info of storage.list('', { signal })) assert.fail(info.name);
-      }, isReason);
+      }, isAbortReason);
       assert.deepEqual(await listNames(storage, ''), ['there']);
     },
   },

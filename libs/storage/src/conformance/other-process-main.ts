@@ -16,27 +16,27 @@ const lanes = 4;
 /** More objects than any check waits for. The limit lets a slower reader finish reading all of them. */
 const mostObjects = 60;
 
-async function race(storage: Storage, id: string, count: number): Promise<void> {
+async function racePuts(storage: Storage, id: string, count: number): Promise<void> {
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');
   process.stdin.pause();
   const created: string[] = [];
   let next = 0;
-  const lane = async (): Promise<void> => {
+  const runPutLoop = async (): Promise<void> => {
     while (next < count) {
       const name = `race/${next}`;
       next += 1;
       if ((await storage.put(name, racedBytes(id, name))) === 'created') created.push(name);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  await Promise.all(Array.from({ length: lanes }, runPutLoop));
   process.stdout.write(`${JSON.stringify(created)}\n`);
   await storage.close();
 }
 
 async function writeUntilKilled(storage: Storage, prefix: string): Promise<void> {
   let begun = 0;
-  const lane = async (): Promise<void> => {
+  const runPutLoop = async (): Promise<void> => {
     while ((begun += 1) <= mostObjects) {
       const bytes = randomBytes(100_000 + Math.floor(Math.random() * 1_000_000));
       const name = prefix + createHash('sha256').update(bytes).digest('hex');
@@ -44,11 +44,11 @@ async function writeUntilKilled(storage: Storage, prefix: string): Promise<void>
       process.stdout.write(`${name}\n`);
     }
   };
-  await Promise.all(Array.from({ length: lanes }, lane));
+  await Promise.all(Array.from({ length: lanes }, runPutLoop));
   process.stdin.resume();
 }
 
 const [url = '', mode, argument = '', count] = process.argv.slice(2);
 const storage = await openStorage(url);
-if (mode === 'race') await race(storage, argument, Number(count));
+if (mode === 'race') await racePuts(storage, argument, Number(count));
 else await writeUntilKilled(storage, argument);

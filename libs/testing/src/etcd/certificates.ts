@@ -36,7 +36,7 @@ const LOCAL_ALT_NAMES = 'IP:127.0.0.1,IP:::1,DNS:localhost';
  * Copies two CAs and their certificates into `folder`. They are generated with `openssl` once per test run.
  */
 export async function makeCertificates(folder: string): Promise<Certificates> {
-  await cp(await sharedFixture('certificates', makeAll), folder, { recursive: true });
+  await cp(await sharedFixture('certificates', generateCertificates), folder, { recursive: true });
   const getFiles = (name: string): CertificateFiles => ({
     cert: path.join(folder, `${name}.crt`),
     key: path.join(folder, `${name}.key`),
@@ -60,7 +60,7 @@ export async function makeCertificates(folder: string): Promise<Certificates> {
   };
 }
 
-async function makeAll(folder: string): Promise<void> {
+async function generateCertificates(folder: string): Promise<void> {
   const trusted = await makeAuthority(folder, 'ca');
   const stranger = await makeAuthority(folder, 'stranger-ca');
   await trusted.sign('server', 'etcd', LOCAL_ALT_NAMES);

@@ -58,13 +58,13 @@ export class EtcdMember extends ServerProcess {
     await this.launch(
       this.#layout.program,
       [...this.#flags(), ...(options.extraFlags ?? [])],
-      () => this.#is(options.until ?? 'healthy'),
+      () => this.#hasReached(options.until ?? 'healthy'),
       { env: withoutEtcdVariables(process.env) },
     );
   }
 
   async waitUntil(readiness: Readiness): Promise<void> {
-    await this.until(() => this.#is(readiness));
+    await this.pollUntil(() => this.#hasReached(readiness));
   }
 
   /** Sends SIGTERM and waits for the member to exit. Its data is kept. */
@@ -90,7 +90,7 @@ export class EtcdMember extends ServerProcess {
     ];
   }
 
-  #is(readiness: Readiness): Promise<boolean> {
+  #hasReached(readiness: Readiness): Promise<boolean> {
     switch (readiness) {
       case 'launched':
         return Promise.resolve(true);

@@ -92,7 +92,7 @@ export class HttpFaults {
         answer.writeHead(fault.status, { 'content-type': 'application/xml' }).end(fault.body);
         return;
       }
-      const theirs = await this.#ask(incoming);
+      const theirs = await this.#forwardToTarget(incoming);
       if (fault?.kind === 'lose-answer') {
         answer.destroy();
         theirs.destroy();
@@ -114,7 +114,7 @@ export class HttpFaults {
     }
   }
 
-  async #ask(incoming: IncomingMessage): Promise<IncomingMessage> {
+  async #forwardToTarget(incoming: IncomingMessage): Promise<IncomingMessage> {
     const asking = request({
       host: this.#target.hostname,
       port: this.#target.port,

@@ -63,7 +63,7 @@ export class TcpProxy {
 
   cut(how: Cut): void {
     this.#cut = how;
-    if (how === 'blackhole') for (const line of this.#lines()) line.hold();
+    if (how === 'blackhole') for (const line of this.#delayLines()) line.hold();
     else this.reset();
     if (how === 'refuse') {
       this.#server?.close();
@@ -84,7 +84,7 @@ export class TcpProxy {
   async heal(): Promise<void> {
     this.#cut = undefined;
     this.#left = undefined;
-    for (const line of this.#lines()) line.release();
+    for (const line of this.#delayLines()) line.release();
     if (this.#server === undefined) await this.#listen();
   }
 
@@ -109,7 +109,7 @@ export class TcpProxy {
     this.#server = server;
   }
 
-  #lines(): DelayLine[] {
+  #delayLines(): DelayLine[] {
     return [...this.#pairs].flatMap(({ lines }) => lines);
   }
 
@@ -146,7 +146,7 @@ export class TcpProxy {
       [client, server],
       [server, client],
     ] as const) {
-      from.on('data', (bytes: Buffer) => this.#count(bytes.length));
+      from.on('data', (bytes: Buffer) => this.#countTowardsReset(bytes.length));
       from.on('error', () => undefined);
       from.on('close', () => {
         to.destroy();
@@ -156,7 +156,7 @@ export class TcpProxy {
     if (this.#cut === 'blackhole') for (const line of pair.lines) line.hold();
   }
 
-  #count(bytes: number): void {
+  #countTowardsReset(bytes: number): void {
     if (this.#left === undefined) return;
     this.#left -= bytes;
     if (this.#left > 0) return;

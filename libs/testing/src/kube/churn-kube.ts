@@ -67,30 +67,30 @@ async function churnSlice(
   const { pick } = state.random;
   const unwell = [...state.pods.values()].flat().filter((pod) => pod.seed % UNHEALTHY_POD_RATIO === 0);
   const activities: readonly (readonly [perHour: number, act: () => Promise<void>])[] = [
-    [LEADER_RENEWALS, () => update(writer, state, pick(state.leaderLeases))],
-    [POD_UPDATES, () => update(writer, state, pick(unwell))],
-    [RESOURCE_UPDATES, () => update(writer, state, pick(state.customResources))],
-    [SECRET_RENEWALS, () => update(writer, state, pick(state.secrets))],
-    [ENDPOINT_UPDATES, () => update(writer, state, pick(state.endpointSlices.get(pick(state.apps))!))],
+    [LEADER_RENEWALS, () => updateObject(writer, state, pick(state.leaderLeases))],
+    [POD_UPDATES, () => updateObject(writer, state, pick(unwell))],
+    [RESOURCE_UPDATES, () => updateObject(writer, state, pick(state.customResources))],
+    [SECRET_RENEWALS, () => updateObject(writer, state, pick(state.secrets))],
+    [ENDPOINT_UPDATES, () => updateObject(writer, state, pick(state.endpointSlices.get(pick(state.apps))!))],
     [ROLLOUTS, () => rollOut(writer, state, pick(state.apps))],
   ];
   const ticks = SLICE_SECONDS / TICK_SECONDS;
   for (let tick = 0; tick < ticks; tick++) {
     state.clock += TICK_SECONDS;
     for (const [index, lease] of state.nodeLeases.entries()) {
-      if (index % NODE_RENEWAL_TICKS === tick % NODE_RENEWAL_TICKS) await update(writer, state, lease);
+      if (index % NODE_RENEWAL_TICKS === tick % NODE_RENEWAL_TICKS) await updateObject(writer, state, lease);
     }
     if ((tick * TICK_SECONDS) % 60 === 0) await rotateEvents(client, writer, state);
     for (const [perHour, act] of activities) {
-      const times = portion(perHour * state.scale, slice * ticks + tick, slices * ticks);
+      const times = shareForStep(perHour * state.scale, slice * ticks + tick, slices * ticks);
       for (let time = 0; time < times; time++) await act();
     }
   }
-  for (const node of state.nodes) await update(writer, state, node);
+  for (const node of state.nodes) await updateObject(writer, state, node);
 }
 
 /** Returns one step's share of `total`, rounded so that the shares of all steps add up to `total`. */
-function portion(total: number, step: number, parts: number): number {
+function shareForStep(total: number, step: number, parts: number): number {
   return Math.floor((total * (step + 1)) / parts) - Math.floor((total * step) / parts);
 }
 
@@ -104,7 +104,7 @@ async function rotateEvents(client: EtcdClient, writer: BulkWriter, state: KubeS
   if (expired !== undefined) await client.revokeLease(expired.lease);
 }
 
-async function update(writer: BulkWriter, state: KubeState, object: KubeObject): Promise<void> {
+async function updateObject(writer: BulkWriter, state: KubeState, object: KubeObject): Promise<void> {
   object.changes++;
   object.changedAt = state.clock;
   await putObject(writer, state, object);
@@ -136,10 +136,10 @@ async function rollOut(writer: BulkWriter, state: KubeState, app: App): Promise<
     // Scheduled, pulling, running but not ready, ready.
     for (let step = 0; step < 4; step++) await putObject(writer, state, pod);
     pods.push(pod);
-    await update(writer, state, set);
-    await update(writer, state, state.deployments.get(app)!);
+    await updateObject(writer, state, set);
+    await updateObject(writer, state, state.deployments.get(app)!);
     await writer.delete(oldPods[at]!.key);
-    for (const slice of state.endpointSlices.get(app)!) await update(writer, state, slice);
+    for (const slice of state.endpointSlices.get(app)!) await updateObject(writer, state, slice);
   }
   await writer.delete(sets[0]!.key);
   state.replicaSets.set(app, [...sets.slice(1), set]);

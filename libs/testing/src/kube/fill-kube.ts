@@ -3,7 +3,7 @@ import { BulkWriter } from './bulk-writer.ts';
 import { type KubeObject } from './kube-object.ts';
 import { EVENT_TTL_SECONDS, type KubeState, createKubeState } from './kube-state.ts';
 import { type Random } from './random.ts';
-import { encryptAsKubernetes, render } from './render.ts';
+import { encryptAsKubernetes, renderObjectValue } from './render.ts';
 
 /** The approximate database size at scale 1. */
 const BYTES_AT_SCALE_1 = 400_000_000;
@@ -43,7 +43,7 @@ export async function putObject(
   object: KubeObject,
   lease?: bigint,
 ): Promise<void> {
-  const value = render(object, state.nodes.length);
+  const value = renderObjectValue(object, state.nodes.length);
   const stored =
     state.encryptSecrets && object.kind === 'secret' ? encryptAsKubernetes(object.key, value) : value;
   await writer.put(object.key, stored, lease);

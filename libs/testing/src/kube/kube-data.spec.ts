@@ -2,14 +2,14 @@ import { constants, zstdCompressSync } from 'node:zlib';
 import { listObjects } from './fill-kube.ts';
 import { type Kind, type KubeObject } from './kube-object.ts';
 import { createKubeState } from './kube-state.ts';
-import { ENCRYPTED_PREFIX, encryptAsKubernetes, render } from './render.ts';
+import { ENCRYPTED_PREFIX, encryptAsKubernetes, renderObjectValue } from './render.ts';
 
 const SCALE = 0.05;
 
 function everything(seed: number, scale = SCALE): { object: KubeObject; value: Buffer }[] {
   const state = createKubeState(seed, scale, false);
   const objects = [...listObjects(state), ...state.eventGroups.flatMap(({ events }) => events)];
-  return objects.map((object) => ({ object, value: render(object, state.nodes.length) }));
+  return objects.map((object) => ({ object, value: renderObjectValue(object, state.nodes.length) }));
 }
 
 function meanSize(all: ReturnType<typeof everything>, kind: Kind): number {
@@ -62,18 +62,18 @@ describe('Kubernetes-like data', () => {
   });
 
   it('marks built-in objects with the prefix of protobuf and keeps custom ones as JSON', () => {
-    const valueOf = (kind: Kind): Buffer => all.find(({ object }) => object.kind === kind)!.value;
-    expect(valueOf('pod').subarray(0, 4).toString('latin1')).toBe('k8s\0');
-    expect(JSON.parse(valueOf('customResource').toString())).toMatchObject({ kind: 'Route' });
+    const valueForKind = (kind: Kind): Buffer => all.find(({ object }) => object.kind === kind)!.value;
+    expect(valueForKind('pod').subarray(0, 4).toString('latin1')).toBe('k8s\0');
+    expect(JSON.parse(valueForKind('customResource').toString())).toMatchObject({ kind: 'Route' });
   });
 
   it('changes only a little of a pod when its status changes', () => {
     const state = createKubeState(1, 0.005, false);
     const pod = [...state.pods.values()][0]![0]!;
-    const before = render(pod, 3);
+    const before = renderObjectValue(pod, 3);
     pod.changes++;
     pod.changedAt++;
-    const after = render(pod, 3);
+    const after = renderObjectValue(pod, 3);
     const different = before.filter((byte, at) => byte !== after[at]).length;
     expect(after.equals(before)).toBe(false);
     expect(Math.abs(after.length - before.length)).toBeLessThan(300);

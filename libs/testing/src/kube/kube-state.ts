@@ -1,5 +1,5 @@
 import { type App, type Kind, type KubeObject } from './kube-object.ts';
-import { type Random, random } from './random.ts';
+import { type Random, createRandom } from './random.ts';
 import { templateHash } from './values/common.ts';
 import { EPOCH, PARTS, STAGES, TEAMS } from './vocabulary.ts';
 
@@ -50,12 +50,12 @@ export interface KubeState {
 
 /** Generates the initial state of a cluster. Scale 1 is about 65,000 objects and a 400 MB database. */
 export function createKubeState(seed: number, scale: number, encryptSecrets: boolean): KubeState {
-  const choose = random(seed);
-  const count = (atScaleOne: number, least: number): number =>
+  const choose = createRandom(seed);
+  const scaledCount = (atScaleOne: number, least: number): number =>
     Math.max(least, Math.round(atScaleOne * scale));
   const start = EPOCH;
-  const apps = Array.from({ length: count(APPS, 2) }, (_, at) => newApp(at, choose));
-  const make = (
+  const apps = Array.from({ length: scaledCount(APPS, 2) }, (_, at) => newApp(at, choose));
+  const makeObject = (
     kind: Kind,
     key: string,
     namespace: string,
@@ -79,27 +79,27 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     };
   };
   const owner = apps[0]!;
-  const nodes = Array.from({ length: count(NODES, 3) }, (_, at) => `node-${at + 1}`);
+  const nodes = Array.from({ length: scaledCount(NODES, 3) }, (_, at) => `node-${at + 1}`);
   const leaders = [
     'kube-scheduler',
     'kube-controller-manager',
     'cloud-controller-manager',
     'cluster-autoscaler',
   ];
-  const perApp = apps.map((app) => createAppObjects(app, make));
+  const perApp = apps.map((app) => createAppObjects(app, makeObject));
   const state: KubeState = {
     seed,
     scale,
     encryptSecrets,
     random: choose,
     apps,
-    nodes: nodes.map((name) => make('node', `/registry/minions/${name}`, '', name, owner)),
+    nodes: nodes.map((name) => makeObject('node', `/registry/minions/${name}`, '', name, owner)),
     nodeLeases: nodes.map((name) =>
-      make('nodeLease', `/registry/leases/kube-node-lease/${name}`, 'kube-node-lease', name, owner),
+      makeObject('nodeLease', `/registry/leases/kube-node-lease/${name}`, 'kube-node-lease', name, owner),
     ),
-    leaderLeases: Array.from({ length: count(LEADERS, 1) }, (_, at) => {
+    leaderLeases: Array.from({ length: scaledCount(LEADERS, 1) }, (_, at) => {
       const name = `${leaders[at % leaders.length]!}${at < leaders.length ? '' : `-${at}`}`;
-      return make('leaderLease', `/registry/leases/kube-system/${name}`, 'kube-system', name, owner);
+      return makeObject('leaderLease', `/registry/leases/kube-system/${name}`, 'kube-system', name, owner);
     }),
     pods: new Map(perApp.map(({ app, pods }) => [app, pods])),
     replicaSets: new Map(perApp.map(({ app, replicaSets }) => [app, replicaSets])),
@@ -109,10 +109,10 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     secrets: perApp.flatMap(({ secrets }) => secrets),
     others: [
       ...perApp.flatMap(({ others }) => others),
-      ...Array.from({ length: count(DEFINITIONS, 2) }, (_, at) => {
+      ...Array.from({ length: scaledCount(DEFINITIONS, 2) }, (_, at) => {
         const name = `${PARTS[at % PARTS.length]!}s.${TEAMS[at % TEAMS.length]!}${at}.example.net`;
         const key = `/registry/apiextensions.k8s.io/customresourcedefinitions/${name}`;
-        return make('customResourceDefinition', key, '', name, owner);
+        return makeObject('customResourceDefinition', key, '', name, owner);
       }),
     ],
     eventGroups: [],
@@ -175,40 +175,40 @@ type Make = (
 ) => KubeObject;
 
 function createAppObjects(app: App, make: Make) {
-  const named = (kind: Kind, resource: string, name: string, revision = app.revision): KubeObject =>
+  const makeNamespacedObject = (kind: Kind, resource: string, name: string, revision = app.revision): KubeObject =>
     make(kind, `/registry/${resource}/${app.namespace}/${name}`, app.namespace, name, app, revision);
   const { name } = app;
   const current = `${name}-${templateHash(app, app.revision)}`;
   return {
     app,
-    deployment: named('deployment', 'deployments', name),
+    deployment: makeNamespacedObject('deployment', 'deployments', name),
     pods: Array.from({ length: app.replicas }, (_, at) =>
-      named('pod', 'pods', `${current}-${podSuffix(app, at)}`),
+      makeNamespacedObject('pod', 'pods', `${current}-${podSuffix(app, at)}`),
     ),
     replicaSets: Array.from({ length: OLD_REPLICA_SETS + 1 }, (_, at) =>
-      named('replicaSet', 'replicasets', `${name}-${templateHash(app, at + 1)}`, at + 1),
+      makeNamespacedObject('replicaSet', 'replicasets', `${name}-${templateHash(app, at + 1)}`, at + 1),
     ),
     endpointSlices: ['', '-internal'].map((of) =>
-      named('endpointSlice', 'endpointslices', `${name}${of}-${podSuffix(app, 99)}`),
+      makeNamespacedObject('endpointSlice', 'endpointslices', `${name}${of}-${podSuffix(app, 99)}`),
     ),
     customResources: ['public', 'internal', 'canary', 'admin'].map((of) =>
-      named('customResource', 'networking.example.net/routes', `${name}-${of}`),
+      makeNamespacedObject('customResource', 'networking.example.net/routes', `${name}-${of}`),
     ),
     secrets: ['tls', 'database', 'registry', 'settings'].map((of) =>
-      named('secret', 'secrets', `${name}-${of}`),
+      makeNamespacedObject('secret', 'secrets', `${name}-${of}`),
     ),
     others: [
       ...['config', 'proxy', 'alerts', 'dashboard'].map((of) =>
-        named('configMap', 'configmaps', `${name}-${of}`),
+        makeNamespacedObject('configMap', 'configmaps', `${name}-${of}`),
       ),
-      ...['', '-internal'].map((of) => named('service', 'services/specs', `${name}${of}`)),
-      ...['', '-reader'].map((of) => named('roleBinding', 'rolebindings', `${name}${of}`)),
-      named('serviceAccount', 'serviceaccounts', name),
-      named('job', 'jobs', `${name}-nightly-${29_000_000 + (app.seed % 1000)}`),
+      ...['', '-internal'].map((of) => makeNamespacedObject('service', 'services/specs', `${name}${of}`)),
+      ...['', '-reader'].map((of) => makeNamespacedObject('roleBinding', 'rolebindings', `${name}${of}`)),
+      makeNamespacedObject('serviceAccount', 'serviceaccounts', name),
+      makeNamespacedObject('job', 'jobs', `${name}-nightly-${29_000_000 + (app.seed % 1000)}`),
     ],
   };
 }
 
 export function podSuffix(app: App, index: number): string {
-  return random(app.seed ^ (app.revision * 65_537) ^ (index * 257)).suffix(5);
+  return createRandom(app.seed ^ (app.revision * 65_537) ^ (index * 257)).suffix(5);
 }

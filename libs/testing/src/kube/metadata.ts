@@ -1,4 +1,4 @@
-import { map, type Message, number, text, texts } from './protobuf.ts';
+import { mapField, type Message, varintField, textField, repeatedField } from './protobuf.ts';
 
 export interface Owner {
   readonly apiVersion: string;
@@ -35,24 +35,24 @@ export interface Metadata {
 /** metav1.ObjectMeta. */
 export function objectMeta(meta: Metadata): Message {
   return [
-    text(1, meta.name),
-    text(2, meta.generateName ?? ''),
-    text(3, meta.namespace ?? ''),
-    text(4, ''),
-    text(5, meta.uid),
-    text(6, ''),
-    number(7, meta.generation ?? 0),
-    text(8, time(meta.created)),
-    map(11, meta.labels ?? {}),
-    map(12, meta.annotations ?? {}),
-    text(13, meta.owner && ownerReference(meta.owner)),
-    texts(17, (meta.managed ?? []).map(managedFields)),
+    textField(1, meta.name),
+    textField(2, meta.generateName ?? ''),
+    textField(3, meta.namespace ?? ''),
+    textField(4, ''),
+    textField(5, meta.uid),
+    textField(6, ''),
+    varintField(7, meta.generation ?? 0),
+    textField(8, encodeTime(meta.created)),
+    mapField(11, meta.labels ?? {}),
+    mapField(12, meta.annotations ?? {}),
+    textField(13, meta.owner && ownerReference(meta.owner)),
+    repeatedField(17, (meta.managed ?? []).map(managedFields)),
   ].join('');
 }
 
 /** metav1.Time. */
-export function time(seconds: number): Message {
-  return number(1, seconds) + number(2, 0);
+export function encodeTime(seconds: number): Message {
+  return varintField(1, seconds) + varintField(2, 0);
 }
 
 /** Formats a time as it appears in JSON objects. */
@@ -62,23 +62,23 @@ export function isoTime(seconds: number): string {
 
 function ownerReference(owner: Owner): Message {
   return [
-    text(1, owner.kind),
-    text(3, owner.name),
-    text(4, owner.uid),
-    text(5, owner.apiVersion),
-    number(6, 1),
-    number(7, 1),
+    textField(1, owner.kind),
+    textField(3, owner.name),
+    textField(4, owner.uid),
+    textField(5, owner.apiVersion),
+    varintField(6, 1),
+    varintField(7, 1),
   ].join('');
 }
 
 function managedFields(entry: ManagedFields): Message {
   return [
-    text(1, entry.manager),
-    text(2, 'Update'),
-    text(3, entry.apiVersion),
-    text(4, time(entry.time)),
-    text(6, 'FieldsV1'),
-    text(7, text(1, entry.fields)),
-    text(8, entry.subresource ?? ''),
+    textField(1, entry.manager),
+    textField(2, 'Update'),
+    textField(3, entry.apiVersion),
+    textField(4, encodeTime(entry.time)),
+    textField(6, 'FieldsV1'),
+    textField(7, textField(1, entry.fields)),
+    textField(8, entry.subresource ?? ''),
   ].join('');
 }

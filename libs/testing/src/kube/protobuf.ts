@@ -5,29 +5,29 @@
 export type Message = string;
 
 /** A string or a nested message. Nothing is written for `undefined`, as Kubernetes does with empty fields. */
-export function text(field: number, value: Message | undefined): Message {
+export function textField(field: number, value: Message | undefined): Message {
   return value === undefined ? '' : tag(field, 2) + varint(value.length) + value;
 }
 
-export function number(field: number, value: number): Message {
+export function varintField(field: number, value: number): Message {
   return tag(field, 0) + varint(value);
 }
 
-export function texts(field: number, values: readonly Message[]): Message {
-  return values.map((value) => text(field, value)).join('');
+export function repeatedField(field: number, values: readonly Message[]): Message {
+  return values.map((value) => textField(field, value)).join('');
 }
 
-export function map(field: number, entries: Readonly<Record<string, string>>): Message {
-  return texts(
+export function mapField(field: number, entries: Readonly<Record<string, string>>): Message {
+  return repeatedField(
     field,
-    Object.entries(entries).map(([key, value]) => text(1, key) + text(2, value)),
+    Object.entries(entries).map(([key, value]) => textField(1, key) + textField(2, value)),
   );
 }
 
 /** The envelope in which Kubernetes keeps built-in objects: a magic prefix, then runtime.Unknown. */
-export function storedObject(apiVersion: string, kind: string, object: Message): Buffer {
-  const type = text(1, apiVersion) + text(2, kind);
-  return Buffer.from(`k8s\0${text(1, type)}${text(2, object)}${text(3, '')}${text(4, '')}`, 'latin1');
+export function encodeStorageEnvelope(apiVersion: string, kind: string, object: Message): Buffer {
+  const type = textField(1, apiVersion) + textField(2, kind);
+  return Buffer.from(`k8s\0${textField(1, type)}${textField(2, object)}${textField(3, '')}${textField(4, '')}`, 'latin1');
 }
 
 function tag(field: number, wireType: number): Message {

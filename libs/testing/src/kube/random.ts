@@ -21,7 +21,7 @@ export interface Random {
 const SUFFIX_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';
 const BASE64_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
-export function random(seed: number): Random {
+export function createRandom(seed: number): Random {
   let a = seed >>> 0;
   let b = 0x9e3779b9;
   let c = 0x243f6a88;

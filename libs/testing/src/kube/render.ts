@@ -15,7 +15,7 @@ import { podValue } from './values/pod.ts';
 import { deploymentValue, jobValue, replicaSetValue } from './values/workloads.ts';
 
 /** Renders the etcd value for the current state of an object. */
-export function render(object: KubeObject, nodeCount: number): Buffer {
+export function renderObjectValue(object: KubeObject, nodeCount: number): Buffer {
   const nodeName = `node-${1 + (object.seed % nodeCount)}`;
   switch (object.kind) {
     case 'pod':

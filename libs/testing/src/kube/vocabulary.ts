@@ -1,10 +1,10 @@
 /** Words for the names and contents of generated objects. */
-export const TEAMS = words(`
+export const TEAMS = splitWords(`
   payments ledger catalog search checkout shipping identity billing media reports notify pricing
   stock orders support partners growth fraud maps
 `);
 
-export const PARTS = words(`
+export const PARTS = splitWords(`
   api worker gateway frontend scheduler indexer exporter proxy consumer sync cache router mailer
   importer archiver admin webhook renderer resolver broker
 `);
@@ -15,7 +15,7 @@ export const ZONES = ['eu-west-1a', 'eu-west-1b', 'eu-west-1c'];
 
 export const REGISTRY = 'registry.example.net';
 
-export const WORDS = words(`
+export const WORDS = splitWords(`
   timeout retries pool cache queue batch limit window interval buffer primary replica session token
   cursor offset topic partition schema index request response upstream listener handler metric trace
   audit feature tenant connection database customer invoice payment delivery address profile
@@ -45,6 +45,6 @@ export const WORDS = words(`
 /** The start of the simulated clock: 2025-03-03T08:00:00Z, in seconds. */
 export const EPOCH = 1_740_988_800;
 
-function words(text: string): string[] {
+function splitWords(text: string): string[] {
   return text.trim().split(/\s+/);
 }

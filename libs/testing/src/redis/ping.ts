@@ -18,8 +18,8 @@ export function answersPing(port: number, password?: string): Promise<boolean> {
     socket.once('error', () => end(false));
     socket.once('close', () => end(false));
     socket.once('connect', () => {
-      if (password !== undefined) socket.write(command('AUTH', password));
-      socket.write(command('PING'));
+      if (password !== undefined) socket.write(encodeRedisCommand('AUTH', password));
+      socket.write(encodeRedisCommand('PING'));
     });
     socket.on('data', (piece: string) => {
       said += piece;
@@ -29,7 +29,7 @@ export function answersPing(port: number, password?: string): Promise<boolean> {
   });
 }
 
-function command(...words: readonly string[]): string {
+function encodeRedisCommand(...words: readonly string[]): string {
   const parts = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
   return `*${words.length}\r\n${parts.join('')}`;
 }

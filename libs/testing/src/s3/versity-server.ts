@@ -49,7 +49,7 @@ export class VersityServer extends ServerProcess {
   async makeBucket(name: string, { objectLock = false } = {}): Promise<void> {
     const owner = this.credentials.AWS_ACCESS_KEY_ID;
     const lock = objectLock ? ['--object-lock-enabled-for-bucket'] : [];
-    await this.#administer(['create-bucket', '--owner', owner, '--bucket', name, ...lock]);
+    await this.#runAdminCommand(['create-bucket', '--owner', owner, '--bucket', name, ...lock]);
   }
 
   /**
@@ -58,7 +58,7 @@ export class VersityServer extends ServerProcess {
    */
   async addUser(name: string): Promise<Record<'AWS_ACCESS_KEY_ID' | 'AWS_SECRET_ACCESS_KEY', string>> {
     const secret = `${name}-secret`;
-    await this.#administer(['create-user', '--access', name, '--secret', secret, '--role', 'user']);
+    await this.#runAdminCommand(['create-user', '--access', name, '--secret', secret, '--role', 'user']);
     return { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secret };
   }
 
@@ -67,7 +67,7 @@ export class VersityServer extends ServerProcess {
     return `s3://${bucket}/${prefix}?endpoint=${encodeURIComponent(this.endpoint)}`;
   }
 
-  async #administer(args: readonly string[]): Promise<void> {
+  async #runAdminCommand(args: readonly string[]): Promise<void> {
     const { AWS_ACCESS_KEY_ID: access, AWS_SECRET_ACCESS_KEY: secret } = this.credentials;
     const root = ['admin', '--endpoint-url', this.endpoint, '--access', access, '--secret', secret];
     await run(this.#program, [...root, ...args]);

@@ -73,19 +73,19 @@ export class SshServer extends ServerProcess {
     await this.launch(
       this.#program,
       ['-D', '-e', '-f', path.join(this.folder, 'sshd_config')],
-      () => this.#greets(),
+      () => this.#sendsGreeting(),
       isRoot() ? { uid: NOBODY.uid, gid: NOBODY.gid } : {},
     );
   }
 
   /** Kills the listener and all sessions. */
   override async kill(): Promise<void> {
-    this.cut();
+    this.killSessions();
     await super.kill();
   }
 
   /** Kills all sessions, but keeps accepting new connections. */
-  cut(): void {
+  killSessions(): void {
     for (const pid of this.sessions()) killIfRunning(pid);
   }
 
@@ -136,7 +136,7 @@ export class SshServer extends ServerProcess {
     if (isRoot()) chownSync(file, NOBODY.uid, NOBODY.gid);
   }
 
-  #greets(): Promise<boolean> {
+  #sendsGreeting(): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect(this.port, '127.0.0.1');
       socket.once('data', (data) => {

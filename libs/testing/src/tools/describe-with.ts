@@ -17,20 +17,20 @@ export async function describeWith<Tool>(
   try {
     had = await tool;
   } catch (error) {
-    if (error instanceof ToolUnavailableError && process.env['CI'] !== 'true') skip(title, error);
-    else fail(title, error);
+    if (error instanceof ToolUnavailableError && process.env['CI'] !== 'true') defineSkippedSuite(title, error);
+    else defineFailingSuite(title, error);
     return;
   }
   describe(title, () => suite(had));
 }
 
-function skip(title: string, reason: ToolUnavailableError): void {
+function defineSkippedSuite(title: string, reason: ToolUnavailableError): void {
   describe(title, () => {
     it.skip(`needs a program: ${reason.message}`, () => undefined);
   });
 }
 
-function fail(title: string, reason: unknown): void {
+function defineFailingSuite(title: string, reason: unknown): void {
   describe(title, () => {
     it('has the programs it needs', () => {
       throw reason;

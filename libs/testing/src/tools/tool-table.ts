@@ -63,7 +63,7 @@ export const TOOLS = {
       { kind: 'conda', package: 'kubernetes-server=1.34' },
       {
         kind: 'go',
-        folder: pinned('kube-apiserver'),
+        folder: pinnedFolder('kube-apiserver'),
         packages: { 'kube-apiserver': 'k8s.io/kubernetes/cmd/kube-apiserver' },
       },
     ],
@@ -77,7 +77,7 @@ export const TOOLS = {
       { kind: 'conda', package: 'kubernetes-server=1.34' },
       {
         kind: 'go',
-        folder: pinned('kube-controller-manager'),
+        folder: pinnedFolder('kube-controller-manager'),
         packages: { 'kube-controller-manager': 'k8s.io/kubernetes/cmd/kube-controller-manager' },
       },
     ],
@@ -96,7 +96,7 @@ export const TOOLS = {
       { kind: 'debian', suite: 'forky', packages: ['age'] },
       {
         kind: 'go',
-        folder: pinned('age'),
+        folder: pinnedFolder('age'),
         packages: { age: 'filippo.io/age/cmd/age', 'age-keygen': 'filippo.io/age/cmd/age-keygen' },
       },
     ],
@@ -125,7 +125,7 @@ export const TOOLS = {
     programs: ['helm'],
     sources: [
       { kind: 'path', version: { args: ['version', '--short'], pattern: /^v3\.(1[4-9]|[2-9]\d)\./ } },
-      { kind: 'go', folder: pinned('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
+      { kind: 'go', folder: pinnedFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
     ],
     howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install Go.',
   },
@@ -143,7 +143,7 @@ export const TOOLS = {
       { kind: 'path', version: { args: ['--version'], pattern: /version 4\.32\.5\b/ } },
       {
         kind: 'pip',
-        requirements: path.join(pinned('schemathesis'), 'requirements.txt'),
+        requirements: path.join(pinnedFolder('schemathesis'), 'requirements.txt'),
         modules: { schemathesis: 'schemathesis.cli' },
       },
     ],
@@ -174,7 +174,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'pip',
-        requirements: path.join(pinned('moto'), 'requirements.txt'),
+        requirements: path.join(pinnedFolder('moto'), 'requirements.txt'),
         modules: { moto_server: 'moto.server' },
       },
     ],
@@ -184,7 +184,7 @@ export const TOOLS = {
   'python-clients': {
     programs: ['python'],
     sources: [
-      { kind: 'pip', requirements: path.join(pinned('python-clients'), 'requirements.txt'), modules: {} },
+      { kind: 'pip', requirements: path.join(pinnedFolder('python-clients'), 'requirements.txt'), modules: {} },
     ],
     howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
   },
@@ -194,7 +194,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'pip',
-        requirements: path.join(pinned('store-format'), 'requirements.txt'),
+        requirements: path.join(pinnedFolder('store-format'), 'requirements.txt'),
         modules: {},
       },
     ],
@@ -206,7 +206,7 @@ export const TOOLS = {
     sources: [
       {
         kind: 'go',
-        folder: pinned('versitygw'),
+        folder: pinnedFolder('versitygw'),
         packages: { versitygw: 'github.com/versity/versitygw/cmd/versitygw' },
       },
     ],
@@ -215,7 +215,7 @@ export const TOOLS = {
   // Microsoft's Azure Blob Storage emulator.
   azurite: {
     programs: ['azurite-blob'],
-    sources: [{ kind: 'npm', folder: pinned('azurite') }],
+    sources: [{ kind: 'npm', folder: pinnedFolder('azurite') }],
     howToGetIt: 'It is downloaded once from the npm registry, which must be reachable.',
   },
   // A browser, for the console.
@@ -259,7 +259,7 @@ function redisFromDebian(suite: string, libraries: readonly string[]): ToolSourc
 function etcdFromGo(minor: string): ToolSource {
   return {
     kind: 'go',
-    folder: pinned(`etcd-${minor}`),
+    folder: pinnedFolder(`etcd-${minor}`),
     packages: {
       etcd: 'go.etcd.io/etcd/server/v3',
       etcdctl: 'go.etcd.io/etcd/etcdctl/v3',
@@ -269,6 +269,6 @@ function etcdFromGo(minor: string): ToolSource {
 }
 
 /** Returns the folder with the files that pin a tool's version. */
-function pinned(name: string): string {
+function pinnedFolder(name: string): string {
   return path.resolve(import.meta.dirname, '../../../../tools/pinned', name);
 }

@@ -30,12 +30,12 @@ export type Schema = Record<string, unknown> & { properties?: Record<string, Sch
  * Fetches the API's OpenAPI document, and adds schemas for the error codes and events that it describes only
  * in prose.
  */
-export async function servedDocument(
+export async function fetchOpenApiDocument(
   { url }: Pick<FuzzSystem, 'url'>,
   mayAnswer: (code: string) => boolean = () => true,
 ): Promise<Document> {
   const document = (await (await fetch(`${url}/openapi.json`)).json()) as Document;
-  for (const operation of operationsOf(document)) {
+  for (const operation of listOperations(document)) {
     for (const { description, content = {} } of Object.values(operation.responses)) {
       const problem = content['application/problem+json'];
       const events = content['text/event-stream'];
@@ -61,12 +61,12 @@ function eventSchema({ parameters = [] }: Operation): Schema {
   return { type: 'object', required: ['event', 'data'], properties: { ...texts, event } };
 }
 
-export function operationsOf({ paths }: Document): Operation[] {
+export function listOperations({ paths }: Document): Operation[] {
   return Object.values(paths).flatMap((operations) => Object.values(operations));
 }
 
 /** Returns the labels of the matching operations as schemathesis reports them, such as `GET /v1/jobs`. */
-export function labelsOf({ paths }: Document, wanted: (operation: Operation) => boolean): string[] {
+export function listOperationLabels({ paths }: Document, wanted: (operation: Operation) => boolean): string[] {
   return Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations).flatMap(([method, operation]) =>
       wanted(operation) ? [`${method.toUpperCase()} ${path}`] : [],

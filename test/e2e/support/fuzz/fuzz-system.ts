@@ -50,7 +50,7 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   const system = await TestSystem.start({
     redisServer: await requireRedis(),
     stores: ['main'],
-    configuration: configurationOf(etcd.endpoints, { port: port!, inside }, made),
+    configuration: buildConfiguration(etcd.endpoints, { port: port!, inside }, made),
   });
   writeFileSync(path.join(system.folder, 'webhook.secret'), 'a secret of webhooks\n', { mode: 0o600 });
   const { signingKey, publicKey } = newDefinitionKeys();
@@ -70,7 +70,7 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   };
 }
 
-function configurationOf(
+function buildConfiguration(
   endpoints: readonly string[],
   { port, inside }: { readonly port: number; readonly inside: WebhookReceiver },
   keys: readonly { readonly name: string; readonly role: Role; hash: string }[],

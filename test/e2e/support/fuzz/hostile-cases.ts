@@ -16,27 +16,27 @@ export const post = (text: string | Uint8Array, headers: RawRequest['headers'] =
   body: text,
   headers: { ...JSON_TYPE, 'Content-Length': Buffer.byteLength(text), ...headers },
 });
-const flood = (count: number): Record<string, string> =>
+const manyHeaders = (count: number): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`X-${at}`, '1']));
 
 export const HEADERS: readonly Case[] = [
-  ['too many headers', '/v1/version', { headers: flood(150) }, 431, 'http.headers-too-large'],
+  ['too many headers', '/v1/version', { headers: manyHeaders(150) }, 431, 'http.headers-too-large'],
   ['a long header', '/v1/version', { headers: { X: 'x'.repeat(20_000) } }, 431, 'http.headers-too-large'],
   ['a very long API key', '/v1/version', { key: 'x'.repeat(15_000) }, 401, 'auth.unauthenticated'],
   ['a key with a control character', '/v1/version', { key: 'ek_\u0001' }, 400, 'http.malformed'],
   ['two Content-Lengths', '/v1/clusters', post('{}', { 'Content-length': 3 }), 400, 'http.malformed'],
   ['a negative length', '/v1/clusters', post('', { 'Content-Length': -1 }), 400, 'http.malformed'],
   ['a length with chunked encoding', '/v1/clusters', post('0\r\n\r\n', CHUNKED), 400, 'http.malformed'],
-  ['an empty Idempotency-Key', backups(), key(''), 400, 'http.bad-parameter'],
-  ['a very long Idempotency-Key', backups(), key('x'.repeat(201)), 400, 'http.bad-parameter'],
-  ['a non-ASCII Idempotency-Key', backups(), key('é'), 400, 'http.bad-parameter'],
-  ['two Idempotency-Keys', backups(), key('a', { 'idempotency-key': 'b' }), 400, 'http.bad-parameter'],
-  ['a non-numeric Last-Event-ID', '/v1/events', lastEvent('abc'), 400, 'http.bad-parameter'],
-  ['an empty Last-Event-ID', '/v1/events', lastEvent(''), 400, 'http.bad-parameter'],
+  ['an empty Idempotency-Key', backupsPath(), idempotentRequest(''), 400, 'http.bad-parameter'],
+  ['a very long Idempotency-Key', backupsPath(), idempotentRequest('x'.repeat(201)), 400, 'http.bad-parameter'],
+  ['a non-ASCII Idempotency-Key', backupsPath(), idempotentRequest('é'), 400, 'http.bad-parameter'],
+  ['two Idempotency-Keys', backupsPath(), idempotentRequest('a', { 'idempotency-key': 'b' }), 400, 'http.bad-parameter'],
+  ['a non-numeric Last-Event-ID', '/v1/events', lastEventRequest('abc'), 400, 'http.bad-parameter'],
+  ['an empty Last-Event-ID', '/v1/events', lastEventRequest(''), 400, 'http.bad-parameter'],
   [
     'a Last-Event-ID that overflows',
     '/v1/events',
-    lastEvent('99999999999999999999-99999999999999999999'),
+    lastEventRequest('99999999999999999999-99999999999999999999'),
     400,
     'http.bad-parameter',
   ],
@@ -97,7 +97,7 @@ export const ADDRESSES: readonly Case[] = [
 /** Data for a compression bomb. */
 export const ZEROS = Buffer.alloc(10 * MIB);
 export const BODIES: readonly Case[] = [
-  ...Object.entries({ gzip: gzipSync(ZEROS), deflate: deflateSync(ZEROS), br: brotliOf(ZEROS) }).map(
+  ...Object.entries({ gzip: gzipSync(ZEROS), deflate: deflateSync(ZEROS), br: compressBrotli(ZEROS) }).map(
     ([encoding, bomb]): Case => [
       `10 MiB of zeros, as ${encoding}`,
       '/v1/clusters',
@@ -157,10 +157,10 @@ export const BODIES: readonly Case[] = [
     'a lone surrogate in a label': { a: '\ud800' },
     'a space in the key of a label': { 'a b': '' },
     'too many labels': Object.fromEntries(Array.from({ length: 51 }, (_, at) => [`k${at}`, ''])),
-  }).map(([what, labels]): Case => [what, backups(), post(JSON.stringify({ labels })), 422, 'http.bad-body']),
+  }).map(([what, labels]): Case => [what, backupsPath(), post(JSON.stringify({ labels })), 422, 'http.bad-body']),
   [
     'labels that exceed the job size limit',
-    backups(),
+    backupsPath(),
     post(
       JSON.stringify({
         labels: Object.fromEntries(Array.from({ length: 50 }, (_, at) => [`k${at}`, 'ア'.repeat(500)])),
@@ -178,15 +178,15 @@ export const BODIES: readonly Case[] = [
   ],
 ];
 
-function backups(): string {
+function backupsPath(): string {
   return '/v1/clusters/fixed-1/backups';
 }
 
-function key(value: string, more: Record<string, string> = {}): RawRequest {
+function idempotentRequest(value: string, more: Record<string, string> = {}): RawRequest {
   return { method: 'POST', headers: { 'Idempotency-Key': value, ...more } };
 }
 
-function lastEvent(value: string): RawRequest {
+function lastEventRequest(value: string): RawRequest {
   return { headers: { 'Last-Event-ID': value } };
 }
 
@@ -194,6 +194,6 @@ function ifMatch(value: string): RawRequest {
   return { method: 'DELETE', headers: { 'If-Match': value } };
 }
 
-function brotliOf(bytes: Uint8Array): Buffer {
+function compressBrotli(bytes: Uint8Array): Buffer {
   return brotliCompressSync(bytes, { params: { [0x01]: 1 } });
 }

@@ -1,4 +1,4 @@
-import { type Document, type Parameter, servedDocument } from './document.ts';
+import { type Document, type Parameter, fetchOpenApiDocument } from './document.ts';
 import { type FuzzSystem } from './fuzz-system.ts';
 
 /** Error codes that the API must never return for a request that conforms to the document. */
@@ -17,27 +17,27 @@ const PAST_EVENTS = ['backup.requested', 'backup.committed'];
  *
  * @param key the API key whose jobs and snapshots are used as values
  */
-export async function livelyDocument(
+export async function restrictToExistingResources(
   fuzzed: Pick<FuzzSystem, 'url' | 'keys' | 'endpoints'>,
   key: keyof FuzzSystem['keys'] = 'admin',
 ): Promise<Document> {
-  const document = await servedDocument(fuzzed, (code) => !MALFORMED.includes(code));
+  const document = await fetchOpenApiDocument(fuzzed, (code) => !MALFORMED.includes(code));
   for (const name of ['NewCluster', 'ClusterChange', 'ConnectionTest'])
-    makeClusterLively(document, name, fuzzed.endpoints);
-  const known = await valuesFor(fuzzed, key);
+    restrictClusterSchema(document, name, fuzzed.endpoints);
+  const known = await listExistingValues(fuzzed, key);
   for (const [path, operations] of Object.entries(document.paths)) {
-    const { next } = path.includes('{') ? {} : await pageOf(fuzzed, key, `${path}?limit=1`);
+    const { next } = path.includes('{') ? {} : await fetchPage(fuzzed, key, `${path}?limit=1`);
     for (const operation of Object.values(operations)) {
       for (const content of Object.values(operation.requestBody?.content ?? {})) delete content.example;
       // A list with a single page has no valid cursor.
       const cursors: Values = next === undefined ? {} : { 'query cursor': [next] };
-      makeLively(operation.parameters ?? [], { ...known, ...cursors });
+      restrictParameters(operation.parameters ?? [], { ...known, ...cursors });
     }
   }
   return document;
 }
 
-function makeClusterLively({ components }: Document, name: string, endpoints: readonly string[]): void {
+function restrictClusterSchema({ components }: Document, name: string, endpoints: readonly string[]): void {
   const { properties } = components.schemas[name]!;
   Object.assign(properties!, {
     ...(name === 'NewCluster' ? { name: { enum: CLUSTERS } } : {}),
@@ -55,17 +55,17 @@ function makeClusterLively({ components }: Document, name: string, endpoints: re
 /** Allowed values, keyed by the location and name of a parameter, such as `path job`. */
 type Values = Readonly<Record<string, readonly unknown[]>>;
 
-async function valuesFor(
+async function listExistingValues(
   fuzzed: Pick<FuzzSystem, 'url' | 'keys'>,
   key: keyof FuzzSystem['keys'],
 ): Promise<Values> {
-  const all = async (list: string, field: string, as = key): Promise<unknown[]> =>
-    (await pageOf(fuzzed, as, `/v1/${list}`)).items!.map((item) => item[field]);
-  const clusters = await all('snapshots', 'cluster');
+  const listFieldValues = async (list: string, field: string, as = key): Promise<unknown[]> =>
+    (await fetchPage(fuzzed, as, `/v1/${list}`)).items!.map((item) => item[field]);
+  const clusters = await listFieldValues('snapshots', 'cluster');
   return {
-    'path snapshot': await all('snapshots', 'id'),
-    'path job': await all('jobs', 'id'),
-    'path letter': await all('webhooks/dead-letters', 'id', 'admin'),
+    'path snapshot': await listFieldValues('snapshots', 'id'),
+    'path job': await listFieldValues('jobs', 'id'),
+    'path letter': await listFieldValues('webhooks/dead-letters', 'id', 'admin'),
     'path store': ['main'],
     'query store': ['main'],
     'path cluster': [...CLUSTERS, ...clusters],
@@ -82,7 +82,7 @@ async function valuesFor(
  */
 const LEFT_AWAY = ['query cursor', 'header if-match', 'header if-none-match'];
 
-function makeLively(parameters: Parameter[], values: Values): void {
+function restrictParameters(parameters: Parameter[], values: Values): void {
   for (const parameter of [...parameters]) {
     const at = `${parameter.in} ${parameter.name}`;
     const known = values[at];
@@ -100,7 +100,7 @@ interface ListPage {
   readonly next?: string;
 }
 
-async function pageOf(
+async function fetchPage(
   { url, keys }: Pick<FuzzSystem, 'url' | 'keys'>,
   key: keyof FuzzSystem['keys'],
   path: string,

@@ -39,15 +39,15 @@ interface JsonReport {
  */
 export async function fuzz(schemathesis: string, options: FuzzRun): Promise<FuzzReport> {
   const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-fuzz-'));
-  const at = (name: string): string => path.join(folder, name);
+  const pathInFolder = (name: string): string => path.join(folder, name);
   try {
-    await writeFile(at('openapi.json'), JSON.stringify(options.document));
-    await writeFile(at('schemathesis.toml'), configurationOf(options));
+    await writeFile(pathInFolder('openapi.json'), JSON.stringify(options.document));
+    await writeFile(pathInFolder('schemathesis.toml'), buildConfiguration(options));
     const { mode, phases, seed, examples, url, key = '' } = options;
     await run(
       schemathesis,
       [
-        ...['--config-file', at('schemathesis.toml'), 'run', at('openapi.json'), '--url', url, '--no-color'],
+        ...['--config-file', pathInFolder('schemathesis.toml'), 'run', pathInFolder('openapi.json'), '--url', url, '--no-color'],
         ...['--mode', mode, '--phases', phases.join(), '--max-examples', String(examples)],
         ...[
           '--seed',
@@ -58,11 +58,11 @@ export async function fuzz(schemathesis: string, options: FuzzRun): Promise<Fuzz
           'none',
           '--continue-on-failure',
         ],
-        ...['--report', 'json', '--report-json-path', at('report.json')],
+        ...['--report', 'json', '--report-json-path', pathInFolder('report.json')],
       ],
       { cwd: folder, env: { ...process.env, ETCD_KLOSET_API_KEY: key } },
     );
-    return reportOf(JSON.parse(await readFile(at('report.json'), 'utf8')) as JsonReport);
+    return summarizeReport(JSON.parse(await readFile(pathInFolder('report.json'), 'utf8')) as JsonReport);
   } catch (error) {
     if (!(error instanceof CommandFailedError) || error.exitCode === null) throw error;
     throw new Error(`schemathesis found failures (seed ${options.seed}):\n${error.stdout}${error.stderr}`, {
@@ -73,7 +73,7 @@ export async function fuzz(schemathesis: string, options: FuzzRun): Promise<Fuzz
   }
 }
 
-function reportOf({ operations, test_cases, valid_rates }: JsonReport): FuzzReport {
+function summarizeReport({ operations, test_cases, valid_rates }: JsonReport): FuzzReport {
   const accepted = Object.entries(valid_rates)
     .filter(([, phases]) => Object.values(phases).some((phase) => phase.accepted > 0))
     .map(([operation]) => operation);
@@ -93,7 +93,7 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   requestBackup: [422],
 };
 
-function configurationOf({ key }: FuzzRun): string {
+function buildConfiguration({ key }: FuzzRun): string {
   const refused = key === undefined ? [401, 403, 404, 409] : [403, 404, 409];
   const statuses = (more: readonly number[]): string => JSON.stringify(['2xx', ...refused, ...more]);
   return [

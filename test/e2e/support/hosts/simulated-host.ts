@@ -83,7 +83,7 @@ export class SimulatedHost {
     }
     if (isSetUp && kind === 'kubeadm') this.#writeManifests(initialCluster);
     if (isSetUp && kind === 'systemd') this.#writeUnit(initialCluster);
-    this.#looking = setInterval(() => this.#look(), 50);
+    this.#looking = setInterval(() => this.#reconcileEtcd(), 50);
   }
 
   /** The member's client URL. */
@@ -95,7 +95,7 @@ export class SimulatedHost {
    * Runs `work` with a new client, and retries while etcd is unavailable. @param user needed if
    * authentication is enabled
    */
-  async ask<T>(work: (client: EtcdClient) => Promise<T>, user?: EtcdClientOptions['user']): Promise<T> {
+  async withClient<T>(work: (client: EtcdClient) => Promise<T>, user?: EtcdClientOptions['user']): Promise<T> {
     for (const until = Date.now() + RETRY_TIMEOUT_MS; ;) {
       const client = new EtcdClient(`127.0.0.1:${this.member.clientPort}`, { user });
       try {
@@ -111,13 +111,13 @@ export class SimulatedHost {
 
   /** Returns the current value of a key, or the empty string if it does not exist. */
   async get(key: string, user?: EtcdClientOptions['user']): Promise<string> {
-    const { kvs } = await this.ask((client) => client.range(key), user);
+    const { kvs } = await this.withClient((client) => client.range(key), user);
     return kvs[0]?.value.toString() ?? '';
   }
 
   /** @returns the revision */
   put(key: string, value: string, user?: EtcdClientOptions['user']): Promise<bigint> {
-    return this.ask((client) => client.put(key, value), user);
+    return this.withClient((client) => client.put(key, value), user);
   }
 
   get isRunning(): boolean {
@@ -142,13 +142,13 @@ export class SimulatedHost {
   /** Simulates a boot. systemd starts the unit unless one of its conditions fails. */
   switchOn(): void {
     if (this.kind === 'systemd')
-      execFileSync(this.#at('bin/systemctl'), ['start', '--no-block', 'etcd.service']);
+      execFileSync(this.#hostPath('bin/systemctl'), ['start', '--no-block', 'etcd.service']);
     this.#isOff = false;
   }
 
   /** Kills the process that makes the `count`-th call of `systemctl stop` from now on. */
   killAfterStops(count: number): void {
-    writeFileSync(this.#at('run/stops-left'), `${count}\n`);
+    writeFileSync(this.#hostPath('run/stops-left'), `${count}\n`);
   }
 
   async remove(): Promise<void> {
@@ -161,11 +161,11 @@ export class SimulatedHost {
   }
 
   /** Starts or stops etcd to match the host's files, as the kubelet and systemd do. */
-  #look(): void {
-    const isWanted = !this.#isOff && existsSync(this.#at(WANTED[this.kind]));
+  #reconcileEtcd(): void {
+    const isWanted = !this.#isOff && existsSync(this.#hostPath(WANTED[this.kind]));
     if (!isWanted && this.#etcd !== undefined) void this.#end('SIGTERM');
     if (isWanted && this.#etcd === undefined) this.#start(this.#command());
-    const hasApiServer = !this.#isOff && existsSync(this.#at('etc/kubernetes/manifests/kube-apiserver.yaml'));
+    const hasApiServer = !this.#isOff && existsSync(this.#hostPath('etc/kubernetes/manifests/kube-apiserver.yaml'));
     if (hasApiServer && !this.#hasApiServer) this.apiServerStarts++;
     this.#hasApiServer = hasApiServer;
   }
@@ -173,10 +173,10 @@ export class SimulatedHost {
   /** Reads etcd's current command line from the manifest or the unit. */
   #command(): string[] {
     if (this.kind === 'systemd') {
-      const unit = readFileSync(this.#at('etc/systemd/system/etcd.service'), 'utf8');
+      const unit = readFileSync(this.#hostPath('etc/systemd/system/etcd.service'), 'utf8');
       return /^ExecStart=(.*)$/m.exec(unit)![1]!.split(' ');
     }
-    const pod = parse(readFileSync(this.#at(WANTED.kubeadm), 'utf8')) as {
+    const pod = parse(readFileSync(this.#hostPath(WANTED.kubeadm), 'utf8')) as {
       spec: { containers: { command: string[] }[] };
     };
     return pod.spec.containers[0]!.command;
@@ -184,7 +184,7 @@ export class SimulatedHost {
 
   #start([, ...words]: string[]): void {
     // Translates host paths to paths below the simulated root.
-    const args = words.map((word) => word.replace('=/var/lib/etcd', `=${this.#at('var/lib/etcd')}`));
+    const args = words.map((word) => word.replace('=/var/lib/etcd', `=${this.#hostPath('var/lib/etcd')}`));
     const log = openSync(this.#logFile, 'a');
     const child = spawn(this.#tools.etcd, [...args, '--unsafe-no-fsync'], {
       env: withoutEtcdVariables(process.env),
@@ -207,7 +207,7 @@ export class SimulatedHost {
     await exit;
   }
 
-  #at(file: string): string {
+  #hostPath(file: string): string {
     return path.join(this.root, file);
   }
 
@@ -229,7 +229,7 @@ export class SimulatedHost {
 
   #writeManifests(initialCluster: string): void {
     for (const name of ['ca.crt', 'ca.key', 'sa.key', 'sa.pub']) {
-      writeFileSync(this.#at(`etc/kubernetes/pki/${name}`), `${name} of the cluster\n`, { mode: 0o600 });
+      writeFileSync(this.#hostPath(`etc/kubernetes/pki/${name}`), `${name} of the cluster\n`, { mode: 0o600 });
     }
     const pod = (name: string, command: readonly string[]): string =>
       `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${name}\n  namespace: kube-system\nspec:\n  containers:\n  - name: ${name}\n` +
@@ -237,26 +237,26 @@ export class SimulatedHost {
       '    volumeMounts:\n    - mountPath: /var/lib/etcd\n      name: etcd-data\n' +
       '  volumes:\n  - hostPath:\n      path: /var/lib/etcd\n      type: DirectoryOrCreate\n    name: etcd-data\n';
     writeFileSync(
-      this.#at('etc/kubernetes/manifests/etcd.yaml'),
+      this.#hostPath('etc/kubernetes/manifests/etcd.yaml'),
       pod('etcd', ['etcd', ...this.#flags(initialCluster)]),
     );
     writeFileSync(
-      this.#at('etc/kubernetes/manifests/kube-apiserver.yaml'),
+      this.#hostPath('etc/kubernetes/manifests/kube-apiserver.yaml'),
       pod('kube-apiserver', ['kube-apiserver', `--etcd-servers=${this.endpoint}`]),
     );
   }
 
   #writeUnit(initialCluster: string): void {
     writeFileSync(
-      this.#at('etc/systemd/system/etcd.service'),
+      this.#hostPath('etc/systemd/system/etcd.service'),
       `[Unit]\nDescription=etcd\n\n[Service]\nType=notify\nExecStart=/usr/local/bin/etcd ${this.#flags(initialCluster).join(' ')}\n`,
     );
-    const active = this.#at('run/etcd.active');
+    const active = this.#hostPath('run/etcd.active');
     writeFileSync(active, '');
-    const left = this.#at('run/stops-left');
-    const dropIns = this.#at('etc/systemd/system/etcd.service.d');
+    const left = this.#hostPath('run/stops-left');
+    const dropIns = this.#hostPath('etc/systemd/system/etcd.service.d');
     writeFileSync(
-      this.#at('bin/systemctl'),
+      this.#hostPath('bin/systemctl'),
       [
         '#!/bin/sh',
         'case "$*" in',

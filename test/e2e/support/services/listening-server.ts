@@ -36,7 +36,7 @@ export class ListeningServer {
   }
 
   /** Returns whether any client has sent this text. */
-  heard(secret: string): boolean {
+  hasReceived(secret: string): boolean {
     return this.#heard.includes(secret);
   }
 

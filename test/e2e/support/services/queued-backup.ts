@@ -63,7 +63,7 @@ export class QueuedBackup {
   }
 
   /** Waits until the job satisfies the predicate. Rejects if the job finishes first. */
-  async until(fits: (job: Job<BackupJob>, state: string) => boolean | Promise<boolean>): Promise<void> {
+  async waitUntil(fits: (job: Job<BackupJob>, state: string) => boolean | Promise<boolean>): Promise<void> {
     for (;;) {
       const job = await this.job();
       const state = await job.getState();

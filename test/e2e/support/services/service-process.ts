@@ -39,7 +39,7 @@ export class ServiceProcess {
   /** Resolves when the service logs that it has started. */
   static async start(service: ProgramName, options: ServiceOptions): Promise<ServiceProcess> {
     const started = new ServiceProcess(service, options);
-    await started.untilSaid((line) => line.msg === 'Started.');
+    await started.waitForLogLine((line) => line.msg === 'Started.');
     return started;
   }
 
@@ -100,7 +100,7 @@ export class ServiceProcess {
   }
 
   /** Returns the first matching log line, waiting for it if necessary. Rejects if the process exits first. */
-  async untilSaid(fits: (line: LogLine) => boolean): Promise<LogLine> {
+  async waitForLogLine(fits: (line: LogLine) => boolean): Promise<LogLine> {
     for (let at = 0; ;) {
       for (at = Math.max(at, this.#dropped); at < this.#dropped + this.#lines.length; at++) {
         const line = parseLine(this.#lines[at - this.#dropped]!);

@@ -21,7 +21,7 @@ export interface StorePlace {
 }
 
 /** A store with the keys of another one. */
-export async function makeStoreLike(
+export async function makeStoreWithSameKeys(
   name: string,
   folder: string,
   like: ServicesStore,

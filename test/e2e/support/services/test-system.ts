@@ -7,7 +7,7 @@ import { type ConfigurationInput, newApiKey, type ServiceName } from '@etcd-klos
 import { freePorts, RedisServer, type RedisServerOptions } from '@etcd-kloset/testing';
 import { stringify } from 'yaml';
 import { ServiceProcess } from './service-process.ts';
-import { makeServicesStore, makeStoreLike, type ServicesStore, type StorePlace } from './test-store.ts';
+import { makeServicesStore, makeStoreWithSameKeys, type ServicesStore, type StorePlace } from './test-store.ts';
 
 export interface SystemOptions {
   /** The path returned by `requireRedis`. */
@@ -64,7 +64,7 @@ export class TestSystem {
       stores[name] =
         place?.like === undefined
           ? await makeServicesStore(folder, name, url, options.env)
-          : await makeStoreLike(name, place.url, stores[place.like]!, options.env);
+          : await makeStoreWithSameKeys(name, place.url, stores[place.like]!, options.env);
     }
     const { token, hash } = newApiKey('test');
     const [port] = await freePorts(1);

@@ -38,7 +38,7 @@ export class TraceReceiver {
   }
 
   /** Returns the spans received so far for a trace, each as `service: name`. */
-  spansOf(traceId: string): string[] {
+  listSpans(traceId: string): string[] {
     return this.#sent
       .flatMap(({ resourceSpans = [] }) => resourceSpans)
       .flatMap(({ resource, scopeSpans }) => {

@@ -45,7 +45,7 @@ export class WebhookReceiver {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  at(path: string): readonly ReceivedHook[] {
+  receivedAt(path: string): readonly ReceivedHook[] {
     return this.received.filter((hook) => hook.path === path);
   }
 

@@ -20,7 +20,7 @@ export class ConfigurationFolder {
   }
 
   /** The lines of the error, without the first one. */
-  mistakes(yaml: string, environment: Readonly<Record<string, string>> = {}): string[] {
+  loadErrorLines(yaml: string, environment: Readonly<Record<string, string>> = {}): string[] {
     try {
       this.load(yaml, environment);
     } catch (error) {

@@ -47,11 +47,11 @@ export class ServiceProcess {
   }
 
   /** Waits for the first log line with this message and, optionally, this error code. */
-  async logged(msg: string, code?: string): Promise<Record<string, unknown>> {
-    const isMeant = ({ msg: said, error }: Record<string, unknown>): boolean =>
+  async waitForLogLine(msg: string, code?: string): Promise<Record<string, unknown>> {
+    const isMatchingLine = ({ msg: said, error }: Record<string, unknown>): boolean =>
       said === msg && (code === undefined || (error as { code?: string } | undefined)?.code === code);
     for (;;) {
-      const line = this.lines().find(isMeant);
+      const line = this.lines().find(isMatchingLine);
       if (line !== undefined) return line;
       if (this.#isClosed) throw new Error(`it ended before it said: ${msg}\n${await this.#stderr}`);
       await sleep(10);
@@ -59,7 +59,7 @@ export class ServiceProcess {
   }
 
   async health(of: '/readyz' | '/healthz'): Promise<Health> {
-    const { port } = await this.logged('Health and metrics are served.');
+    const { port } = await this.waitForLogLine('Health and metrics are served.');
     const answer = await fetch(`http://127.0.0.1:${String(port)}${of}`);
     return { ...((await answer.json()) as Pick<Health, 'checks'>), status: answer.status };
   }
@@ -77,7 +77,7 @@ export class ServiceProcess {
   }
 
   /** Waits for the exit code or signal. */
-  async ended(): Promise<{ code: number | null; signal: NodeJS.Signals | null; stderr: string }> {
+  async waitForExit(): Promise<{ code: number | null; signal: NodeJS.Signals | null; stderr: string }> {
     await this.#closed;
     const { exitCode: code, signalCode: signal } = this.#process;
     return { code, signal, stderr: await this.#stderr };
@@ -85,6 +85,6 @@ export class ServiceProcess {
 
   async stop(): Promise<void> {
     this.#process.kill('SIGKILL');
-    await this.ended();
+    await this.waitForExit();
   }
 }

@@ -1,20 +1,20 @@
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServiceDefinition } from '@grpc/grpc-js';
 
-const asItIs = (bytes: Buffer): Buffer => bytes;
+const passThrough = (bytes: Buffer): Buffer => bytes;
 
 /** The export method of a collector's gRPC service. Messages are not decoded. */
-function serviceOf(signal: string): ServiceDefinition {
+function collectorServiceDefinition(signal: string): ServiceDefinition {
   const name = `${signal[0]!.toUpperCase()}${signal.slice(1)}Service`;
   return {
     export: {
       path: `/opentelemetry.proto.collector.${signal}.v1.${name}/Export`,
       requestStream: false,
       responseStream: false,
-      requestSerialize: asItIs,
-      requestDeserialize: asItIs,
-      responseSerialize: asItIs,
-      responseDeserialize: asItIs,
+      requestSerialize: passThrough,
+      requestDeserialize: passThrough,
+      responseSerialize: passThrough,
+      responseDeserialize: passThrough,
     },
   };
 }
@@ -29,7 +29,7 @@ export class GrpcReceiver {
     const receiver = new GrpcReceiver();
     const server = receiver.#server;
     for (const signal of ['trace', 'metrics']) {
-      server.addService(serviceOf(signal), {
+      server.addService(collectorServiceDefinition(signal), {
         export: (call: { request: Buffer }, answer: (error: null, response: Buffer) => void) => {
           receiver.#received.push({ service: signal, body: call.request });
           answer(null, Buffer.alloc(0));

@@ -14,14 +14,14 @@ export interface Fault {
 
 export const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: true };
 
-export const notFound = (): StorageError => new StorageError('storage.not-found', 'It is not there.');
+export const notFoundError = (): StorageError => new StorageError('storage.not-found', 'It is not there.');
 
-export function join(parts: Uint8Array | readonly Uint8Array[]): Buffer {
+export function joinParts(parts: Uint8Array | readonly Uint8Array[]): Buffer {
   return Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
 }
 
 /** Wraps a storage so that `change` can alter its listings. */
-export function listing(
+export function withAlteredListings(
   storage: Storage,
   change: (infos: ObjectInfo[], prefix: string) => Iterable<ObjectInfo> | Promise<Iterable<ObjectInfo>>,
 ): Storage {

@@ -1,15 +1,15 @@
 import { listInfos } from '../check.ts';
 import { StorageError } from '../../storage-error.ts';
 import { type ObjectInfo } from '../../storage.ts';
-import { type Fault, listing, notFound } from './fault.ts';
+import { type Fault, withAlteredListings, notFoundError } from './fault.ts';
 
 export const listFaults: readonly Fault[] = [
   {
     does: 'fails to list a folder that is not there',
     foundBy: 'lists nothing for an empty',
     broken: (storage) =>
-      listing(storage, (infos) => {
-        if (infos.length === 0) throw notFound();
+      withAlteredListings(storage, (infos) => {
+        if (infos.length === 0) throw notFoundError();
         return infos;
       }),
   },
@@ -20,7 +20,7 @@ export const listFaults: readonly Fault[] = [
       ...storage,
       async *list(prefix, options) {
         for (const info of await listInfos(storage, prefix)) {
-          if ((await storage.stat(info.name, options)) === undefined) throw notFound();
+          if ((await storage.stat(info.name, options)) === undefined) throw notFoundError();
           yield info;
         }
       },
@@ -30,13 +30,13 @@ export const listFaults: readonly Fault[] = [
     does: 'lists in another order',
     foundBy: 'sorts by the bytes',
     broken: (storage) =>
-      listing(storage, (infos) => infos.sort((one, other) => one.name.localeCompare(other.name))),
+      withAlteredListings(storage, (infos) => infos.sort((one, other) => one.name.localeCompare(other.name))),
   },
   {
     does: 'sorts folder by folder',
     foundBy: 'sorts by the bytes',
     broken: (storage) =>
-      listing(storage, (infos) => {
+      withAlteredListings(storage, (infos) => {
         const key = ({ name }: ObjectInfo): string => name.replaceAll('/', '\0');
         return infos.sort((one, other) => (key(one) < key(other) ? -1 : 1));
       }),
@@ -56,18 +56,18 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'lists only the first thousand objects',
     foundBy: 'lists many objects',
-    broken: (storage) => listing(storage, (infos) => infos.slice(0, 1000)),
+    broken: (storage) => withAlteredListings(storage, (infos) => infos.slice(0, 1000)),
   },
   {
     does: 'repeats the last object of a page on the next page',
     foundBy: 'lists many objects',
-    broken: (storage) => listing(storage, (infos) => infos.toSpliced(1000, 0, ...infos.slice(999, 1000))),
+    broken: (storage) => withAlteredListings(storage, (infos) => infos.toSpliced(1000, 0, ...infos.slice(999, 1000))),
   },
   {
     does: 'does not look below the first level',
     foundBy: 'names that only start like it',
     broken: (storage) =>
-      listing(storage, (infos, prefix) =>
+      withAlteredListings(storage, (infos, prefix) =>
         infos.filter(({ name }) => !name.slice(prefix.length).includes('/')),
       ),
   },
@@ -119,7 +119,7 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'lists without sizes',
     foundBy: 'that stat returns',
-    broken: (storage) => listing(storage, (infos) => infos.map((info) => ({ ...info, size: 0 }))),
+    broken: (storage) => withAlteredListings(storage, (infos) => infos.map((info) => ({ ...info, size: 0 }))),
   },
   {
     does: 'holds a connection for as long as a listing is read',

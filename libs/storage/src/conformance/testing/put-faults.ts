@@ -2,7 +2,7 @@ import { appendFile, chmod, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StorageError } from '../../storage-error.ts';
-import { type Fault, claimed, join, listing, notFound } from './fault.ts';
+import { type Fault, claimed, joinParts, withAlteredListings, notFoundError } from './fault.ts';
 
 export const putFaults: readonly Fault[] = [
   {
@@ -14,7 +14,7 @@ export const putFaults: readonly Fault[] = [
         const outcome = await storage.put(name, parts, options);
         if (outcome === 'exists') {
           await chmod(path.join(root, name), 0o644);
-          await writeFile(path.join(root, name), join(parts));
+          await writeFile(path.join(root, name), joinParts(parts));
         }
         return outcome;
       },
@@ -29,7 +29,7 @@ export const putFaults: readonly Fault[] = [
         if ((await storage.stat(name)) !== undefined) return 'exists';
         if ((await storage.put(name, parts, options)) === 'exists') {
           await chmod(path.join(root, name), 0o644);
-          await writeFile(path.join(root, name), join(parts));
+          await writeFile(path.join(root, name), joinParts(parts));
         }
         return 'created';
       },
@@ -52,7 +52,7 @@ export const putFaults: readonly Fault[] = [
     broken: (storage, { root }) => ({
       ...storage,
       async put(name, parts, options) {
-        const bytes = join(parts);
+        const bytes = joinParts(parts);
         await storage.put(name, bytes.subarray(0, 10), options);
         await chmod(path.join(root, name), 0o644);
         await appendFile(path.join(root, name), bytes.subarray(10));
@@ -69,7 +69,7 @@ export const putFaults: readonly Fault[] = [
         try {
           return await storage.put(name, parts, options);
         } catch (error) {
-          await storage.put(name, join(parts).subarray(0, 1000));
+          await storage.put(name, joinParts(parts).subarray(0, 1000));
           throw error;
         }
       },
@@ -122,7 +122,7 @@ export const putFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       put: async (name, parts, options) =>
-        join(parts).byteLength === 0 ? 'created' : storage.put(name, parts, options),
+        joinParts(parts).byteLength === 0 ? 'created' : storage.put(name, parts, options),
     }),
   },
   {
@@ -188,7 +188,7 @@ export const putFaults: readonly Fault[] = [
           return storage.put(name, parts, options);
         },
         get: async (name, range, options) => {
-          if (!known.has(name)) throw notFound();
+          if (!known.has(name)) throw notFoundError();
           return storage.get(name, range, options);
         },
       };
@@ -198,7 +198,7 @@ export const putFaults: readonly Fault[] = [
     does: 'lists what is half written',
     foundBy: 'a partly written object',
     broken: (storage, { root }) =>
-      listing(storage, async (infos, prefix) => {
+      withAlteredListings(storage, async (infos, prefix) => {
         const half = await readFile(path.join(root, 'watched/000')).catch(() => undefined);
         return half === undefined
           ? infos

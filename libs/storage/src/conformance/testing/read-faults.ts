@@ -1,5 +1,5 @@
 import { listInfos } from '../check.ts';
-import { type Fault, notFound } from './fault.ts';
+import { type Fault, notFoundError } from './fault.ts';
 
 export const readFaults: readonly Fault[] = [
   {
@@ -121,7 +121,7 @@ export const readFaults: readonly Fault[] = [
     broken: (storage) => ({
       ...storage,
       async delete(name, options) {
-        if ((await storage.stat(name, options)) === undefined) throw notFound();
+        if ((await storage.stat(name, options)) === undefined) throw notFoundError();
         await storage.delete(name, options);
       },
     }),

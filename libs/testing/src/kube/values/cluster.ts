@@ -1,13 +1,13 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, objectMeta, time } from '../metadata.ts';
-import { map, number, storedObject, text, texts } from '../protobuf.ts';
-import { random } from '../random.ts';
+import { isoTime, objectMeta, encodeTime } from '../metadata.ts';
+import { mapField, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
+import { createRandom } from '../random.ts';
 import { PARTS, TEAMS, WORDS, ZONES } from '../vocabulary.ts';
 import { appLabels, quantities, templateHash, uid } from './common.ts';
 
 /** core/v1 Node: its images and conditions make it large, its heartbeat makes it change. */
 export function nodeValue(node: KubeObject): Buffer {
-  const choose = random(node.seed);
+  const choose = createRandom(node.seed);
   const zone = choose.pick(ZONES);
   const address = `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`;
   const size = { cpu: '16', memory: '65841212Ki', 'ephemeral-storage': '203056560Ki', pods: '110' };
@@ -44,21 +44,21 @@ export function nodeValue(node: KubeObject): Buffer {
     ],
   });
   const spec =
-    text(1, `10.244.${choose.between(0, 255)}.0/24`) + text(3, `cloud:///${zone}/i-${choose.hex(17)}`);
+    textField(1, `10.244.${choose.between(0, 255)}.0/24`) + textField(3, `cloud:///${zone}/i-${choose.hex(17)}`);
   const images = Array.from({ length: choose.between(35, 50) }, () => {
     const name = `registry.example.net/${choose.pick(TEAMS)}/${choose.pick(TEAMS)}-${choose.pick(PARTS)}`;
     const version = `${name}:v2.${choose.between(0, 29)}.${choose.between(1, 9)}`;
     return (
-      texts(1, [`${name}@sha256:${choose.hex(64)}`, version]) +
-      number(2, choose.between(9_000_000, 900_000_000))
+      repeatedField(1, [`${name}@sha256:${choose.hex(64)}`, version]) +
+      varintField(2, choose.between(9_000_000, 900_000_000))
     );
   });
   const conditions = ['MemoryPressure', 'DiskPressure', 'PIDPressure', 'Ready'].map((type) =>
     [
-      text(1, type) + text(2, type === 'Ready' ? 'True' : 'False'),
-      text(3, time(node.changedAt)) + text(4, time(node.created)),
-      text(5, `Kubelet${type === 'Ready' ? 'Ready' : `HasSufficient${type.replace('Pressure', '')}`}`),
-      text(6, type === 'Ready' ? 'kubelet is posting ready status' : `kubelet has no ${type.toLowerCase()}`),
+      textField(1, type) + textField(2, type === 'Ready' ? 'True' : 'False'),
+      textField(3, encodeTime(node.changedAt)) + textField(4, encodeTime(node.created)),
+      textField(5, `Kubelet${type === 'Ready' ? 'Ready' : `HasSufficient${type.replace('Pressure', '')}`}`),
+      textField(6, type === 'Ready' ? 'kubelet is posting ready status' : `kubelet has no ${type.toLowerCase()}`),
     ].join(''),
   );
   const info = [
@@ -72,38 +72,38 @@ export function nodeValue(node: KubeObject): Buffer {
   ];
   const status = [
     quantities(1, size) + quantities(2, { ...size, cpu: '15890m' }),
-    texts(4, conditions),
-    texts(5, [text(1, 'InternalIP') + text(2, address), text(1, 'Hostname') + text(2, node.name)]),
-    text(
+    repeatedField(4, conditions),
+    repeatedField(5, [textField(1, 'InternalIP') + textField(2, address), textField(1, 'Hostname') + textField(2, node.name)]),
+    textField(
       7,
-      [choose.hex(32), choose.uuid(), choose.uuid(), ...info].map((fact, at) => text(at + 1, fact)).join(''),
+      [choose.hex(32), choose.uuid(), choose.uuid(), ...info].map((fact, at) => textField(at + 1, fact)).join(''),
     ),
-    texts(8, images),
+    repeatedField(8, images),
   ].join('');
-  return storedObject('v1', 'Node', text(1, meta) + text(2, spec) + text(3, status));
+  return encodeStorageEnvelope('v1', 'Node', textField(1, meta) + textField(2, spec) + textField(3, status));
 }
 
 /** core/v1 Service. */
 export function serviceValue(service: KubeObject): Buffer {
-  const choose = random(service.seed);
+  const choose = createRandom(service.seed);
   const ip = `10.96.${choose.between(0, 255)}.${choose.between(1, 254)}`;
   const port = (name: string, from: number): string =>
-    text(1, name) + text(2, 'TCP') + number(3, from) + text(4, number(1, 1) + number(2, 0) + text(3, name));
+    textField(1, name) + textField(2, 'TCP') + varintField(3, from) + textField(4, varintField(1, 1) + varintField(2, 0) + textField(3, name));
   const spec = [
-    texts(1, [port('http', 80), port('metrics', 9090)]),
-    map(2, { 'app.kubernetes.io/name': service.app.name }),
-    text(3, ip) + text(4, 'ClusterIP') + text(7, 'None') + text(18, ip) + text(19, 'IPv4'),
-    text(17, 'SingleStack') + text(22, 'Cluster'),
+    repeatedField(1, [port('http', 80), port('metrics', 9090)]),
+    mapField(2, { 'app.kubernetes.io/name': service.app.name }),
+    textField(3, ip) + textField(4, 'ClusterIP') + textField(7, 'None') + textField(18, ip) + textField(19, 'IPv4'),
+    textField(17, 'SingleStack') + textField(22, 'Cluster'),
   ].join('');
   const fields =
     '{"f:metadata":{"f:labels":{".":{}}},"f:spec":{"f:internalTrafficPolicy":{},"f:ports":{".":{},' +
     '"k:{\\"port\\":80,\\"protocol\\":\\"TCP\\"}":{".":{},"f:name":{},"f:port":{},"f:protocol":{},"f:targetPort":{}},' +
     '"k:{\\"port\\":9090,\\"protocol\\":\\"TCP\\"}":{".":{},"f:name":{},"f:port":{},"f:protocol":{},"f:targetPort":{}}},' +
     '"f:selector":{},"f:sessionAffinity":{},"f:type":{}}}';
-  return storedObject(
+  return encodeStorageEnvelope(
     'v1',
     'Service',
-    text(1, ownedMeta(service, 'helm', fields)) + text(2, spec) + text(3, text(1, '')),
+    textField(1, ownedMeta(service, 'helm', fields)) + textField(2, spec) + textField(3, textField(1, '')),
   );
 }
 
@@ -114,31 +114,31 @@ export function serviceValue(service: KubeObject): Buffer {
 export function endpointSliceValue(slice: KubeObject): Buffer {
   const { app } = slice;
   const endpoints = Array.from({ length: app.replicas }, (_, at) => {
-    const choose = random(app.seed ^ (at * 1009) ^ (app.revision * 31));
+    const choose = createRandom(app.seed ^ (at * 1009) ^ (app.revision * 31));
     const ready = slice.changes % 2 === 0 || at > 0 ? 1 : 0;
     const pod = `${app.name}-${templateHash(app, app.revision)}-${choose.suffix(5)}`;
     return [
-      text(1, `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`),
-      text(2, number(1, ready) + number(2, ready) + number(3, 0)),
-      text(4, text(1, 'Pod') + text(2, app.namespace) + text(3, pod) + text(4, choose.uuid())),
-      text(6, `node-${choose.between(1, 80)}`) + text(7, choose.pick(ZONES)),
+      textField(1, `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`),
+      textField(2, varintField(1, ready) + varintField(2, ready) + varintField(3, 0)),
+      textField(4, textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, choose.uuid())),
+      textField(6, `node-${choose.between(1, 80)}`) + textField(7, choose.pick(ZONES)),
     ].join('');
   });
   const ports = ['http', 'metrics'].map(
-    (name, at) => text(1, name) + text(2, 'TCP') + number(3, [8080, 9090][at]!),
+    (name, at) => textField(1, name) + textField(2, 'TCP') + varintField(3, [8080, 9090][at]!),
   );
   const fields =
     '{"f:addressType":{},"f:endpoints":{},"f:metadata":{"f:generateName":{},"f:labels":{".":{},' +
     '"f:endpointslice.kubernetes.io/managed-by":{},"f:kubernetes.io/service-name":{}},"f:ownerReferences":{}},"f:ports":{}}';
   const body =
-    text(1, ownedMeta(slice, 'kube-controller-manager', fields)) + texts(2, endpoints) + texts(3, ports);
-  return storedObject('discovery.k8s.io/v1', 'EndpointSlice', body + text(4, 'IPv4'));
+    textField(1, ownedMeta(slice, 'kube-controller-manager', fields)) + repeatedField(2, endpoints) + repeatedField(3, ports);
+  return encodeStorageEnvelope('discovery.k8s.io/v1', 'EndpointSlice', body + textField(4, 'IPv4'));
 }
 
 /** core/v1 ServiceAccount. */
 export function serviceAccountValue(account: KubeObject): Buffer {
   const fields = '{"f:metadata":{"f:annotations":{".":{}},"f:labels":{".":{}}}}';
-  return storedObject('v1', 'ServiceAccount', text(1, ownedMeta(account, 'helm', fields)) + number(4, 1));
+  return encodeStorageEnvelope('v1', 'ServiceAccount', textField(1, ownedMeta(account, 'helm', fields)) + varintField(4, 1));
 }
 
 /** rbac.authorization.k8s.io/v1 RoleBinding. */
@@ -146,18 +146,18 @@ export function roleBindingValue(binding: KubeObject): Buffer {
   const group = 'rbac.authorization.k8s.io';
   const fields = '{"f:metadata":{"f:labels":{".":{}}},"f:roleRef":{},"f:subjects":{}}';
   const subject =
-    text(1, 'ServiceAccount') + text(2, '') + text(3, binding.app.name) + text(4, binding.namespace);
-  const role = text(1, group) + text(2, 'Role') + text(3, binding.app.name);
-  return storedObject(
+    textField(1, 'ServiceAccount') + textField(2, '') + textField(3, binding.app.name) + textField(4, binding.namespace);
+  const role = textField(1, group) + textField(2, 'Role') + textField(3, binding.app.name);
+  return encodeStorageEnvelope(
     `${group}/v1`,
     'RoleBinding',
-    text(1, ownedMeta(binding, 'helm', fields)) + text(2, subject) + text(3, role),
+    textField(1, ownedMeta(binding, 'helm', fields)) + textField(2, subject) + textField(3, role),
   );
 }
 
 /** apiextensions.k8s.io/v1 CustomResourceDefinition. It is stored as JSON, and its schema makes it large. */
 export function customResourceDefinitionValue(definition: KubeObject): Buffer {
-  const choose = random(definition.seed);
+  const choose = createRandom(definition.seed);
   const [plural = '', ...group] = definition.name.split('.');
   const schema = (depth: number): object => ({
     description: `The ${choose.pick(WORDS)} that limits how a ${choose.pick(WORDS)} is bound to its ${choose.pick(WORDS)}.`,
@@ -195,7 +195,7 @@ export function customResourceDefinitionValue(definition: KubeObject): Buffer {
 
 /** A custom resource. It is stored as JSON, and its controller updates its status occasionally. */
 export function customResourceValue(resource: KubeObject): Buffer {
-  const choose = random(resource.seed);
+  const choose = createRandom(resource.seed);
   const { app } = resource;
   const routes = Array.from({ length: choose.between(4, 22) }, () => ({
     name: `${choose.pick(WORDS)}-${choose.suffix(5)}`,

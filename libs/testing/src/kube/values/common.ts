@@ -1,6 +1,6 @@
 import { type App } from '../kube-object.ts';
-import { type Message, text } from '../protobuf.ts';
-import { random } from '../random.ts';
+import { type Message, textField } from '../protobuf.ts';
+import { createRandom } from '../random.ts';
 import { REGISTRY } from '../vocabulary.ts';
 
 export function appLabels(app: App): Record<string, string> {
@@ -22,22 +22,22 @@ export function image(app: App, revision: number): string {
 }
 
 export function imageDigest(app: App, revision: number): string {
-  return `sha256:${random(app.seed ^ (revision * 7919)).hex(64)}`;
+  return `sha256:${createRandom(app.seed ^ (revision * 7919)).hex(64)}`;
 }
 
 /** The hash that a deployment gives to the replica set and pods of one revision. */
 export function templateHash(app: App, revision: number): string {
-  const digits = random(app.seed ^ (revision * 104_729));
+  const digits = createRandom(app.seed ^ (revision * 104_729));
   return digits.hex(1) + digits.suffix(8);
 }
 
 export function uid(seed: number): string {
-  return random(seed ^ 0x5eed).uuid();
+  return createRandom(seed ^ 0x5eed).uuid();
 }
 
 /** resource.Quantity as protobuf. */
 export function quantities(field: number, values: Readonly<Record<string, string>>): Message {
   return Object.entries(values)
-    .map(([name, value]) => text(field, text(1, name) + text(2, text(1, value))))
+    .map(([name, value]) => textField(field, textField(1, name) + textField(2, textField(1, value))))
     .join('');
 }

@@ -1,7 +1,7 @@
 import { type KubeObject } from '../kube-object.ts';
-import { objectMeta, time } from '../metadata.ts';
-import { type Message, number, storedObject, text } from '../protobuf.ts';
-import { random } from '../random.ts';
+import { objectMeta, encodeTime } from '../metadata.ts';
+import { type Message, varintField, encodeStorageEnvelope, textField } from '../protobuf.ts';
+import { createRandom } from '../random.ts';
 import { uid } from './common.ts';
 
 /** coordination.k8s.io/v1 Lease of a node's kubelet or of an elected leader: only times change. */
@@ -28,18 +28,18 @@ export function leaseValue(lease: KubeObject): Buffer {
     ],
   });
   const spec = [
-    text(1, holder) + number(2, ofNode ? 40 : 15),
-    text(3, microTime(lease.created, 0)),
-    text(4, microTime(lease.changedAt, random(lease.seed ^ lease.changes).between(0, 999_999))),
-    number(5, 1),
+    textField(1, holder) + varintField(2, ofNode ? 40 : 15),
+    textField(3, microTime(lease.created, 0)),
+    textField(4, microTime(lease.changedAt, createRandom(lease.seed ^ lease.changes).between(0, 999_999))),
+    varintField(5, 1),
   ].join('');
-  return storedObject('coordination.k8s.io/v1', 'Lease', text(1, meta) + text(2, spec));
+  return encodeStorageEnvelope('coordination.k8s.io/v1', 'Lease', textField(1, meta) + textField(2, spec));
 }
 
 /** core/v1 Event, about one of the application's pods. */
 export function eventValue(event: KubeObject, nodeName: string): Buffer {
   const { app } = event;
-  const choose = random(event.seed);
+  const choose = createRandom(event.seed);
   const [type, reason, component, message] = choose.pick(EVENT_TEMPLATES);
   const about = `${app.name}-${choose.suffix(9)}-${choose.suffix(5)}`;
   const source = component === 'kubelet' ? nodeName : '';
@@ -57,21 +57,21 @@ export function eventValue(event: KubeObject, nodeName: string): Buffer {
     managed: [{ manager: component, apiVersion: 'v1', time: event.created, fields: EVENT_FIELDS }],
   });
   const involved: Message = [
-    text(1, 'Pod') + text(2, app.namespace) + text(3, about) + text(4, uid(event.seed ^ 3)),
-    text(5, 'v1') + text(6, String(choose.between(1_000_000, 9_999_999))),
-    text(7, component === 'kubelet' ? `spec.containers{${app.name}}` : ''),
+    textField(1, 'Pod') + textField(2, app.namespace) + textField(3, about) + textField(4, uid(event.seed ^ 3)),
+    textField(5, 'v1') + textField(6, String(choose.between(1_000_000, 9_999_999))),
+    textField(7, component === 'kubelet' ? `spec.containers{${app.name}}` : ''),
   ].join('');
   const body = [
-    text(1, meta) + text(2, involved) + text(3, reason) + text(4, words),
-    text(5, text(1, component) + text(2, source)),
-    text(6, time(event.created)) + text(7, time(event.created)) + number(8, choose.between(1, 9)),
-    text(9, type) + text(14, component) + text(15, source),
+    textField(1, meta) + textField(2, involved) + textField(3, reason) + textField(4, words),
+    textField(5, textField(1, component) + textField(2, source)),
+    textField(6, encodeTime(event.created)) + textField(7, encodeTime(event.created)) + varintField(8, choose.between(1, 9)),
+    textField(9, type) + textField(14, component) + textField(15, source),
   ].join('');
-  return storedObject('v1', 'Event', body);
+  return encodeStorageEnvelope('v1', 'Event', body);
 }
 
 function microTime(seconds: number, micros: number): Message {
-  return number(1, seconds) + number(2, micros * 1000);
+  return varintField(1, seconds) + varintField(2, micros * 1000);
 }
 
 const EVENT_FIELDS =

@@ -1,13 +1,13 @@
 import { type KubeObject } from '../kube-object.ts';
-import { type ManagedFields, objectMeta, time } from '../metadata.ts';
-import { type Message, number, storedObject, text, texts } from '../protobuf.ts';
-import { type Random, random } from '../random.ts';
+import { type ManagedFields, objectMeta, encodeTime } from '../metadata.ts';
+import { type Message, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
+import { type Random, createRandom } from '../random.ts';
 import { appLabels, image, imageDigest, quantities, templateHash, uid } from './common.ts';
 import { podSpec } from './pod-template.ts';
 
 /** core/v1 Pod. A status update changes only a few timestamps and counters. */
 export function podValue(pod: KubeObject, nodeName: string): Buffer {
-  const choose = random(pod.seed);
+  const choose = createRandom(pod.seed);
   const hash = templateHash(pod.app, pod.revision);
   const meta = objectMeta({
     name: pod.name,
@@ -17,7 +17,7 @@ export function podValue(pod: KubeObject, nodeName: string): Buffer {
     created: pod.created,
     labels: { ...appLabels(pod.app), 'pod-template-hash': hash },
     annotations: {
-      'checksum/config': random(pod.app.seed ^ pod.revision).hex(64),
+      'checksum/config': createRandom(pod.app.seed ^ pod.revision).hex(64),
       'prometheus.io/path': '/metrics',
       'prometheus.io/port': '9090',
       'prometheus.io/scrape': 'true',
@@ -28,20 +28,20 @@ export function podValue(pod: KubeObject, nodeName: string): Buffer {
       name: `${pod.app.name}-${hash}`,
       uid: uid(pod.app.seed ^ pod.revision),
     },
-    managed: managers(pod),
+    managed: listFieldManagers(pod),
   });
   const spec = podSpec(pod.app, pod.revision, nodeName, `kube-api-access-${choose.suffix(5)}`);
-  return storedObject('v1', 'Pod', text(1, meta) + text(2, spec) + text(3, status(pod, choose)));
+  return encodeStorageEnvelope('v1', 'Pod', textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, choose)));
 }
 
-function status(pod: KubeObject, choose: Random): Message {
+function encodePodStatus(pod: KubeObject, choose: Random): Message {
   const restarts = pod.changes >> 1;
   const ready = pod.changes % 2 === 0;
   const podIp = `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`;
   const conditions = ['PodReadyToStartContainers', 'Initialized', 'Ready', 'ContainersReady', 'PodScheduled'];
   return [
-    text(1, 'Running'),
-    texts(
+    textField(1, 'Running'),
+    repeatedField(
       2,
       conditions.map((type) => {
         const changing = type === 'Ready' || type === 'ContainersReady';
@@ -49,40 +49,40 @@ function status(pod: KubeObject, choose: Random): Message {
         const since = changing ? pod.changedAt : pod.created;
         const why = good ? '' : `containers with unready status: [${pod.app.name}]`;
         return [
-          text(1, type) + text(2, good ? 'True' : 'False') + text(3, '') + text(4, time(since)),
-          text(5, good ? '' : 'ContainersNotReady') + text(6, why),
+          textField(1, type) + textField(2, good ? 'True' : 'False') + textField(3, '') + textField(4, encodeTime(since)),
+          textField(5, good ? '' : 'ContainersNotReady') + textField(6, why),
         ].join('');
       }),
     ),
-    text(3, '') + text(4, '') + text(5, `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`),
-    text(6, podIp),
-    text(7, time(pod.created)),
-    text(8, containerStatus(pod, restarts, ready)),
-    text(9, 'Burstable'),
-    text(12, text(1, podIp)),
+    textField(3, '') + textField(4, '') + textField(5, `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`),
+    textField(6, podIp),
+    textField(7, encodeTime(pod.created)),
+    textField(8, containerStatus(pod, restarts, ready)),
+    textField(9, 'Burstable'),
+    textField(12, textField(1, podIp)),
   ].join('');
 }
 
 function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Message {
   const started = restarts === 0 ? pod.created + 3 : pod.changedAt;
-  const running = text(2, text(1, time(started)));
-  const container = `containerd://${random(pod.seed ^ (restarts * 31)).hex(64)}`;
+  const running = textField(2, textField(1, encodeTime(started)));
+  const container = `containerd://${createRandom(pod.seed ^ (restarts * 31)).hex(64)}`;
   const terminated = [
-    number(1, 137) + number(2, 9) + text(3, 'OOMKilled') + text(5, time(pod.created)),
-    text(6, time(pod.changedAt)) + text(7, `containerd://${random(pod.seed ^ (restarts * 37)).hex(64)}`),
+    varintField(1, 137) + varintField(2, 9) + textField(3, 'OOMKilled') + textField(5, encodeTime(pod.created)),
+    textField(6, encodeTime(pod.changedAt)) + textField(7, `containerd://${createRandom(pod.seed ^ (restarts * 37)).hex(64)}`),
   ].join('');
   return [
-    text(1, pod.app.name) + text(2, running),
-    text(3, restarts === 0 ? '' : text(3, terminated)),
-    number(4, ready ? 1 : 0) + number(5, restarts),
-    text(6, image(pod.app, pod.revision)),
-    text(7, `${image(pod.app, pod.revision).split(':')[0]!}@${imageDigest(pod.app, pod.revision)}`),
-    text(8, container) + number(9, 1),
+    textField(1, pod.app.name) + textField(2, running),
+    textField(3, restarts === 0 ? '' : textField(3, terminated)),
+    varintField(4, ready ? 1 : 0) + varintField(5, restarts),
+    textField(6, image(pod.app, pod.revision)),
+    textField(7, `${image(pod.app, pod.revision).split(':')[0]!}@${imageDigest(pod.app, pod.revision)}`),
+    textField(8, container) + varintField(9, 1),
     quantities(10, { cpu: '250m', memory: '256Mi' }),
   ].join('');
 }
 
-function managers(pod: KubeObject): ManagedFields[] {
+function listFieldManagers(pod: KubeObject): ManagedFields[] {
   const apiVersion = 'v1';
   return [
     { manager: 'kube-controller-manager', apiVersion, time: pod.created, fields: controllerFields(pod) },

@@ -1,6 +1,6 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, objectMeta, time } from '../metadata.ts';
-import { map, type Message, number, storedObject, text, texts } from '../protobuf.ts';
+import { isoTime, objectMeta, encodeTime } from '../metadata.ts';
+import { mapField, type Message, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
 import { appLabels, chartVersion, image, templateHash, uid } from './common.ts';
 import { podTemplate } from './pod-template.ts';
 
@@ -31,16 +31,16 @@ export function deploymentValue(deployment: KubeObject): Buffer {
       },
     ],
   });
-  const strategy = text(1, 'RollingUpdate') + text(2, text(1, number(1, 1)) + text(2, number(1, 1)));
+  const strategy = textField(1, 'RollingUpdate') + textField(2, textField(1, varintField(1, 1)) + textField(2, varintField(1, 1)));
   const spec = [
-    number(1, app.replicas),
-    text(2, map(1, { 'app.kubernetes.io/name': app.name })),
-    text(3, podTemplate(app, app.revision, objectMeta({ ...EMPTY, labels: appLabels(app) }))),
-    text(4, strategy) + number(5, 0) + number(6, 10) + number(9, 600),
+    varintField(1, app.replicas),
+    textField(2, mapField(1, { 'app.kubernetes.io/name': app.name })),
+    textField(3, podTemplate(app, app.revision, objectMeta({ ...EMPTY, labels: appLabels(app) }))),
+    textField(4, strategy) + varintField(5, 0) + varintField(6, 10) + varintField(9, 600),
   ].join('');
   const status = [
-    number(1, app.revision) + number(2, app.replicas) + number(3, app.replicas) + number(4, app.replicas),
-    texts(6, [
+    varintField(1, app.revision) + varintField(2, app.replicas) + varintField(3, app.replicas) + varintField(4, app.replicas),
+    repeatedField(6, [
       condition('Available', 'MinimumReplicasAvailable', 'Deployment has minimum availability.', deployment),
       condition(
         'Progressing',
@@ -49,9 +49,9 @@ export function deploymentValue(deployment: KubeObject): Buffer {
         deployment,
       ),
     ]),
-    number(7, app.replicas),
+    varintField(7, app.replicas),
   ].join('');
-  return storedObject('apps/v1', 'Deployment', text(1, meta) + text(2, spec) + text(3, status));
+  return encodeStorageEnvelope('apps/v1', 'Deployment', textField(1, meta) + textField(2, spec) + textField(3, status));
 }
 
 /** apps/v1 ReplicaSet: either the current one, or an old one that is kept for rollbacks. */
@@ -83,12 +83,12 @@ export function replicaSetValue(set: KubeObject): Buffer {
     ],
   });
   const spec = [
-    number(1, replicas),
-    text(2, map(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': hash })),
-    text(3, podTemplate(app, revision, objectMeta({ ...EMPTY, labels }))),
+    varintField(1, replicas),
+    textField(2, mapField(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': hash })),
+    textField(3, podTemplate(app, revision, objectMeta({ ...EMPTY, labels }))),
   ].join('');
-  const status = number(1, replicas) + number(2, replicas) + number(3, 1 + set.changes) + number(4, replicas);
-  return storedObject('apps/v1', 'ReplicaSet', text(1, meta) + text(2, spec) + text(3, status));
+  const status = varintField(1, replicas) + varintField(2, replicas) + varintField(3, 1 + set.changes) + varintField(4, replicas);
+  return encodeStorageEnvelope('apps/v1', 'ReplicaSet', textField(1, meta) + textField(2, spec) + textField(3, status));
 }
 
 /** batch/v1 Job, finished. */
@@ -123,28 +123,28 @@ export function jobValue(job: KubeObject): Buffer {
     ],
   });
   const spec = [
-    number(1, 1) + number(2, 1) + number(7, 6),
-    text(4, map(1, { 'batch.kubernetes.io/controller-uid': uid(job.seed) })),
-    text(6, podTemplate(app, job.revision, objectMeta({ ...EMPTY, labels }))),
+    varintField(1, 1) + varintField(2, 1) + varintField(7, 6),
+    textField(4, mapField(1, { 'batch.kubernetes.io/controller-uid': uid(job.seed) })),
+    textField(6, podTemplate(app, job.revision, objectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status = [
-    text(1, jobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job)),
-    text(2, time(job.created)) + text(3, time(job.created + 95)) + number(5, 1),
+    textField(1, jobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job)),
+    textField(2, encodeTime(job.created)) + textField(3, encodeTime(job.created + 95)) + varintField(5, 1),
   ].join('');
-  return storedObject('batch/v1', 'Job', text(1, meta) + text(2, spec) + text(3, status));
+  return encodeStorageEnvelope('batch/v1', 'Job', textField(1, meta) + textField(2, spec) + textField(3, status));
 }
 
 const EMPTY = { name: '', uid: '', created: 0 };
 
 function condition(type: string, reason: string, message: string, object: KubeObject): Message {
-  const times = text(6, time(object.changedAt)) + text(7, time(object.created));
-  return text(1, type) + text(2, 'True') + times + text(4, reason) + text(5, message);
+  const times = textField(6, encodeTime(object.changedAt)) + textField(7, encodeTime(object.created));
+  return textField(1, type) + textField(2, 'True') + times + textField(4, reason) + textField(5, message);
 }
 
 /** A job condition uses different field numbers than a deployment condition. */
 function jobCondition(type: string, reason: string, message: string, object: KubeObject): Message {
-  const times = text(3, time(object.changedAt)) + text(4, time(object.created));
-  return text(1, type) + text(2, 'True') + times + text(5, reason) + text(6, message);
+  const times = textField(3, encodeTime(object.changedAt)) + textField(4, encodeTime(object.created));
+  return textField(1, type) + textField(2, 'True') + times + textField(5, reason) + textField(6, message);
 }
 
 function lastApplied({ app, created }: KubeObject): string {
