@@ -204,11 +204,11 @@ await describeWith(
       const held = (await readTimelines(cluster, summaries)).flatMap(listRestoreRanges);
       expect(held.at(-1)!.to).toBeGreaterThanOrEqual(last);
       const missing = held.slice(1).map(({ from }, at) => ({ after: held[at]!.to, before: from }));
-      const told = await gaps();
+      const reported = await gaps();
       for (const { after, before } of missing) {
-        expect({ after, before, told }).toEqual({
+        expect({ after, before, reported }).toEqual({
           ...{ after, before },
-          told: expect.arrayContaining([expect.objectContaining({ after })]) as unknown,
+          reported: expect.arrayContaining([expect.objectContaining({ after })]) as unknown,
         });
       }
       return missing;

@@ -49,7 +49,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
 
   it.each(formats)('opens with each of its key files: %s', async (format) => {
     const expected = open(format);
-    const told = expected.map(({ snapshot, cluster, proof, revision }) => ({
+    const reported = expected.map(({ snapshot, cluster, proof, revision }) => ({
       snapshot,
       cluster,
       proof,
@@ -62,9 +62,9 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       ['--keeper-key-file', at('keeper.key')],
     ]) {
       const listed = await runJson<Expected[]>(['snapshots', ...store(), ...key]);
-      expect(listed).toHaveLength(told.length);
+      expect(listed).toHaveLength(reported.length);
       expect(listed).toEqual(
-        expect.arrayContaining(told.map((each) => expect.objectContaining(each) as unknown)),
+        expect.arrayContaining(reported.map((each) => expect.objectContaining(each) as unknown)),
       );
     }
     const ofProd = await runJson<Expected[]>([
@@ -73,7 +73,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       '--writer-key-file',
       at('writer-of-prod.key'),
     ]);
-    expect(ofProd).toHaveLength(told.filter(({ cluster }) => cluster === 'prod').length);
+    expect(ofProd).toHaveLength(reported.filter(({ cluster }) => cluster === 'prod').length);
   });
 
   it.each(formats)('passes the check and restores the same data and attachments: %s', async (format) => {

@@ -47,7 +47,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
     const { stdout } = await run(python, [path.join(DOCS, 'store-format.py'), ...words]);
     return stdout.trim().split('\n');
   };
-  const told = async (...words: string[]): Promise<JsonOutput[]> =>
+  const reported = async (...words: string[]): Promise<JsonOutput[]> =>
     (await read(...words)).map((line) => JSON.parse(line) as JsonOutput);
 
   it.each(formats)(
@@ -63,7 +63,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
           hashKV: number | null;
         }[];
       };
-      const found = await told(at('store'), '--identity-file', at('identity.txt'));
+      const found = await reported(at('store'), '--identity-file', at('identity.txt'));
       expect(found).toHaveLength(snapshots.length);
       for (const { snapshot, encoding, rows, statusHash, hashKV } of snapshots) {
         expect(found).toContainEqual(
@@ -110,7 +110,7 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       id: string,
       ...words: string[]
     ): Promise<{ about: JsonOutput[]; content: Record<string, string> }> {
-      const about = await told(...owner(), id, '--keys', file(id), ...words);
+      const about = await reported(...owner(), id, '--keys', file(id), ...words);
       const lines = readFileSync(file(id), 'utf8').trim().split('\n');
       const content = lines.map((line) => {
         const { key, value } = JSON.parse(line) as { key: string; value: string };
@@ -145,11 +145,11 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
         const ring = ownerRing(bundle);
         await importFile({ store: rotated.store, ring, cluster: 'prod', file: file('rotated.db') });
         const words = [rotated.storeFolder, '--passphrase-file', file('passphrase')];
-        expect(await told(...words)).toMatchObject([{ rows: 1 }]);
+        expect(await reported(...words)).toMatchObject([{ rows: 1 }]);
         // Announce different keys for the same epoch number.
         await rotated.store.storage.delete(epochName(2));
         await rotateKeys(rotated.store, rotated.bundle);
-        await expect(told(...words)).rejects.toThrow('has keys that nobody announced');
+        await expect(reported(...words)).rejects.toThrow('has keys that nobody announced');
       } finally {
         await rotated.remove();
       }
@@ -191,10 +191,10 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
         })),
       ];
       const ids = [await follow()];
-      expect(await told(...owner(), '--followed')).toEqual(expected(ids[0]!));
+      expect(await reported(...owner(), '--followed')).toEqual(expected(ids[0]!));
       ids.push(await follow());
       await joinSegmentsNow(cluster);
-      expect(await told(...owner(), '--followed')).toEqual(ids.sort().flatMap(expected));
+      expect(await reported(...owner(), '--followed')).toEqual(ids.sort().flatMap(expected));
     });
 
     it('with a repaired table and a repaired chunk', async () => {
@@ -210,11 +210,11 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       const [{ digest, table }] = map.rowChunks as [RowChunk];
       await store.storage.delete(tableName(cluster.id, table));
       await repair(await planRepair(store, ring));
-      expect(await told(...owner(), id)).toMatchObject([{ rows: 4, statusHash }]);
+      expect(await reported(...owner(), id)).toMatchObject([{ rows: 4, statusHash }]);
       await store.storage.delete(chunkName(cluster.id, digest));
       await backUp('all.db');
       await repair(await planRepair(store, ring));
-      expect(await told(...owner(), id)).toMatchObject([{ rows: 4, statusHash }]);
+      expect(await reported(...owner(), id)).toMatchObject([{ rows: 4, statusHash }]);
     });
 
     it('with backups of a live cluster, and writes a file that etcd starts from', async () => {

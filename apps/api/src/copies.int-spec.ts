@@ -272,8 +272,8 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       (await copyEvents()).filter(
         ({ type, data }) => type === 'copy.failed' && (data as EventData<'copy.failed'>).snapshot === id,
       );
-    const [told] = await until(failures, ({ length }) => length > 0);
-    expect(told).toMatchObject({ subject: 'prod', data: { store: 'offsite', from: 'main' } });
+    const [reported] = await until(failures, ({ length }) => length > 0);
+    expect(reported).toMatchObject({ subject: 'prod', data: { store: 'offsite', from: 'main' } });
 
     await worker.stop();
     const params = { snapshot: id, store: 'offsite' };

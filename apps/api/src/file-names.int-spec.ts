@@ -79,14 +79,14 @@ await describeWith(requireRedis(), 'paths of secret files', (program) => {
         () => received,
         (text) => text.includes('backup.failed') && text.includes(`"cluster":"${cluster}"`),
       );
-      const told = {
+      const reported = {
         viewer: await read('viewer'),
         probe: await probed('operator'),
         list: (await call(api, 'listJobs', 200, { key: 'viewer' })).body,
         events: await eventsFor('viewer'),
         webhook: received,
       };
-      for (const [where, what] of Object.entries(told)) {
+      for (const [where, what] of Object.entries(reported)) {
         const text = typeof what === 'string' ? what : JSON.stringify(what);
         expect({ where, text }).toEqual({
           where,

@@ -100,7 +100,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
   ): CallOptions => ({ key, params: { snapshot }, query });
 
   /** The `values.read` audit events. */
-  const told = async (): Promise<unknown[]> =>
+  const reported = async (): Promise<unknown[]> =>
     (await api.boot.redis.client.xrange(keys.events(api.boot.redis.prefix), '-', '+')).flatMap(
       ([, fields]) =>
         fields[1] === 'values.read' ? [(JSON.parse(fields[5]!) as { data: unknown }).data] : [],
@@ -159,7 +159,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       masked: false,
       object: { kind: 'ConfigMap', data: { colour: 'blue' } },
     });
-    expect((await told()).at(-1)).toEqual({
+    expect((await reported()).at(-1)).toEqual({
       ...{ cluster: 'prod', store: 'main', snapshot, requestedBy: 'reader' },
       ...{ keys: [WEB], masked: true },
     });
@@ -188,12 +188,12 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     }
     const manifest = await call(api, 'readManifest', 409, asked({ key: DB }, 'secrets-reader'));
     expect(manifest.body.code).toBe('look.masked');
-    const before = await told();
+    const before = await reported();
     for (const operation of ['readKeyValue', 'readManifest'] as const) {
       const refused = await call(api, operation, 403, asked({ key: DB, showSecrets: 'true' }));
       expect(refused.body.code).toBe('auth.no-secrets');
     }
-    expect(await told()).toEqual(before);
+    expect(await reported()).toEqual(before);
     const { body } = await call(
       api,
       'readKeyValue',
@@ -201,7 +201,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       asked({ key: DB, showSecrets: 'true' }, 'secrets-reader'),
     );
     expect(body).toMatchObject({ masked: false, object: { data: { password: PASSWORD } } });
-    expect((await told()).at(-1)).toMatchObject({ requestedBy: 'secrets-reader', keys: [DB], masked: false });
+    expect((await reported()).at(-1)).toMatchObject({ requestedBy: 'secrets-reader', keys: [DB], masked: false });
   });
 
   it('include every version of a key', async () => {
@@ -334,7 +334,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     expect(text).toContain(`# Omitted ${DB}: may contain secrets. Use showSecrets=true to include them.\n`);
     expect(text).toContain('# Omitted plain: not recognized as Kubernetes objects.\n');
     expect(text).not.toContain(PASSWORD);
-    expect((await told()).at(-1)).toMatchObject({
+    expect((await reported()).at(-1)).toMatchObject({
       keys: [WEB, '/registry/configmaps/other/x'],
       masked: true,
     });
@@ -414,7 +414,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     expect(files.get(`keys-without-slash/${LONG}.value`)).toBe('long');
     expect([...files.values()].join('')).not.toContain(PASSWORD);
     expect(files.get('NOTES.txt')).toMatch(/^Omitted 1 values that may contain secrets/);
-    expect((await told()).at(-1)).toMatchObject({ keys: expect.arrayContaining([WEB, 'plain']) as string[] });
+    expect((await reported()).at(-1)).toMatchObject({ keys: expect.arrayContaining([WEB, 'plain']) as string[] });
 
     const widgets = await exported('?namespace=shop&prefix=/registry/example.com/', 'reader');
     expect([...widgets.keys()].sort()).toEqual([
@@ -448,17 +448,17 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       after: { object: { data: { colour: 'blue' } } },
     });
     expect(end).toMatchObject({ change: null, differ: 1 });
-    expect((await told()).at(-1)).toMatchObject({ snapshot, keys: [WEB] });
+    expect((await reported()).at(-1)).toMatchObject({ snapshot, keys: [WEB] });
     const [asText] = await diff(`beforeRevision=${first}&prefix=${WEB}&as=yaml`);
     expect(asText).toMatchObject({ after: { yaml: expect.stringContaining('colour: blue') as string } });
     expect(JSON.stringify(asText)).not.toContain('resourceVersion');
-    const before = await told();
+    const before = await reported();
     const [keyOnly] = await diff(`beforeRevision=${first}&prefix=${WEB}&keysOnly=true`);
     expect(keyOnly).toEqual({
       ...{ change: 'changed', key: WEB, group: null, resource: 'configmaps' },
       ...{ namespace: 'shop', name: 'web', lookAfter: null },
     });
-    expect(await told()).toEqual(before);
+    expect(await reported()).toEqual(before);
 
     await etcd.etcdctl(['put', DB, object('Secret', 'db', { data: { password: 'b3RoZXI=' } })]);
     await etcd.etcdctl(['del', 'plain']);

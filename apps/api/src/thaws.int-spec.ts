@@ -168,8 +168,8 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
       ({ body: now }) => now.job?.state === 'completed',
     );
     expect(done).toMatchObject({ readable: true, frozen: { objects: 0 }, thawed: { objects: 2 } });
-    const told = (await events()).filter(([type]) => type === 'thaw.completed');
-    expect(told).toEqual([
+    const reported = (await events()).filter(([type]) => type === 'thaw.completed');
+    expect(reported).toEqual([
       [
         'thaw.completed',
         {
@@ -192,8 +192,8 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
   it('are reported as retrieved by a job of the first release that has already requested them', async () => {
     const requestedAt = new Date().toISOString();
     await addUnsigned({ asked: true, requestedAt });
-    await until(events, (told) =>
-      told.some(([type, data]) => type === 'thaw.completed' && data['requestedAt'] === requestedAt),
+    await until(events, (reported) =>
+      reported.some(([type, data]) => type === 'thaw.completed' && data['requestedAt'] === requestedAt),
     );
   });
 
@@ -220,8 +220,8 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
       key: 'operator',
       body: { tier: 'bulk', days: 1 },
     });
-    await until(events, (told) =>
-      told.some(([type, { snapshot: which }]) => type === 'thaw.completed' && which === deep),
+    await until(events, (reported) =>
+      reported.some(([type, { snapshot: which }]) => type === 'thaw.completed' && which === deep),
     );
     expect(asked).toBe(2);
   });

@@ -52,9 +52,9 @@ await describeWith(requireRedis(), 'a plain chunk', (program) => {
       await bench.staging.stored(job.chunk, { digest, size });
       return job;
     });
-    const told = (await bench.staging.results(chunk.backup, chunk.attempt)).get(0)!;
-    const { digest, size } = told;
-    expect(verifyChunkMac({ ring: bench.parts.owner, id, epoch }, chunk, told)).toEqual({ digest, size });
+    const reported = (await bench.staging.results(chunk.backup, chunk.attempt)).get(0)!;
+    const { digest, size } = reported;
+    expect(verifyChunkMac({ ring: bench.parts.owner, id, epoch }, chunk, reported)).toEqual({ digest, size });
   });
 
   it('is encrypted once, however often its job runs', async () => {

@@ -129,14 +129,14 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('leaves nothing behind after %s', async (signal) => {
-    const told = at(`endpoint-${signal}`);
-    const probe = `echo $DRILL_ENDPOINT > ${told}.new && mv ${told}.new ${told} && sleep 600`;
+    const reported = at(`endpoint-${signal}`);
+    const probe = `echo $DRILL_ENDPOINT > ${reported}.new && mv ${reported}.new ${reported} && sleep 600`;
     const ended = program.run(drill('latest', '--cluster', 'one', '--no-record', '--probe', probe), {
-      onStart: (child) => void until(() => existsSync(told)).then(() => child.kill(signal)),
+      onStart: (child) => void until(() => existsSync(reported)).then(() => child.kill(signal)),
     });
     expect((await ended).code).toBe(signal === 'SIGTERM' ? 143 : null);
     await until(() => readdirSync(at('temporary')).length === 0);
-    await expect(fetch(`${readFileSync(told, 'utf8').trim()}/health`)).rejects.toThrow('fetch failed');
+    await expect(fetch(`${readFileSync(reported, 'utf8').trim()}/health`)).rejects.toThrow('fetch failed');
   });
 });
 

@@ -120,8 +120,8 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     expect(made.stderr).toContain(
       `${url} uses the server ${server.endpoint}, which comes from AWS_ENDPOINT_URL`,
     );
-    const { server: told } = await program.json<{ server: object }>(['check', '--store', url], there);
-    expect(told).toEqual({ endpoint: server.endpoint, comparesBy: 'sha-256' });
+    const { server: reported } = await program.json<{ server: object }>(['check', '--store', url], there);
+    expect(reported).toEqual({ endpoint: server.endpoint, comparesBy: 'sha-256' });
   });
 
   it('works without an unusable cache folder, and warns once', async () => {

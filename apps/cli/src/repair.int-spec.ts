@@ -68,8 +68,8 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     expect(await program.json(['check', ...keeper, '--read-all-within', '30d'])).toMatchObject({
       sound: true,
     });
-    const told = await program.run(['check', ...keeper, '--last', '--cluster', 'prod']);
-    expect(told).toMatchObject({ code: 0, stdout: expect.stringMatching(/prod .*intact/) as string });
+    const reported = await program.run(['check', ...keeper, '--last', '--cluster', 'prod']);
+    expect(reported).toMatchObject({ code: 0, stdout: expect.stringMatching(/prod .*intact/) as string });
     lose('tables');
     expect((await program.run(['check', ...keeper, '--quick'])).code).toBe(1);
     expect(await program.run(['check', ...keeper, '--last'])).toMatchObject({

@@ -68,7 +68,7 @@ await describeWith(requireEtcd(), '--time', () => {
     expect(await valueAt('latest', `${Math.floor((began + 15_000) / 1000)}`)).toBe('two');
     expect(await valueAt('latest', '5m ago')).toBe('three');
     const output = path.join(folder, 'then.db');
-    const told = await program.run([
+    const reported = await program.run([
       'restore',
       'latest',
       ...owner(),
@@ -77,8 +77,8 @@ await describeWith(requireEtcd(), '--time', () => {
       '--output',
       output,
     ]);
-    expect(told.code).toBe(0);
-    expect(told.stderr).toMatch(/the cluster was at revision 7, written .*; the next write was stored by /);
+    expect(reported.code).toBe(0);
+    expect(reported.stderr).toMatch(/the cluster was at revision 7, written .*; the next write was stored by /);
   });
 
   it('uses the first snapshot after the time, or names the previous one if none covers it', async () => {

@@ -76,7 +76,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     rmSync(folder, { recursive: true, force: true });
   });
 
-  async function told(type: string, revision?: number): Promise<CloudEvent['data']> {
+  async function reported(type: string, revision?: number): Promise<CloudEvent['data']> {
     for (;;) {
       const events = (await boot.redis.client.xrange(keys.events(boot.redis.prefix), '-', '+')).map(
         ([, fields]) => JSON.parse(fields[5]!) as CloudEvent,
@@ -90,7 +90,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
   }
 
   it('restores the latest snapshot on its own, and reports the recovery time', async () => {
-    expect(await told('drill.passed')).toEqual({
+    expect(await reported('drill.passed')).toEqual({
       ...{ cluster: 'prod', store: 'main', snapshot: backup.id },
       recoveryMs: expect.any(Number) as number,
     });
@@ -134,7 +134,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     await addUniqueJob(queue, 'asked', { ...job, moment });
     await addUniqueJob(queue, 'ahead', { ...job, moment: { ...moment, revision: 99 } });
     await queue.close();
-    expect(await told('drill.passed', moment.revision)).toMatchObject({ cluster: 'prod', ...moment });
+    expect(await reported('drill.passed', moment.revision)).toMatchObject({ cluster: 'prod', ...moment });
     await ended;
     expect(String(await failed)).toContain('holds revision 99');
     expect([reports(), (await lastRuns(boot.redis, 'main')).drills]).toEqual(before);
@@ -149,7 +149,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     await queue.close();
-    expect(await told('drill.failed')).toMatchObject({
+    expect(await reported('drill.failed')).toMatchObject({
       snapshot: backup.id,
       error: { code: 'object.missing' },
     });

@@ -91,11 +91,11 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
   };
 
   /** Does the bookkeeping of the chunk worker and the storage writer for a chunk. */
-  const store = async (ref: ChunkRef, size: number, told = size): Promise<void> => {
+  const store = async (ref: ChunkRef, size: number, reported = size): Promise<void> => {
     const owner = { ring, id: cluster.id, epoch: ring.epoch };
     const mac = chunkMac(owner, ref, { digest: 'ab', size });
     await staging.replaceBySealed(ref, Buffer.alloc(size), 'ab', mac);
-    await staging.stored(ref, { digest: 'ab', size: told });
+    await staging.stored(ref, { digest: 'ab', size: reported });
   };
 
   it('adds a job for each chunk after staging it, and reports when it is stored', async () => {

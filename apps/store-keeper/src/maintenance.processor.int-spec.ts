@@ -177,14 +177,14 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     const { prune } = await pruned();
     expect(held('prod')).toEqual(ids.slice(-3));
     expect(prune).toMatchObject({ forgotten: 9, removed: 9, stopped: [] });
-    const told = await until(events, (all) => all.some(({ type }) => type === 'store.checked'));
-    expect(told.find(({ type }) => type === 'snapshots.forgotten')?.data).toEqual({
+    const reported = await until(events, (all) => all.some(({ type }) => type === 'store.checked'));
+    expect(reported.find(({ type }) => type === 'snapshots.forgotten')?.data).toEqual({
       cluster: 'prod',
       store: 'main',
       count: 9,
       snapshots: ids.slice(0, 9),
     });
-    expect(told.find(({ type }) => type === 'store.checked')?.data).toMatchObject({
+    expect(reported.find(({ type }) => type === 'store.checked')?.data).toMatchObject({
       clusters: 1,
       problems: 0,
     });

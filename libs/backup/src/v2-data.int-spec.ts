@@ -25,7 +25,7 @@ for (const version of testedEtcdVersions()) {
 
     /** Takes a backup and returns its warnings, which must match those in the record. */
     async function warnings(): Promise<readonly string[]> {
-      const told: string[] = [];
+      const reported: string[] = [];
       const shown = cluster.clientCertificate;
       const summary = await backupCluster({
         store: test.cluster.store,
@@ -37,11 +37,11 @@ for (const version of testedEtcdVersions()) {
             tls: { caFile: cluster.certificates!.ca, certFile: shown.cert, keyFile: shown.key },
           }),
         },
-        warn: (sentence) => told.push(sentence),
+        warn: (sentence) => reported.push(sentence),
       });
-      expect(summary.warnings).toEqual(told);
+      expect(summary.warnings).toEqual(reported);
       expect(summary.proof).toBe('proven');
-      return told;
+      return reported;
     }
 
     /** Runs etcdctl with the v2 API. */

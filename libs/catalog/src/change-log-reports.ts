@@ -27,13 +27,13 @@ export async function verifyAllChangeLogs(
   { intact }: Pick<SnapshotCatalog, 'intact'>,
   signal?: AbortSignal,
 ): Promise<readonly ChangeLogReport[]> {
-  const { marks } = await listCluster(cluster, signal);
+  const { markers } = await listCluster(cluster, signal);
   const reports: ChangeLogReport[] = [];
   for (const { snapshots, segments } of await readTimelines(cluster, intact, signal)) {
     if (!segments.some(({ hashes }) => hashes !== undefined)) continue;
     for (const [index, { id }] of snapshots.entries()) {
       const verify = async (): Promise<Verification> =>
-        verifyChangeLog({ cluster, ...(await resolveSnapshot({ cluster, id, marks })) }, segments, {
+        verifyChangeLog({ cluster, ...(await resolveSnapshot({ cluster, id, markers })) }, segments, {
           upTo: snapshots[index + 1]?.revision,
           signal,
         });

@@ -155,7 +155,7 @@ async function readStoredEvidence(cluster: Cluster, hasChangeLog: boolean): Prom
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listCluster(cluster);
   const complete = await findNewestRestorable(cluster, listing, counting);
-  const { drill, check } = await readNewestReports(cluster, listing.marks.report, ['drill', 'check']);
+  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const newest = intact.at(-1);
   return {
     ...complete,
@@ -189,7 +189,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   const summary =
     latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
   if (summary === undefined) return found;
-  const { drill, check } = await readNewestReports(cluster, listing.marks.report, ['drill', 'check']);
+  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
     cluster,
     summary,
@@ -231,13 +231,13 @@ async function findNewestRestorable(
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
 ): Promise<Pick<StoredEvidence, 'newestProven' | 'incomplete'>> {
-  const { marks } = listing;
+  const { markers } = listing;
   const incomplete: IncompleteSnapshot[] = [];
   for (const summary of oldestFirst.filter(({ proof }) => proof === 'proven').reverse()) {
     const { id } = summary;
     if (
-      marks.incomplete.includes(id) &&
-      (await resolveSnapshot({ cluster, id, marks }, true)).loss !== undefined
+      markers.incomplete.includes(id) &&
+      (await resolveSnapshot({ cluster, id, markers }, true)).loss !== undefined
     ) {
       incomplete.push({ id, missing: [markerName(cluster.id, 'incomplete', id)] });
       continue;
@@ -245,7 +245,7 @@ async function findNewestRestorable(
     const { needs } = await readPlainRecord(cluster, id);
     const missing = applyReplacementsToNeeds(
       needs,
-      await readReplacements(cluster, marks.replaced, { needs }),
+      await readReplacements(cluster, markers.replaced, { needs }),
     )
       .needs.filter(
         ({ kind, digest, size }) => listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size,

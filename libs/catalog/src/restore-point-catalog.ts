@@ -77,7 +77,7 @@ export async function readRestorePoints(
   const timelines = await readTimelines(cluster, catalog.intact, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const reports = hasChangeLog
-    ? await readChangeLogReports(cluster, (await listCluster(cluster, signal)).marks.report)
+    ? await readChangeLogReports(cluster, (await listCluster(cluster, signal)).markers.report)
     : [];
   const ranges = timelines.flatMap(listRestoreRanges).map((range): RestorePoints => {
     const verified = [

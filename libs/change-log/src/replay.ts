@@ -175,8 +175,8 @@ class ReplayedChunks {
     if (end !== undefined && reached.crc !== undefined && end !== reached.crc) return false;
     this.#reached = { revision: to, crc: crcAt(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
-    const { columns: _columns, ...told } = section;
-    const [use] = createChunkUses([{ ...told, table: '', section: this.#untabled.length, live: undefined }]);
+    const { columns: _columns, ...described } = section;
+    const [use] = createChunkUses([{ ...described, table: '', section: this.#untabled.length, live: undefined }]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.

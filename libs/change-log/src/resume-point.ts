@@ -33,10 +33,10 @@ export async function findResumePoint(
 ): Promise<ResumePoint | undefined> {
   const begun = new Date();
   const listing = await listCluster(cluster);
-  await requireCurrentEpoch(cluster, { epochs: listing.marks.epoch, begun, now: new Date(), warn });
+  await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
   const latest = await findLatestIntact(cluster, listing);
   const snapshot =
-    latest && (await ignoreObjectError(resolveSnapshot({ ...latest, cluster, marks: listing.marks })));
+    latest && (await ignoreObjectError(resolveSnapshot({ ...latest, cluster, markers: listing.markers })));
   if (snapshot?.summary.etcd.clusterId !== etcdCluster) return undefined;
   const { summary, map } = snapshot;
   const { segments, reached, retractedBy } = planReplay(

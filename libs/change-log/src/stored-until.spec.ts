@@ -2,11 +2,11 @@ import { StoredTimes } from './stored-until.ts';
 
 const at = (second: number): Date => new Date(second * 1000);
 
-let told: [second: number, revision: number][];
+let reported: [second: number, revision: number][];
 let times: StoredTimes;
 beforeEach(() => {
-  told = [];
-  times = new StoredTimes(({ time, revision }) => told.push([time.getTime() / 1000, revision]));
+  reported = [];
+  times = new StoredTimes(({ time, revision }) => reported.push([time.getTime() / 1000, revision]));
 });
 
 describe('StoredTimes', () => {
@@ -15,12 +15,12 @@ describe('StoredTimes', () => {
     times.recordClusterRevision(10, at(0));
     times.recordClusterRevision(12, at(10));
     times.recordClusterRevision(15, at(20));
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     times.recordStoredRevision(13);
     times.recordStoredRevision(14);
     times.recordStoredRevision(15);
     times.recordClusterRevision(15, at(30));
-    expect(told).toEqual([
+    expect(reported).toEqual([
       [10, 13],
       [20, 15],
       [30, 15],
@@ -32,10 +32,10 @@ describe('StoredTimes', () => {
     times.restartAt(10, isLed.promise);
     times.recordClusterRevision(10, at(0));
     times.recordClusterRevision(10, at(10));
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     isLed.resolve(true);
     await isLed.promise;
-    expect(told).toEqual([[10, 10]]);
+    expect(reported).toEqual([[10, 10]]);
   });
 
   it('starts again after a rollback', async () => {
@@ -45,9 +45,9 @@ describe('StoredTimes', () => {
     isLed.resolve(true);
     await isLed.promise;
     times.recordClusterRevision(4, at(0));
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     times.recordStoredRevision(4);
-    expect(told).toEqual([[0, 4]]);
+    expect(reported).toEqual([[0, 4]]);
   });
 
   it('catches up after a long store outage', () => {
@@ -55,9 +55,9 @@ describe('StoredTimes', () => {
     for (let second = 1; second <= 10_000; second++) times.recordClusterRevision(second, at(second));
     times.recordStoredRevision(9000);
     times.recordStoredRevision(10_000);
-    expect(told.at(-1)).toEqual([10_000, 10_000]);
+    expect(reported.at(-1)).toEqual([10_000, 10_000]);
     times.recordClusterRevision(10_001, at(10_001));
     times.recordStoredRevision(10_001);
-    expect(told.at(-1)).toEqual([10_001, 10_001]);
+    expect(reported.at(-1)).toEqual([10_001, 10_001]);
   });
 });

@@ -46,17 +46,17 @@ export async function readNewestReports<Type extends string>(
   for (let at = 0; at < newestFirst.length; at += AT_ONCE) {
     if (types.every((type) => found[type] !== undefined)) break;
     const some = newestFirst.slice(at, at + AT_ONCE);
-    for (const mark of (await readMarkers(cluster, 'report', some)).values()) {
-      const type = types.find((each) => each === mark['type']);
-      if (type !== undefined && isWanted(mark)) found[type] ??= mark;
+    for (const marker of (await readMarkers(cluster, 'report', some)).values()) {
+      const type = types.find((each) => each === marker['type']);
+      if (type !== undefined && isWanted(marker)) found[type] ??= marker;
     }
   }
   return found;
 }
 
-export function isDrillReport(mark: Marker): mark is Marker & DrillReport {
+export function isDrillReport(marker: Marker): marker is Marker & DrillReport {
   return (
-    mark['type'] === 'drill' && typeof mark['snapshot'] === 'string' && typeof mark['passed'] === 'boolean'
+    marker['type'] === 'drill' && typeof marker['snapshot'] === 'string' && typeof marker['passed'] === 'boolean'
   );
 }
 
@@ -65,7 +65,7 @@ export async function listDrillReports(
   cluster: Cluster,
   limit: number,
 ): Promise<(Marker & DrillReport & { readonly id: string })[]> {
-  const ids = (await listCluster(cluster)).marks.report.toSorted().reverse().slice(0, MAX_REPORTS_READ);
+  const ids = (await listCluster(cluster)).markers.report.toSorted().reverse().slice(0, MAX_REPORTS_READ);
   const reports = [];
   // Checks write reports too, so it is not known in advance how many must be read.
   for (let at = 0; at < ids.length && reports.length < limit; at += AT_ONCE) {

@@ -105,12 +105,12 @@ export async function drillSnapshot(cluster: Cluster, id: string, options: Drill
   const { record = true, now = () => new Date(), signal } = options;
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
-  const { marks } = await listCluster(cluster, signal);
+  const { markers } = await listCluster(cluster, signal);
   const last = await readNewestReports(
     cluster,
-    marks.report,
+    markers.report,
     ['drill'],
-    (mark) => isDrillReport(mark) && mark.passed,
+    (marker) => isDrillReport(marker) && marker.passed,
   );
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
@@ -201,8 +201,8 @@ async function runStages(
     return result;
   };
   const begun = performance.now();
-  const { marks } = await listCluster(cluster, signal);
-  const taken = { cluster, ...(await resolveSnapshot({ cluster, id, marks })) };
+  const { markers } = await listCluster(cluster, signal);
+  const taken = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
   found.summary = taken.summary;
   const { revision = taken.summary.revision } = options;
   const snapshot =

@@ -130,11 +130,11 @@ export async function copyConfigs(
  */
 export function warnIfForgottenInTarget(
   to: Store,
-  { marks }: Pick<ClusterListing, 'marks'>,
+  { markers }: Pick<ClusterListing, 'markers'>,
   copied: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): void {
-  const forgotten = copied.filter((snapshot) => marks.forgotten.includes(snapshot));
+  const forgotten = copied.filter((snapshot) => markers.forgotten.includes(snapshot));
   if (forgotten.length === 0) return;
   warn?.(
     `${forgotten.join(', ')} is marked as forgotten in ${to.storage.url}, so the next prune will remove it again. To keep it there, run: etcd-kloset forget --undo ${forgotten.join(' ')}`,

@@ -84,13 +84,13 @@ describe('copying a snapshot', () => {
   });
 
   it('reports its progress', async () => {
-    const told: CopyProgress[] = [];
+    const reported: CopyProgress[] = [];
     const { objects, bytes } = await copySnapshot(stores.from, stores.to, place(first), {
-      progress: (progress) => told.push(progress),
+      progress: (progress) => reported.push(progress),
     });
-    expect(told.map((each) => each.objects)).toEqual([1, 2, 3, 4, 5, 6, 7]);
-    expect(new Set(told.map(({ expectedBytes }) => expectedBytes))).toEqual(new Set([bytes]));
-    expect(told.at(-1)).toEqual({ objects, bytes, expectedBytes: bytes });
+    expect(reported.map((each) => each.objects)).toEqual([1, 2, 3, 4, 5, 6, 7]);
+    expect(new Set(reported.map(({ expectedBytes }) => expectedBytes))).toEqual(new Set([bytes]));
+    expect(reported.at(-1)).toEqual({ objects, bytes, expectedBytes: bytes });
   });
 
   it('warns if the target has a leftover marker that the snapshot is forgotten', async () => {

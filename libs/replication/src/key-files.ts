@@ -53,9 +53,9 @@ export async function copyKeyFiles(
     const ours = (await keyFileNames(source.storage)).filter(shouldCopy);
     const carried: string[] = [];
     const damaged: string[] = [];
-    const marks = [...ours, ...there];
+    const markers = [...ours, ...there];
     const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
-    const wanted = [...ours.filter(isRemovalMarker), ...withoutRemovedKeyFiles(ours, marks)];
+    const wanted = [...ours.filter(isRemovalMarker), ...withoutRemovedKeyFiles(ours, markers)];
     for (const name of wanted.filter((each) => !there.includes(each))) {
       try {
         await target.storage.put(KEYS_PREFIX + name, await readKeyFile(source, name));

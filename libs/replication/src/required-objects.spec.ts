@@ -166,7 +166,7 @@ describe('a copy to a repaired store', () => {
     await stores.from.storage.delete(markerName(clusterId(), 'replaced', lost));
     await putMarker(stores.test.cluster, 'replaced', lost, whole, now);
     await copy(first);
-    const mark = markerName(clusterId(), 'replaced', lost);
-    expect(await stores.to.storage.get(mark)).toEqual(await stores.from.storage.get(mark));
+    const marker = markerName(clusterId(), 'replaced', lost);
+    expect(await stores.to.storage.get(marker)).toEqual(await stores.from.storage.get(marker));
   });
 });

@@ -77,7 +77,7 @@ export async function findRequiredObjects(
   there: TargetObjects,
 ): Promise<RequiredObjects> {
   await there.look(needs);
-  const { marks, snapshots } = there.listing;
+  const { markers, snapshots } = there.listing;
   const isIncomplete = lossMarkers.incomplete.has(snapshot);
   const lost = new Set(lossMarkers.replaced);
   const isDoubtful =
@@ -92,14 +92,14 @@ export async function findRequiredObjects(
   });
   const theirs = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
     needs: absent,
-    replaced: marks.replaced,
+    replaced: markers.replaced,
   });
   const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
     replacements.has(digest) &&
     theirs.has(digest) &&
     replacementRows(theirs.get(digest)!) >= replacementRows(replacements.get(digest)!);
   // If the snapshot is incomplete in both stores, only objects that the source really has can be copied.
-  const isIncompleteInTarget = marks.incomplete.includes(snapshot);
+  const isIncompleteInTarget = markers.incomplete.includes(snapshot);
   const gone =
     isIncomplete && isIncompleteInTarget
       ? await findStillLost(
@@ -176,15 +176,15 @@ export async function copyRequiredObjects(
 ): Promise<ReadonlySet<NeededObject>> {
   const missing = needs.filter((need) => !there.has(need));
   const lost = await copyObjects(from, to, cluster, missing, there, onCopied, isDispensable);
-  const { marks } = there.listing;
+  const { markers } = there.listing;
   for (const { digest } of replaced) {
     const name = markerName(cluster, 'replaced', digest);
     // The target's marker names a less complete replacement.
-    if (marks.replaced.includes(digest)) await tryDeleteMarker(to, name);
+    if (markers.replaced.includes(digest)) await tryDeleteMarker(to, name);
     await copyMarker(from, to, name);
   }
   for (const { digest } of lost) {
-    const isSaid = lossMarkers.replaced.includes(digest) && !marks.replaced.includes(digest);
+    const isSaid = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
     if (isSaid) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
   }
   if (lossMarkers.incomplete.has(snapshot) && (isDoubtful || lost.size + replaced.length > 0))

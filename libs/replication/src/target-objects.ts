@@ -44,7 +44,7 @@ export function createTargetObjectIndex(
 ): TargetObjects {
   const sizes = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
   const place = { store: to, id: cluster };
-  const doubted = new Set([...doubtful, ...listing.marks.replaced]);
+  const doubted = new Set([...doubtful, ...listing.markers.replaced]);
   const isDamaged = new Map<string, boolean>();
   return {
     listing,

@@ -46,7 +46,7 @@ export class Ledger {
   readonly reported = new Map<string, Reported>();
   readonly losses: Loss[] = [];
   /** The backups for which a final event was emitted. */
-  readonly told = new Set<string>();
+  readonly withFinalEvent = new Set<string>();
   /** The waiting clients, by request id. */
   readonly following = new Map<string, Follower>();
   /** The attempt ids of each backup. Each attempt reads the cluster once. */
@@ -103,8 +103,8 @@ export class Ledger {
       this.reads.set(backup, attempts.add(attempt));
     } else if (isEventOfType(event, 'backup.committed')) {
       this.report(event.data.result);
-      this.told.add(event.data.backup);
-    } else if (isEventOfType(event, 'backup.failed')) this.told.add(event.data.backup);
+      this.withFinalEvent.add(event.data.backup);
+    } else if (isEventOfType(event, 'backup.failed')) this.withFinalEvent.add(event.data.backup);
   }
 }
 

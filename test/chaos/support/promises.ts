@@ -41,7 +41,7 @@ export async function expectAllRequestsFinish(api: Replicas, ledger: Ledger): Pr
   await eventually('every backup has a final event', ENDS_WITHIN_MS, () =>
     describeItems(
       [...ledger.outcomes].map(([id, outcome]) =>
-        outcome.state === 'lost' || ledger.told.has(outcome.backup) ? undefined : `${id} (${outcome.state})`,
+        outcome.state === 'lost' || ledger.withFinalEvent.has(outcome.backup) ? undefined : `${id} (${outcome.state})`,
       ),
     ),
   );
@@ -112,8 +112,8 @@ export async function expectAllStored({ stores }: TestSystem, ledger: Ledger): P
   for (const store of Object.values(stores)) {
     const found = await runJson<Listed[]>(['snapshots', ...storeArguments(store)]);
     const byId = new Map(found.map((each) => [each.snapshot, each]));
-    for (const { snapshot, cluster, proof, revision, ...told } of ledger.reported.values()) {
-      if (told.store === store.name)
+    for (const { snapshot, cluster, proof, revision, ...received } of ledger.reported.values()) {
+      if (received.store === store.name)
         expect(byId.get(snapshot)).toMatchObject({ snapshot, cluster, proof, revision });
     }
     const check = await runJson<{ readonly sound: boolean; readonly snapshots: number }>([

@@ -171,12 +171,12 @@ export class TwoStores {
       const side = this.sides[at];
       const ranOperation = (...whats: readonly Operation['what'][]): boolean =>
         done.some((operation) => operation.at === at && whats.includes(operation.what));
-      const { snapshots, marks } = await listCluster(this.cluster(side.store));
+      const { snapshots, markers } = await listCluster(this.cluster(side.store));
       for (const id of snapshots) {
         if (side.snapshots.has(id)) continue;
         assertInvariant(ranOperation('backup', 'copy'), `${id} appeared without a backup or copy in ${'AB'[at]!}`);
-        const isPinned = side.latePins.has(id) && marks.pinned.includes(id);
-        side.snapshots.set(id, { isForgotten: marks.forgotten.includes(id), isPinned });
+        const isPinned = side.latePins.has(id) && markers.pinned.includes(id);
+        side.snapshots.set(id, { isForgotten: markers.forgotten.includes(id), isPinned });
       }
       const isSound = await this.createIntactCheck(at);
       const isDamaged = ({ digest }: NeededObject): boolean =>
@@ -186,11 +186,11 @@ export class TwoStores {
         if (!snapshots.includes(id)) {
           assertInvariant(known.isForgotten && !known.isPinned && ranOperation('prune'), `${where} is gone`);
           side.snapshots.delete(id);
-          if (marks.pinned.includes(id)) side.latePins.add(id);
+          if (markers.pinned.includes(id)) side.latePins.add(id);
           side.whole.delete(id);
           continue;
         }
-        const [isForgotten, isPinned] = [marks.forgotten.includes(id), marks.pinned.includes(id)];
+        const [isForgotten, isPinned] = [markers.forgotten.includes(id), markers.pinned.includes(id)];
         assertInvariant(
           known.isForgotten || !isForgotten || ranOperation('forget'),
           `${where} was forgotten without a forget operation`,
@@ -210,7 +210,7 @@ export class TwoStores {
         const hasAll = needs.every(isSound);
         if (hasAll) side.whole.add(id);
         const isWhole = side.whole.has(id);
-        if (!isWhole && (!side.isMended || marks.incomplete.includes(id))) continue;
+        if (!isWhole && (!side.isMended || markers.incomplete.includes(id))) continue;
         // Skip a repeated restore: only a copy or a repair can change how a snapshot is read.
         if (hasAll && this.#files.has(id) && !ranOperation('copy', 'repair')) continue;
         await this.#restore(at, id);

@@ -132,9 +132,9 @@ await describeWith(requireRedis(), 'hostile requests', (redisServer) => {
         );
       });
       // Some connections are reset before the client has read the response.
-      const told = answers.filter((answer) => !Number.isNaN(answer.status));
-      expect(told.length).toBeGreaterThan(0);
-      expect(new Set(told.map((answer) => answer.code))).toEqual(new Set([code]));
+      const reported = answers.filter((answer) => !Number.isNaN(answer.status));
+      expect(reported.length).toBeGreaterThan(0);
+      expect(new Set(reported.map((answer) => answer.code))).toEqual(new Set([code]));
       // The limit is half of the bytes sent, because memory is not freed immediately.
       expect(taken).toBeLessThan(200 * MIB);
     }

@@ -137,12 +137,12 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
   });
 
   it('report each dead letter in the event stream', async () => {
-    const told = new Set<string>();
+    const reported = new Set<string>();
     for await (const { event } of readEvents(system.redis, { from: '0', signal: stop.signal })) {
-      if ('webhook' in event.data) told.add(event.data.webhook);
-      if (told.size === Object.keys(INSIDE).length + 1) stop.abort();
+      if ('webhook' in event.data) reported.add(event.data.webhook);
+      if (reported.size === Object.keys(INSIDE).length + 1) stop.abort();
     }
-    expect([...told].sort()).toEqual([...Object.keys(INSIDE), 'redirected'].sort());
+    expect([...reported].sort()).toEqual([...Object.keys(INSIDE), 'redirected'].sort());
   });
 
   it('reveal neither their secrets nor their URLs in the log or in dead letters', async () => {

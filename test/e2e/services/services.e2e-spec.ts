@@ -254,25 +254,25 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
     await backups.resume();
 
     const stop = new AbortController();
-    const told: CloudEvent[] = [];
+    const reported: CloudEvent[] = [];
     let more: Promise<unknown> | undefined;
     for await (const { event } of readEvents(system.redis, { from: '0', signal: stop.signal })) {
       if (!FLEET.includes(event.subject)) continue;
-      told.push(event);
+      reported.push(event);
       if (event.type !== 'backup.committed') continue;
       // Request immediately. The committed job may still be active, and the request must not join it.
       if (event.subject === GREEDY) more ??= backupThroughApi(system, GREEDY);
-      if (told.filter(({ type }) => type === 'backup.committed').length === FLEET.length + 1) stop.abort();
+      if (reported.filter(({ type }) => type === 'backup.committed').length === FLEET.length + 1) stop.abort();
     }
     await more;
 
     const ofType = (type: CloudEvent['type']): string[] =>
-      told.filter((event) => event.type === type).map(({ subject }) => subject);
+      reported.filter((event) => event.type === type).map(({ subject }) => subject);
     expect(ofType('backup.committed').sort()).toEqual([GREEDY, ...FLEET].sort());
     expect(ofType('backup.failed')).toEqual([]);
     // The repeated request arrived while others were waiting, and must have started last. Sort by the jobs'
     // start times, because the start events are emitted slightly later.
-    const ids = new Set(told.filter(({ type }) => type === 'backup.started').map(backupId));
+    const ids = new Set(reported.filter(({ type }) => type === 'backup.started').map(backupId));
     const jobs = await Promise.all(Array.from(ids, async (id) => (await backups.getJob(id))!.data));
     await backups.close();
     const started = jobs

@@ -154,8 +154,8 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
     after = 0,
   ): Promise<CloudEvent> {
     for (;;) {
-      const told = (await copyEvents(store)).slice(after).find((event) => event.type === type);
-      if (told !== undefined) return told;
+      const reported = (await copyEvents(store)).slice(after).find((event) => event.type === type);
+      if (reported !== undefined) return reported;
       await sleep(LOOK_EACH_MS);
     }
   }

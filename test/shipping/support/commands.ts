@@ -18,13 +18,13 @@ export function findCommands(markdown: string): string[] {
   );
 }
 
-const told = new Map<string, Promise<string>>();
+const helpTexts = new Map<string, Promise<string>>();
 
 /** Returns the help text of a command. */
 export function readHelp(subcommand: readonly string[]): Promise<string> {
   const name = subcommand.join(' ');
-  const help = told.get(name) ?? runHelpCommand(subcommand);
-  told.set(name, help);
+  const help = helpTexts.get(name) ?? runHelpCommand(subcommand);
+  helpTexts.set(name, help);
   return help;
 }
 

@@ -96,8 +96,8 @@ export class BackupsService {
   async #describeJob(found: FoundJob): Promise<JobView> {
     const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, found));
     if (view === undefined) throw noSuchJobError(found.job.data.backup);
-    const [told] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
-    return told!;
+    const [verified] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
+    return verified!;
   }
 
   async #readJobPage(

@@ -70,13 +70,13 @@ async function readProgress(
   { data: { backup, attempt, step }, progress }: FoundJob['job'],
   state: JobState,
 ): Promise<JobView['progress']> {
-  const { data: told } = backupProgressSchema.safeParse(progress);
-  if (told === undefined || attempt === undefined || step !== 'commit' || isFinished(state)) return told;
+  const { data: reported } = backupProgressSchema.safeParse(progress);
+  if (reported === undefined || attempt === undefined || step !== 'commit' || isFinished(state)) return reported;
   const { chunks, bytes } = await countStoredChunks(redis, { backup, attempt });
   return {
-    ...told,
-    chunks: { ...told.chunks, stored: Math.max(told.chunks.stored, chunks) },
-    storedBytes: Math.max(told.storedBytes, bytes),
+    ...reported,
+    chunks: { ...reported.chunks, stored: Math.max(reported.chunks.stored, chunks) },
+    storedBytes: Math.max(reported.storedBytes, bytes),
   };
 }
 

@@ -146,17 +146,17 @@ async function queueMissingCopies(
     return state;
   });
   // For an unscanned target, only snapshots with a job have a known state.
-  const told = unseen.flatMap((snapshot, at) => {
+  const copyStates = unseen.flatMap((snapshot, at) => {
     const { state, at: since } = states[at]!;
     return isTargetKnown || since !== undefined ? [{ snapshot, state }] : [];
   });
-  if (!isTargetKnown && told.length === 0) return undefined;
+  if (!isTargetKnown && copyStates.length === 0) return undefined;
   const counts = Object.fromEntries(
-    COPY_STATES.map((state) => [state, told.filter((each) => each.state === state).length]),
+    COPY_STATES.map((state) => [state, copyStates.filter((each) => each.state === state).length]),
   ) as Record<CopyState['state'], number>;
   counts.copied += countSnapshots(source.contents) - lacking.length;
   counts.skipped += lacking.length - unseen.length;
-  const missing = told.flatMap(({ snapshot, state }) => (state === 'copied' ? [] : [snapshot]));
+  const missing = copyStates.flatMap(({ snapshot, state }) => (state === 'copied' ? [] : [snapshot]));
   const late = missing.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
   return { ...replication, states: counts, oldest: missing.at(-1), late };
 }

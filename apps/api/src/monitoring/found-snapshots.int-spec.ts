@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     const isCopy = (): Promise<boolean> => Promise.resolve(false);
     await emitFoundSnapshots({ redis, queues, isCopy }, now);
   };
-  const told = async (): Promise<string[]> =>
+  const reported = async (): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).map(
       ([, fields]) => (JSON.parse(fields[5]!) as { data: { snapshot: string } }).data.snapshot,
     );
@@ -41,13 +41,13 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
       '2026-11-24T11:00:00.000Z',
     ];
     await look([old]);
-    expect(await told()).toEqual([]);
+    expect(await reported()).toEqual([]);
     await look([old, ours]);
-    expect(await told()).toEqual([idFor(ours)]);
+    expect(await reported()).toEqual([idFor(ours)]);
     await look([old, slow, ours]);
     await look([old, slow, ours, next]);
     await look([old, slow, ours, next]);
-    expect(await told()).toEqual([ours, slow, next].map(idFor));
+    expect(await reported()).toEqual([ours, slow, next].map(idFor));
   });
 
   it('flags a snapshot that was made with a rotated key', async () => {
@@ -63,7 +63,7 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
   it('handles cluster names that are also object properties', async () => {
     const time = '2026-11-25T00:00:00.000Z';
     await look([time], 'constructor');
-    expect(await told()).toContain(idFor(time));
+    expect(await reported()).toContain(idFor(time));
   });
 });
 

@@ -53,7 +53,7 @@ export class StoreScanTasks extends BackgroundService {
  * when the store is measured, because polling would cost one listing per cluster.
  */
 function syncRegistry({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
-  let told = new Set<string>();
+  let reported = new Set<string>();
   let isDue = true;
   let readAt = 0;
   const rounds = keepRunning({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
@@ -66,14 +66,14 @@ function syncRegistry({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds
     });
     isDue ||= problems.some(({ kind }) => kind === 'unreachable');
     for (const { message, ...problem } of problems) {
-      if (told.has(message)) continue;
+      if (reported.has(message)) continue;
       const what =
         problem.kind === 'unreachable'
           ? 'The cluster definitions in a store cannot be read.'
           : 'A cluster definition is invalid or cannot be verified.';
       log.warn(what, { ...problem, reason: message });
     }
-    told = new Set(problems.map(({ message }) => message));
+    reported = new Set(problems.map(({ message }) => message));
   });
   return {
     wake() {

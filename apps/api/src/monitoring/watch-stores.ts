@@ -117,8 +117,8 @@ export async function runScanRound(
   // The lease lasts a round and a half, so that another replica takes over in the second round.
   const forMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
   if (!(await coordinator.acquire(name, forMs))) {
-    const told = await coordinator.readReport(name);
-    if (told !== undefined) await storeIndex.adoptReplicaScan(name, told, signal);
+    const reported = await coordinator.readReport(name);
+    if (reported !== undefined) await storeIndex.adoptReplicaScan(name, reported, signal);
     return false;
   }
   const most = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
@@ -197,9 +197,9 @@ export async function emitFoundSnapshots(
 ): Promise<void> {
   const queue = queues.backups.get(now.name);
   if (queue === undefined || now.error !== undefined) return;
-  const marks = keys.schedule(redis.prefix, `found/${now.name}`);
+  const markers = keys.schedule(redis.prefix, `found/${now.name}`);
   // A Map, because a cluster may be named `constructor`.
-  const seen = new Map(Object.entries(await orRedisError(redis.client.hgetall(marks))));
+  const seen = new Map(Object.entries(await orRedisError(redis.client.hgetall(markers))));
   const isFirstLook = !seen.has(FIRST_SCAN);
   for (const [folder, held] of now.contents) {
     const { cluster } = held;
@@ -217,9 +217,9 @@ export async function emitFoundSnapshots(
         fresh.filter((_, at) => !copied[at]),
       );
     }
-    await orRedisError(redis.client.hset(marks, cluster, listRecentIds(held).join(' ')));
+    await orRedisError(redis.client.hset(markers, cluster, listRecentIds(held).join(' ')));
   }
-  if (isFirstLook) await orRedisError(redis.client.hset(marks, FIRST_SCAN, new Date().toISOString()));
+  if (isFirstLook) await orRedisError(redis.client.hset(markers, FIRST_SCAN, new Date().toISOString()));
 }
 
 /** This hash field cannot collide with a cluster, because cluster names are never empty. */

@@ -63,13 +63,13 @@ export async function emitContinuousBackupLag(
     if (!wanted.has(name))
       await Promise.all([wantedKey, behindKey].map((key) => orRedisError(client.hdel(key, name))));
 
-  const told = await orRedisError(client.hgetall(behindKey));
+  const reported = await orRedisError(client.hgetall(behindKey));
   for (const { cluster, until, since } of await readContinuousBackupProgress(redis, runsOf, clusters)) {
     const { name, store, followSeconds } = cluster;
     const of = { cluster: name, store };
     const behindMs = now.getTime() - since;
     const isBehind = behindMs > computeLagThresholdSeconds(followSeconds) * 1000;
-    const before = told[name];
+    const before = reported[name];
     if (isBehind && before === undefined) {
       await emitOnce(
         redis,

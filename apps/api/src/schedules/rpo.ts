@@ -32,11 +32,11 @@ export async function emitRpoEvents(
   now: Date,
 ): Promise<void> {
   const { client, prefix } = redis;
-  const told = new Map(Object.entries(await orRedisError(client.hgetall(reportedClustersKey(prefix)))));
+  const reported = new Map(Object.entries(await orRedisError(client.hgetall(reportedClustersKey(prefix)))));
   for (const cluster of clusters) {
     const { name, store } = cluster;
     const objectiveSeconds = effectiveRpoSeconds(cluster);
-    const before = told.get(name);
+    const before = reported.get(name);
     if (objectiveSeconds === undefined) {
       if (before !== undefined) await orRedisError(client.hdel(reportedClustersKey(prefix), name));
       continue;

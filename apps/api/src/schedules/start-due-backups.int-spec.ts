@@ -25,7 +25,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     const parts = { redis, queues, storeIndex, metrics: METRICS } as unknown as SchedulerContext;
     return startDueBackups(parts, cluster, () => new Date(time));
   };
-  const told = async (name: string): Promise<string[]> =>
+  const reported = async (name: string): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).flatMap(([, fields]) =>
       fields[1] === 'schedule.missed' && fields[3] === name
         ? [(JSON.parse(fields[5]!) as { data: { due: string } }).data.due]
@@ -45,17 +45,17 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     const job = await backupFor('hourly', '2026-01-15T10:17:00Z');
     expect(job!.data).toMatchObject({ cluster: 'hourly', trigger: 'schedule' });
     expect(await started.queue.getDelayedCount()).toBe(1);
-    expect(await told('hourly')).toEqual([]);
+    expect(await reported('hourly')).toEqual([]);
   });
 
   it('is caught up after an outage, once the store has been scanned', async () => {
     const often = clusterFor('often', '*/10 * * * *');
     await lookAt(often, '2026-01-15T10:01:00Z');
     await lookAt(often, '2026-01-15T10:46:00Z', false);
-    expect(await told('often')).toEqual([]);
+    expect(await reported('often')).toEqual([]);
     await lookAt(often, '2026-01-15T10:47:00Z');
     await lookAt(often, '2026-01-15T10:48:00Z');
-    expect(await told('often')).toEqual(['2026-01-15T10:40:00.000Z']);
+    expect(await reported('often')).toEqual(['2026-01-15T10:40:00.000Z']);
     const job = await backupFor('often', '2026-01-15T10:40:00Z');
     expect(job!.data.trigger).toBe('catch-up');
     expect(await job!.getState()).toBe('waiting');
@@ -70,9 +70,9 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     // Simulate the expiry of the request after a week.
     await redis.client.del(keys.request(redis.prefix, scheduledRequestId('monthly', due)));
     await lookAt(monthly, '2026-02-10');
-    expect(await told('monthly')).toEqual([]);
+    expect(await reported('monthly')).toEqual([]);
     await lookAt(monthly, '2026-03-02');
-    expect(await told('monthly')).toEqual(['2026-03-01T03:00:00.000Z']);
+    expect(await reported('monthly')).toEqual(['2026-03-01T03:00:00.000Z']);
   });
 });
 

@@ -240,16 +240,16 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       },
     };
     const storeIndex = new StoreIndexService({ stores, redis });
-    const told: string[] = [];
+    const reported: string[] = [];
     for (const days of [undefined, 90, 90, 30]) {
       const each = { id: 'tidy', prefix: '', minBytes: 0, maxBytes: Infinity, does: 'delete' as const };
       rules = days === undefined ? [] : [{ ...each, afterDays: days }];
       await storeIndex.measure('main', NEVER);
       await emitLifecycleRuleWarning(redis, storeIndex.get('main')!);
       const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
-      told.push(`${storeIndex.get('main')!.endangeredBy!.length} ${events.length}`);
+      reported.push(`${storeIndex.get('main')!.endangeredBy!.length} ${events.length}`);
     }
-    expect(told).toEqual(['0 0', '1 1', '1 1', '1 2']);
+    expect(reported).toEqual(['0 0', '1 1', '1 1', '1 2']);
   });
 
   it('indexes a snapshot that a worker reported, with a single read', async () => {

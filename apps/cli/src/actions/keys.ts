@@ -158,7 +158,7 @@ function formatEpochState(begins: string | undefined): string {
 export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
   const label = labelOfKeyFile(file.name);
   const epoch = epochOfKeyFile(file.name);
-  if (file.mark !== undefined) {
+  if (file.removalMarker !== undefined) {
     const damage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
     return { name: file.name, label, kinds: [], epoch, damage };
   }
@@ -255,7 +255,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       }
       const bundle = await openWithRemainingOwner(
         file.name,
-        all.filter(({ name, mark }) => name !== file.name && mark === undefined),
+        all.filter(({ name, removalMarker }) => name !== file.name && removalMarker === undefined),
         await readOwnerSecrets({ given: options, sourceOf, report }),
         store.id,
       );

@@ -240,9 +240,9 @@ async function readLatestCustomResources({
 }: Snapshots): Promise<readonly Resource[]> {
   const newest = summaries.findLast((summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows');
   if (newest === undefined) return [];
-  const { marks } = await listCluster(cluster, signal);
+  const { markers } = await listCluster(cluster, signal);
   const view = await viewSnapshot(
-    { cluster, ...(await resolveSnapshot({ cluster, id: newest.id, marks }, true)) },
+    { cluster, ...(await resolveSnapshot({ cluster, id: newest.id, markers }, true)) },
     { signal },
   );
   return readCustomResources(view);

@@ -42,12 +42,12 @@ export async function copyWithReencryption(
   let followed = 0;
   for (const { cluster, snapshots } of chosen) {
     const source = clusterById(from, rings.from, cluster);
-    const { marks } = await listCluster(source, signal);
+    const { markers } = await listCluster(source, signal);
     for (const [at, id] of snapshots.entries()) {
       signal.throwIfAborted();
       const common = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
       try {
-        const { summary, map } = await resolveSnapshot({ cluster: source, id, marks });
+        const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
         const named = { ...common, clusterName: summary.cluster };
         if (await isThere(summary.cluster, id)) {
           outcomes.push({ ...named, state: 'present' });
@@ -103,10 +103,10 @@ async function chunksToRead(
   for (const { cluster, snapshots } of chosen) {
     const chunks = new Map<string, number | undefined>();
     const source = clusterById(from, rings.from, cluster);
-    const { marks } = await listCluster(source);
+    const { markers } = await listCluster(source);
     for (const id of snapshots) {
       try {
-        const { summary, map } = await resolveSnapshot({ cluster: source, id, marks });
+        const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
         if (await isThere(summary.cluster, id)) continue;
         const wanted = chunksOfSnapshot({ summary, map }, { database: true, attachments: true });
         for (const [digest, size] of wanted) chunks.set(digest, size);

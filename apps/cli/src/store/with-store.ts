@@ -102,10 +102,10 @@ function openStoreWithCache(
 
 /** Returns a callback that warns once per object when an older version of the object is used. */
 export function warnOncePerRecoveredObject(report: Report): (found: RecoveredObject) => void {
-  const told = new Set<string>();
+  const reported = new Set<string>();
   return ({ name, was, version, modified }) => {
-    if (told.has(name)) return;
-    told.add(name);
+    if (reported.has(name)) return;
+    reported.add(name);
     report.warn(
       `${name} was ${was}, so its intact version ${version} from ${modified.toISOString()} is used. Run \`etcd-kloset check\` for advice.`,
     );

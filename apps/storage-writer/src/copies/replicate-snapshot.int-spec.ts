@@ -36,8 +36,8 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     });
     const again = await copyToTarget(job);
     expect(again).toMatchObject({ outcome: 'copied', objects: 0, bytes: 0 });
-    const told = (await bench.events()).filter(({ type }) => type === 'copy.completed');
-    expect(told).toMatchObject([
+    const reported = (await bench.events()).filter(({ type }) => type === 'copy.completed');
+    expect(reported).toMatchObject([
       {
         subject: 'prod',
         data: {
@@ -128,9 +128,9 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
   it('does not fail its job if it no longer exists', async () => {
     const job = await bench.backUp();
     await rm(path.join(bench.pathInFolder('main'), snapshotName(job.folder, job.snapshot)));
-    const told = (await bench.events()).length;
+    const reported = (await bench.events()).length;
     expect(await copyToTarget(job)).toEqual({ outcome: 'gone', objects: 0, bytes: 0, present: 0 });
     expect(await bench.hasSnapshot('offsite', job)).toBe(false);
-    expect((await bench.events()).length).toBe(told);
+    expect((await bench.events()).length).toBe(reported);
   });
 });

@@ -103,18 +103,18 @@ function createProgressReporter(
   { log }: Pick<CopyContext, 'log'>,
   job: CopiesJob,
 ): { observe: (now: CopyProgress) => void; end: () => Promise<void> } {
-  let told: Promise<void> = Promise.resolve();
+  let reported: Promise<void> = Promise.resolve();
   let toldAt = -Infinity;
   return {
     observe: (now) => {
       if (performance.now() - toldAt < REPORT_INTERVAL_MS) return;
       toldAt = performance.now();
-      told = told
+      reported = reported
         .then(() => job.updateProgress({ ...now }))
         // Progress reports must not fail a copy.
         .catch((error: unknown) => log.debug('Could not publish progress.', { error }));
     },
-    end: () => told,
+    end: () => reported,
   };
 }
 

@@ -90,24 +90,24 @@ interface Writing {
   /** Writes whole chunks, counting the accepted ones in `taken`. */
   readonly give: (chunks: number) => Promise<void>;
   taken: number;
-  readonly told: { rows: number; bytes: number }[];
+  readonly reported: { rows: number; bytes: number }[];
 }
 
 function writing(signal?: AbortSignal): Writing {
   const sink = new ManualSink();
-  const told: { rows: number; bytes: number }[] = [];
+  const reported: { rows: number; bytes: number }[] = [];
   const writer = new ChunkWriter({
     cluster: test.cluster,
     sink,
     jobOf: sampleJob,
     signal,
-    onChunk: (progress) => told.push(progress),
+    onChunk: (progress) => reported.push(progress),
   });
   let first = 1;
   const at: Writing = {
     writer,
     sink,
-    told,
+    reported,
     taken: 0,
     async give(chunks) {
       for (let i = 0; i < chunks; i++) {
@@ -152,7 +152,7 @@ describe('ChunkWriter', () => {
   });
 
   it('writes a full table in revision order as soon as its first chunk is stored', async () => {
-    const { writer, sink, give, told } = writing();
+    const { writer, sink, give, reported } = writing();
     await give(FULL);
     for (let sequence = FULL - 1; sequence > 0; sequence--) sink.store(sequence);
     await turn();
@@ -160,7 +160,7 @@ describe('ChunkWriter', () => {
     sink.store(0);
     await give(2);
     sink.store(FULL + 1);
-    await until(() => told.length === FULL + 1);
+    await until(() => reported.length === FULL + 1);
     const written = await writer.finish();
     expect(written.tables.size).toBe(1);
     const [[digest, size]] = [...written.tables] as [[string, number]];
@@ -174,7 +174,7 @@ describe('ChunkWriter', () => {
       [FULL, undefined],
       [FULL + 1, 1000 + FULL + 1],
     ]);
-    expect(told.reduce((sum, { rows }) => sum + rows, 0)).toBe((FULL + 1) * CHUNK_ROWS);
+    expect(reported.reduce((sum, { rows }) => sum + rows, 0)).toBe((FULL + 1) * CHUNK_ROWS);
   });
 
   it('waits for the first chunk to be stored when the draft would grow too large', async () => {

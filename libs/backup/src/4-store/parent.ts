@@ -66,7 +66,7 @@ export async function readParent(
 ): Promise<ReadParent> {
   const begun = new Date();
   const listing = await listCluster(cluster);
-  await requireCurrentEpoch(cluster, { epochs: listing.marks.epoch, begun, now: new Date(), warn });
+  await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
   const damaged = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
@@ -135,9 +135,9 @@ export async function readFirstReadable(
 async function applyReplacements(
   cluster: Cluster,
   { record, summary, map }: SnapshotContent,
-  { marks }: ClusterListing,
+  { markers }: ClusterListing,
 ): Promise<SnapshotContent> {
-  const standIns = await readReplacements(cluster, marks.replaced, { needs: record.needs });
+  const standIns = await readReplacements(cluster, markers.replaced, { needs: record.needs });
   const { needs } = applyReplacementsToNeeds(record.needs, standIns);
   return { record: { ...record, needs }, summary, map: applyReplacementsToMap(map, standIns) };
 }

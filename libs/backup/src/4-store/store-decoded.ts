@@ -32,10 +32,10 @@ export function storeDecodedRows(
   rows: RowSequence,
   parent: Parent,
 ): Promise<StoredRowsResult> {
-  const told = createStoreProgressTracker(options);
+  const tracker = createStoreProgressTracker(options);
   return storeRows({
     ...options,
-    ...{ rows, jobOf: createRowsJobFactory(options), onMatched: told.matched, onChunk: told.chunk },
+    ...{ rows, jobOf: createRowsJobFactory(options), onMatched: tracker.matched, onChunk: tracker.chunk },
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
     young: findChunksInMinimumStorage(parent.listing),
@@ -61,11 +61,11 @@ export async function storeAddedRows(
   { rows, known }: { readonly rows: RowSequence; readonly known: number },
   parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
 ): Promise<StoredRowsResult> {
-  const told = createStoreProgressTracker(options);
+  const tracker = createStoreProgressTracker(options);
   const newRows = rows.count - known;
-  told.matched({ newRows, knownRows: known, rowsToStore: newRows });
+  tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
   const uses = createChunkUses(parent.chunks);
-  const writer = new ChunkWriter({ ...options, jobOf: createRowsJobFactory(options), onChunk: told.chunk });
+  const writer = new ChunkWriter({ ...options, jobOf: createRowsJobFactory(options), onChunk: tracker.chunk });
   const yieldIfDue = createEventLoopYielder(options.signal);
   let position = 0;
   for (const batch of rows.batches()) {

@@ -239,8 +239,8 @@ describe('the K3s and RKE2 presets', () => {
       putAll([`data/${name}/server/token`, `var/lib/rancher/${name}/server/token`]);
       for (const [file, content] of Object.entries(files)) put(file, content);
       // A new host also needs the files that set the data directory. The unit itself comes with the package.
-      const told = Object.keys(files).filter((file) => file !== unit);
-      expect(await attachedNames(name)).toEqual([`data/${name}/server/token`, ...told].sort());
+      const reported = Object.keys(files).filter((file) => file !== unit);
+      expect(await attachedNames(name)).toEqual([`data/${name}/server/token`, ...reported].sort());
     });
   });
 

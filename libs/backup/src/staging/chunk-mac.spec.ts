@@ -40,8 +40,8 @@ describe('the MAC of a stored chunk', () => {
     ['another store', { ring: ownerRing(createMasterBundle()) }, {}, {}],
     ['fields that concatenate to the same text', {}, { backup: 'b","a', attempt: '' }, {}],
   ])('is rejected for %s', (_, ofOwner, ofPlace, ofChunk) => {
-    const told = { ...stored, ...ofChunk, mac };
-    expect(() => verifyChunkMac({ ...owner, ...ofOwner }, { ...place, ...ofPlace }, told)).toThrow(
+    const reported = { ...stored, ...ofChunk, mac };
+    expect(() => verifyChunkMac({ ...owner, ...ofOwner }, { ...place, ...ofPlace }, reported)).toThrow(
       expect.objectContaining({ code: 'staging.not-authentic', retryable: true }) as Error,
     );
   });

@@ -142,18 +142,18 @@ await describeWith(requireEtcd(), 'a member among endpoints that do not answer',
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const [port] = await freePorts(1);
     const hanging = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const told: string[] = [];
+    const reported: string[] = [];
     const client = await connectEtcd({
       endpoints: [`127.0.0.1:${port}`, hanging, cluster.endpoints[0]!],
       dialTimeoutMs: LIMIT_MS,
-      onUnreachable: ({ message }) => told.push(message),
+      onUnreachable: ({ message }) => reported.push(message),
     });
     try {
       await client.linearizableRevision();
       await client.members();
       expect(sockets).toHaveLength(1);
       // The hanging endpoint is not reported, because it has not failed yet.
-      expect(told).toEqual([expect.stringContaining(`127.0.0.1:${port} refuses connections`)]);
+      expect(reported).toEqual([expect.stringContaining(`127.0.0.1:${port} refuses connections`)]);
     } finally {
       client.close();
       for (const socket of sockets) socket.destroy();

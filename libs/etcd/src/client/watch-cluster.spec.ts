@@ -26,9 +26,9 @@ const MEMBERS = [
  */
 async function watch(
   tells: readonly number[],
-): Promise<{ asked: [string, bigint][]; told: bigint[]; error: unknown }> {
+): Promise<{ asked: [string, bigint][]; reported: bigint[]; error: unknown }> {
   const asked: [string, bigint][] = [];
-  const told: bigint[] = [];
+  const reported: bigint[] = [];
   async function* member({ id }: Member, { from }: { from: bigint }): AsyncGenerator<WatchedRevision> {
     const count = BigInt(tells[asked.length]!);
     asked.push([id, from]);
@@ -42,17 +42,17 @@ async function watch(
   }
   const cluster = { members: () => Promise.resolve(MEMBERS), watch: member };
   try {
-    for await (const { revision } of watchCluster(cluster, { from: 5n })) told.push(revision);
+    for await (const { revision } of watchCluster(cluster, { from: 5n })) reported.push(revision);
   } catch (error) {
-    return { asked, told, error };
+    return { asked, reported, error };
   }
   throw new Error('the watch ended without an error');
 }
 
 describe('a watch of a cluster', () => {
   it('resumes at the best voter that has not failed since the last revision', async () => {
-    const { asked, told, error } = await watch([2, 0, 0, 1, 0]);
-    expect(told).toEqual([5n, 6n, 7n]);
+    const { asked, reported, error } = await watch([2, 0, 0, 1, 0]);
+    expect(reported).toEqual([5n, 6n, 7n]);
     expect(asked).toEqual([
       ['a', 5n],
       ['b', 7n],

@@ -29,7 +29,7 @@ const FRAGMENT: [number, FieldValue] = [7, true];
 async function watch(
   messages: readonly Buffer[],
   options: WatchOptions & { readonly hangs?: boolean; readonly clusterRevision?: bigint },
-): Promise<{ told: [bigint, number][]; error: unknown }> {
+): Promise<{ reported: [bigint, number][]; error: unknown }> {
   const { hangs = false, clusterRevision = 100n, ...rest } = options;
   const ended = Promise.withResolvers<GrpcStatus>();
   async function* answer(): AsyncGenerator<Buffer> {
@@ -45,21 +45,21 @@ async function watch(
     describe: ({ details }) => new EtcdError('etcd.failed', details),
     revision: clusterRevision,
   };
-  const told: [bigint, number][] = [];
+  const reported: [bigint, number][] = [];
   const revisionNow = () => Promise.resolve(clusterRevision);
   try {
     for await (const { revision, events } of watchMember(() => Promise.resolve(call), revisionNow, rest)) {
-      told.push([revision, events.length]);
+      reported.push([revision, events.length]);
     }
   } catch (error) {
-    return { told, error };
+    return { reported, error };
   }
   throw new Error('the watch ended without an error');
 }
 
 describe('a watch of one member', () => {
   it('yields each revision once it is complete, even if it spans several messages', async () => {
-    const { told, error } = await watch(
+    const { reported, error } = await watch(
       [
         message(9n, CREATED),
         // The watch also requests revision 4, the one before `from`.
@@ -71,7 +71,7 @@ describe('a watch of one member', () => {
       ],
       { from: 5n },
     );
-    expect(told).toEqual([
+    expect(reported).toEqual([
       [5n, 4],
       [6n, 1],
       [7n, 1],
@@ -86,8 +86,8 @@ describe('a watch of one member', () => {
     ['when it is itself behind the cluster', 9n, [message(8n, put('a', 6n))]],
   ])('gives up a member %s', async (_, clusterRevision, messages) => {
     const options = { from: 6n, hangs: true, lagTimeoutMs: 20, clusterRevision };
-    const { told, error } = await watch(messages, options);
-    expect(told).toEqual([[6n, 1]]);
+    const { reported, error } = await watch(messages, options);
+    expect(reported).toEqual([[6n, 1]]);
     expect(error).toMatchObject({ code: 'etcd.stalled', retryable: true });
   });
 
@@ -102,18 +102,18 @@ describe('a watch of one member', () => {
 
   it("reports the cluster's revision unless that has gone backwards", async () => {
     const controller = new AbortController();
-    const told: bigint[] = [];
+    const reported: bigint[] = [];
     const onClusterRevision = (revision: bigint): void => {
-      told.push(revision);
-      if (told.length === 2) controller.abort();
+      reported.push(revision);
+      if (reported.length === 2) controller.abort();
     };
     const options = { from: 6n, hangs: true, lagTimeoutMs: 10, onClusterRevision };
     await watch([message(7n, put('a', 6n))], { ...options, clusterRevision: 6n, signal: controller.signal });
-    expect(told).toEqual([6n, 6n]);
+    expect(reported).toEqual([6n, 6n]);
     const other = new AbortController();
     setTimeout(() => other.abort(), 100);
     await watch([message(7n, put('a', 6n))], { ...options, clusterRevision: 4n, signal: other.signal });
-    expect(told).toHaveLength(2);
+    expect(reported).toHaveLength(2);
   });
 
   it('fails if the previous revision has different changes than before', async () => {
@@ -129,12 +129,12 @@ describe('a watch of one member', () => {
     const messages = [message(9n, put('b', 4n), [11, deletion], put('a', 5n))];
     // Some releases omit deletions in that revision.
     const same = await watch(messages, { from: 5n, before: ['a', 'b', 'c', 'd'].map(keyValue) });
-    expect(same).toMatchObject({ told: [[5n, 1]], error: { message: 'gone' } });
+    expect(same).toMatchObject({ reported: [[5n, 1]], error: { message: 'gone' } });
     const asInRows = [keyValue('b'), encodeMessage([[1, 'd']])];
-    expect(await watch(messages, { from: 5n, before: asInRows })).toMatchObject({ told: [[5n, 1]] });
+    expect(await watch(messages, { from: 5n, before: asInRows })).toMatchObject({ reported: [[5n, 1]] });
     for (const before of [['b'], ['d', 'b'], []]) {
       const other = await watch(messages, { from: 5n, before: before.map(keyValue) });
-      expect(other).toMatchObject({ told: [], error: { code: 'etcd.restored' } });
+      expect(other).toMatchObject({ reported: [], error: { code: 'etcd.restored' } });
     }
   });
 

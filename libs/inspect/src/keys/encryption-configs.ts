@@ -36,14 +36,14 @@ async function findEarlierWithAttachments(
   { cluster, summary: { id: wanted } }: OpenedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
-  const { snapshots, marks } = await listCluster(cluster, signal);
+  const { snapshots, markers } = await listCluster(cluster, signal);
   const before = snapshots.filter((id) => id < wanted).sort();
   for (const id of before.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();
     try {
       const { attachments } = await readSummary(cluster, id);
       if (attachments.length > 0)
-        return { cluster, ...(await resolveSnapshot({ cluster, id, marks }, true)) };
+        return { cluster, ...(await resolveSnapshot({ cluster, id, markers }, true)) };
     } catch (error) {
       if (!isObjectError(error)) throw error;
     }

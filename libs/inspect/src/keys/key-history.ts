@@ -129,10 +129,10 @@ export async function* readSnapshotRecords({
   summaries,
   signal,
 }: Snapshots): AsyncGenerator<ResolvedSnapshot> {
-  const { marks } = await listCluster(cluster, signal);
+  const { markers } = await listCluster(cluster, signal);
   const reading = abortableCluster(cluster, signal);
   const read = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
-    resolveSnapshot({ cluster: reading, id, marks }, true);
+    resolveSnapshot({ cluster: reading, id, markers }, true);
   for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, read)) yield result;
 }
 

@@ -155,8 +155,8 @@ export function outcomeEvents(
 ): CloudEvent[] {
   const { cluster, store, snapshot, proof } = result;
   const warnings = result.warnings.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_WARNING_LENGTH));
-  const told = { ...result, warnings };
-  const committed = makeEvent('backup.committed', { backup, cluster, store, result: told }, options);
+  const reported = { ...result, warnings };
+  const committed = makeEvent('backup.committed', { backup, cluster, store, result: reported }, options);
   if (proof === 'proven') return [committed];
   const reason = result.proofReason ?? 'No reason was given.';
   const data = { backup, cluster, store, snapshot, reason };
@@ -178,6 +178,6 @@ export function emitOutcome(
 
 /** Whether an event has already reported the backup as committed. Its job may not have completed yet. */
 export async function wasCommitEmitted({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const told = committedEventIds(backup).map((id) => keys.emitted(prefix, id));
-  return (await orRedisError(client.exists(...told))) > 0;
+  const reported = committedEventIds(backup).map((id) => keys.emitted(prefix, id));
+  return (await orRedisError(client.exists(...reported))) > 0;
 }

@@ -80,10 +80,10 @@ await describeWith(requireRedis(), 'a replication job', (program) => {
     await system.waitForJobState(queue, copyJobId(copy), 'active');
     // Let the job finish right after the first reply from Redis, whichever query that was.
     const ends = async <Answer>(answer: Promise<Answer>): Promise<Answer> => {
-      const told = await answer;
+      const reported = await answer;
       finish?.();
       await system.waitForJobState(queue, copyJobId(copy), 'completed');
-      return told;
+      return reported;
     };
     const looking = Object.assign(Object.create(queue) as typeof queue, {
       getJob: (id: string) => ends(queue.getJob(id)),

@@ -79,15 +79,15 @@ await describeWith(requireRedis(), 'a connection to Redis', (program) => {
   it('never includes a wrong password in errors', async () => {
     server = await RedisServer.start(program, { password: 'right' });
     const url = `redis://:wrong-secret@127.0.0.1:${server.port}`;
-    const told: unknown[] = [];
-    const handle = connect({ url, failFast: true, onError: (error) => told.push(error) });
+    const reported: unknown[] = [];
+    const handle = connect({ url, failFast: true, onError: (error) => reported.push(error) });
     const failure: unknown = await handle.client.get('key').catch((error: unknown) => error);
     const translated: unknown = await orRedisError(Promise.reject(failure as Error)).catch(
       (error: unknown) => error,
     );
     expect(translated).toMatchObject({ code: 'redis.denied' });
-    expect(told[0]).toMatchObject({ code: 'redis.denied' });
-    for (const error of [...told, failure, translated])
+    expect(reported[0]).toMatchObject({ code: 'redis.denied' });
+    for (const error of [...reported, failure, translated])
       expect(serializeDeeply(error)).not.toContain('wrong-secret');
     expect(handle.address).toBe(`redis://127.0.0.1:${server.port}`);
   });

@@ -96,9 +96,9 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
     it('reports a TLS error when either side rejects the certificate of the other', async () => {
       const ca = await readFile(certificates.ca);
       for (const tls of [undefined, { ca }]) {
-        const told: unknown[] = [];
-        connect({ url, ...(tls === undefined ? {} : { tls }), onError: (error) => told.push(error) });
-        await pollUntil(() => told.some((error) => toRedisError(error)?.code === 'redis.tls'));
+        const reported: unknown[] = [];
+        connect({ url, ...(tls === undefined ? {} : { tls }), onError: (error) => reported.push(error) });
+        await pollUntil(() => reported.some((error) => toRedisError(error)?.code === 'redis.tls'));
       }
     });
   });

@@ -62,7 +62,7 @@ export class FakeService {
     const backup = this.#running.get(cluster) ?? request;
     const joined = backup !== request;
     this.#running.set(cluster, backup);
-    const told = Promise.withResolvers<undefined>();
+    const reported = Promise.withResolvers<undefined>();
     if (!joined) {
       const job = {
         version: 1,
@@ -73,7 +73,7 @@ export class FakeService {
         requestedAt: at,
         step: 'read',
       } as const;
-      this.#accepting.set(backup, told.promise);
+      this.#accepting.set(backup, reported.promise);
       // Like the real services, add the job first, so that it exists by the time the request is accepted.
       await this.#backups.add('backup', job, { jobId: backup, attempts: 1 });
     }
@@ -85,7 +85,7 @@ export class FakeService {
         await emitOnce(this.#redis, 'backup.requested', data);
       }
     } finally {
-      told.resolve(undefined);
+      reported.resolve(undefined);
     }
   }
 

@@ -101,8 +101,8 @@ await describeWith(requireRedis(), 'the staging area', (program) => {
       new Map([[0, { digest, size: sealed.length, mac: 'a mac' }]]),
     );
     const stop = new AbortController();
-    const told = await staging.waitForStored(ref.backup, ref.attempt, stop.signal).next();
-    expect(told.value).toEqual({ sequence: 0, digest, size: sealed.length, mac: 'a mac' });
+    const reported = await staging.waitForStored(ref.backup, ref.attempt, stop.signal).next();
+    expect(reported.value).toEqual({ sequence: 0, digest, size: sealed.length, mac: 'a mac' });
     stop.abort();
     await staging.endAttempt(ref.backup, ref.attempt);
     expect(await keysLeft()).toEqual([]);

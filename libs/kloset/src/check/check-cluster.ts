@@ -78,7 +78,7 @@ export async function checkCluster(
   const now = options.now?.() ?? new Date();
   const isReported = options.report === true && cluster !== undefined && cluster.ring.role !== 'writer';
   // A check that writes no report must ignore earlier reports, or it would read the same share every time.
-  const last = isReported ? await readLastCheckReport(cluster, listing.marks.report) : undefined;
+  const last = isReported ? await readLastCheckReport(cluster, listing.markers.report) : undefined;
   const share = chooseShareToRead(options.reads, now, last?.share);
   const knownDamage: KnownDamage = {
     damaged: new Set(),
@@ -175,24 +175,24 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
     if (cluster !== undefined) tryDecrypt(check, () => decryptConfigName(cluster, each, bytes));
   });
-  const doomed = new Map([...listing.doomed.keys()].map((each) => [each, deletionListName(id, each)]));
-  await checkSmallObjects(check, 'KLD', doomed, () => undefined, MAX_DELETION_LIST_BYTES);
+  const deletionLists = new Map([...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]));
+  await checkSmallObjects(check, 'KLD', deletionLists, () => undefined, MAX_DELETION_LIST_BYTES);
   const readsAll = options.reads === undefined || options.reads === 'all';
-  for (const [kind, ids] of Object.entries(listing.marks) as [MarkerKind, readonly string[]][]) {
+  for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {
     // Reports are numerous, and no snapshot depends on them.
     if (kind === 'report' && !readsAll) continue;
     const names = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
     await checkSmallObjects(check, 'KLM', names, (each, bytes) => {
-      const mark =
+      const marker =
         cluster !== undefined
           ? tryDecrypt(check, () => decryptMarker(cluster, kind, each, bytes))
           : undefined;
-      if (mark !== undefined && kind === 'incomplete')
-        knownDamage.incomplete.set(each, new Set(parseLoss(mark)?.objects));
+      if (marker !== undefined && kind === 'incomplete')
+        knownDamage.incomplete.set(each, new Set(parseLoss(marker)?.objects));
     });
   }
   const place = cluster ?? { store: { storage: check.storage, id: '', created: '' }, id };
-  const { replaced } = listing.marks;
+  const { replaced } = listing.markers;
   const replacements =
     cluster !== undefined
       ? await readReplacements(cluster, replaced)

@@ -51,7 +51,7 @@ const corrupt = async (name: string, change: (bytes: Buffer) => Buffer | undefin
 };
 const check = (options: CheckOptions) => checkStore(test, { note: false, ...options });
 const day = (number: number) => () => new Date(Date.UTC(2026, 1, 1) + number * DAY);
-const reports = async (): Promise<readonly string[]> => (await listCluster(one)).marks.report;
+const reports = async (): Promise<readonly string[]> => (await listCluster(one)).markers.report;
 
 describe('a check that reads no data', () => {
   it('makes one listing and reads only the records and root files', async () => {

@@ -124,10 +124,10 @@ export async function putCheckReport(
   cluster: Cluster,
   { problems, ...checked }: CheckedCluster,
   before: CheckReport | undefined,
-  { marks }: Pick<ClusterListing, 'marks'>,
+  { markers }: Pick<ClusterListing, 'markers'>,
   now: Date,
 ): Promise<string> {
-  const listed = new Set(marks.report);
+  const listed = new Set(markers.report);
   const earlier = before === undefined ? [] : [before.id, ...before.earlier.filter((id) => listed.has(id))];
   const fields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
     type: 'check',

@@ -75,9 +75,9 @@ export interface ClusterListing {
   /**
    * The snapshot ids or object digests that have a marker of each kind. The signatures are not verified yet.
    */
-  readonly marks: Readonly<Record<MarkerKind, readonly string[]>>;
+  readonly markers: Readonly<Record<MarkerKind, readonly string[]>>;
   /** The ids of the deletion lists, and when each was written, by the store's clock. */
-  readonly doomed: ReadonlyMap<string, Date>;
+  readonly deletionLists: ReadonlyMap<string, Date>;
   readonly notes: readonly string[];
   readonly configs: readonly string[];
   /** Ids of the copies of `kloset.json` and the key files, and when each was written, by the store's clock. */
@@ -111,9 +111,9 @@ export function createListingBuilder(): {
   const notes: string[] = [];
   const configs: string[] = [];
   const arrivals = new Map<string, Date>();
-  const doomed = new Map<string, Date>();
+  const deletionLists = new Map<string, Date>();
   const roots = new Map<string, Date>();
-  const marks = emptyMarkerIds();
+  const markers = emptyMarkerIds();
   let bytes = 0;
   const add = (object: ObjectInfo, name: ParsedName): void => {
     bytes += object.size;
@@ -127,9 +127,9 @@ export function createListingBuilder(): {
       arrivals.set(name.id, object.modified);
     } else if (name.kind === 'note') notes.push(name.id);
     else if (name.kind === 'config') configs.push(name.id);
-    else if (name.kind === 'doomed') doomed.set(name.id, object.modified);
+    else if (name.kind === 'doomed') deletionLists.set(name.id, object.modified);
     else if (name.kind === 'roots') roots.set(name.id, object.modified);
-    else if (name.kind in marks) marks[name.kind as MarkerKind].push(name.id);
+    else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
   };
   const listing = (): ClusterListing => ({
     chunks,
@@ -137,8 +137,8 @@ export function createListingBuilder(): {
     tables,
     snapshots: snapshots.sort(),
     arrivals,
-    marks,
-    doomed,
+    markers,
+    deletionLists,
     notes: notes.sort(),
     configs: configs.sort(),
     roots,

@@ -45,14 +45,14 @@ const MAX_NAME_BYTES = 256 * 1024;
 const MAX_OBJECTS = 8000;
 
 /** Returns undefined if the marker does not have the expected fields. */
-export function parseLoss(mark: Marker): Loss | undefined {
-  return schema.safeParse(mark).data;
+export function parseLoss(marker: Marker): Loss | undefined {
+  return schema.safeParse(marker).data;
 }
 
 /** @returns undefined if the snapshot has no readable `incomplete` marker */
 export async function readLoss(cluster: Cluster, snapshot: string): Promise<Loss | undefined> {
-  const mark = await ignoreObjectError(readMarker(cluster, 'incomplete', snapshot));
-  return mark && parseLoss(mark);
+  const marker = await ignoreObjectError(readMarker(cluster, 'incomplete', snapshot));
+  return marker && parseLoss(marker);
 }
 
 /**

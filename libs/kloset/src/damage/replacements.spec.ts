@@ -52,9 +52,9 @@ function partialReplacement(): Replacement {
 }
 const name = (): string => chunkName(cluster.id, original.digest);
 const activeReplacements = async (of: Cluster = cluster): Promise<readonly string[]> => {
-  const { marks } = await listCluster(of);
+  const { markers } = await listCluster(of);
   const plain = await readUnverifiedReplacements(of);
-  const found = await readReplacements(of, marks.replaced, { needs: parts.needs });
+  const found = await readReplacements(of, markers.replaced, { needs: parts.needs });
   expect([...plain.keys()]).toEqual([...found.keys()]);
   return [...found.keys()];
 };
@@ -89,7 +89,7 @@ describe('a replacement object', () => {
     await putReplacement(cluster, original.digest, { ...partialReplacement(), table }, now);
     const { clusters } = await prune(test.store, test.ring);
     expect(clusters.map(({ stopped }) => stopped)).toEqual([undefined]);
-    expect((await listCluster(cluster)).marks.replaced).toEqual([]);
+    expect((await listCluster(cluster)).markers.replaced).toEqual([]);
   });
 
   it('is ignored if it is a table that claims to replace a chunk', async () => {
@@ -137,11 +137,11 @@ describe('a replacement object', () => {
       get: (object, ...rest) => (asked.push(object), test.storage.get(object, ...rest)),
     };
     const here = { ...cluster, store: { ...test.store, storage } };
-    const { marks } = await listCluster(cluster);
-    await readReplacements(here, marks.replaced, { needs: parts.needs.slice(1) });
+    const { markers } = await listCluster(cluster);
+    await readReplacements(here, markers.replaced, { needs: parts.needs.slice(1) });
     await readReplacements(here, [], { needs: parts.needs });
     expect(asked).toEqual([]);
-    for (let time = 0; time < 2; time++) await readReplacements(here, marks.replaced, { needs: parts.needs });
+    for (let time = 0; time < 2; time++) await readReplacements(here, markers.replaced, { needs: parts.needs });
     expect(asked.filter((object) => object === name())).toHaveLength(1);
   });
 });

@@ -79,8 +79,8 @@ export async function recordNoReplacement(cluster: Cluster, lost: string, now: D
 }
 
 /** Returns undefined if the marker records no replacement, or has a form that only a newer version knows. */
-function parseReplacement(mark: Marker): Replacement | undefined {
-  return schema.safeParse(mark).data;
+function parseReplacement(marker: Marker): Replacement | undefined {
+  return schema.safeParse(marker).data;
 }
 
 interface ReplacementOptions {
@@ -153,8 +153,8 @@ async function findActiveReplacements(
   let next = left.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
   while (next.length > 0) {
     const found = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {
-      const mark = await cachePerListing(replaced, `mark ${digest}`, () => read(digest));
-      const replacement = mark && parseReplacement(mark);
+      const marker = await cachePerListing(replaced, `mark ${digest}`, () => read(digest));
+      const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
       const isGone = (await isLostCached(place, replaced, { kind: replacement.kind, digest })) ?? orFrozen;
       if (!isGone) return [];

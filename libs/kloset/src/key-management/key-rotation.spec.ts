@@ -92,8 +92,8 @@ const keyFilesFor =
 async function canWrite(ring: KeyRing, now = new Date(), begun = now, warn = (_: string): void => undefined) {
   const id = test.ring.clusterIdOf('prod');
   const cluster = clusterById(test.store, ring, id);
-  const { marks } = await listCluster(cluster);
-  return requireCurrentEpoch(cluster, { epochs: marks.epoch, begun, now, warn }).then(
+  const { markers } = await listCluster(cluster);
+  return requireCurrentEpoch(cluster, { epochs: markers.epoch, begun, now, warn }).then(
     () => true,
     (error: unknown) => {
       expect(error).toMatchObject({ code: 'key.ended' });
@@ -487,8 +487,8 @@ it('a forgotten marker signed with a maintenance key of an ended epoch is ignore
   const [before, after] = [reader(new Date()), reader(new Date(Date.now() - MINUTE))];
   expect((await readMarkers(before, 'forgotten', [REPORT])).size).toBe(1);
   const refused: string[] = [];
-  const marks = await readMarkers(after, 'forgotten', [REPORT], (name) => refused.push(name));
-  expect([marks.size, refused]).toEqual([0, [markerName(cluster.id, 'forgotten', REPORT)]]);
+  const markers = await readMarkers(after, 'forgotten', [REPORT], (name) => refused.push(name));
+  expect([markers.size, refused]).toEqual([0, [markerName(cluster.id, 'forgotten', REPORT)]]);
   // A pin only protects data, so it stays valid. It may merely look late because the store was moved.
   expect((await readMarkers(after, 'pinned', [REPORT])).size).toBe(1);
   // The invalid marker does not stop the new maintenance key from writing a valid one.

@@ -37,7 +37,7 @@ export interface StoredKeyFile extends NamedKeyFile {
    * The removal marker for this key file, if the file was removed and later reappeared. Its signature is not
    * verified yet.
    */
-  readonly mark?: NamedKeyFile | undefined;
+  readonly removalMarker?: NamedKeyFile | undefined;
 }
 
 /**
@@ -52,20 +52,20 @@ export async function readKeyFiles(
   onRecovered?: Store['onRecovered'],
 ): Promise<StoredKeyFile[]> {
   const listed: ObjectInfo[] = [];
-  const marks = new Map<string, string>();
+  const markers = new Map<string, string>();
   for await (const each of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
     const removed = parseRemovalMarkerName(each.name.slice(KEYS_PREFIX.length));
     if (removed === undefined) listed.push(each);
-    else marks.set(removed, each.name);
+    else markers.set(removed, each.name);
   }
   const unreadable: StorageError[] = [];
   const removalMarkerFor = (name: string): string | undefined =>
-    marks.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
+    markers.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
   const read = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
-      const mark = removalMarkerFor(name);
-      return mark === undefined ? file : { ...file, mark: await readKeyFile({ storage }, mark, signal) };
+      const removalMarker = removalMarkerFor(name);
+      return removalMarker === undefined ? file : { ...file, removalMarker: await readKeyFile({ storage }, removalMarker, signal) };
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
       unreadable.push(error);
@@ -206,7 +206,7 @@ async function openStoredKeyFiles(
   try {
     return await openMatchingAnnouncements(
       store,
-      held.filter(({ mark }) => mark === undefined),
+      held.filter(({ removalMarker }) => removalMarker === undefined),
       secrets,
     );
   } catch (error) {
@@ -265,10 +265,10 @@ async function openRemovedKeyFiles(
   secrets: OwnerSecrets,
   store: Store,
 ): Promise<MasterBundle | undefined> {
-  for (const { mark, ...file } of held) {
-    const bundle = mark && (await tryOpenKeyFiles([file], secrets, store));
+  for (const { removalMarker, ...file } of held) {
+    const bundle = removalMarker && (await tryOpenKeyFiles([file], secrets, store));
     if (bundle === undefined) continue;
-    const time = verifyRemovalMarker(bundle, mark!);
+    const time = verifyRemovalMarker(bundle, removalMarker!);
     if (time === undefined) return bundle;
     throw new KlosetStoreError(
       'key.removed',
@@ -304,7 +304,7 @@ async function openLostKeyFiles(
   if (lost.size === 0) return undefined;
   const files = Array.from(lost, ([name, bytes]) => ({ name: name.slice(KEYS_PREFIX.length), bytes }));
   // An epoch's key file is encrypted with the previous epoch's keys, so the existing files are needed too.
-  const whole = held.filter(({ name, mark }) => mark === undefined && !lost.has(KEYS_PREFIX + name));
+  const whole = held.filter(({ name, removalMarker }) => removalMarker === undefined && !lost.has(KEYS_PREFIX + name));
   const bundle = await tryOpenKeyFiles([...whole, ...files], secrets, store);
   // If `kloset.json` is also lost, `store.restoreRootFiles` restores all root files together later.
   if (bundle === undefined || store.restoreRootFiles !== undefined) return bundle;

@@ -29,7 +29,7 @@ describe('a marker', () => {
         why: 'beyond 7 days',
       });
     }
-    expect((await listCluster(cluster)).marks.forgotten).toEqual([id]);
+    expect((await listCluster(cluster)).markers.forgotten).toEqual([id]);
     expect(await putMarker(keeper, 'forgotten', id, {}, now)).toBe('exists');
   });
 
@@ -58,10 +58,10 @@ describe('a marker', () => {
     for (const each of [id, other]) await putMarker(cluster, 'forgotten', each, {}, now);
     await damageObject(test.folder, markerName(cluster.id, 'forgotten', id), (bytes) => flipBit(bytes, 30));
     const refused: unknown[] = [];
-    const marks = await readMarkers(cluster, 'forgotten', [id, other], (name, error) => {
+    const markers = await readMarkers(cluster, 'forgotten', [id, other], (name, error) => {
       refused.push([name, (error as { code?: string }).code]);
     });
-    expect([...marks.keys()]).toEqual([other]);
+    expect([...markers.keys()]).toEqual([other]);
     expect(refused).toEqual([[markerName(cluster.id, 'forgotten', id), 'object.rotten']]);
   });
 

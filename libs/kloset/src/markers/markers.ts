@@ -219,10 +219,10 @@ export async function readMarkers(
 ): Promise<Map<string, Marker>> {
   const read = async (id: string): Promise<Marker | undefined> => {
     try {
-      const mark = await readMarker(cluster, kind, id);
+      const marker = await readMarker(cluster, kind, id);
       if (DESTRUCTIVE_KINDS.has(kind))
-        await requireWrittenInEpoch(cluster, markerName(cluster.id, kind, id), mark);
-      return mark;
+        await requireWrittenInEpoch(cluster, markerName(cluster.id, kind, id), marker);
+      return marker;
     } catch (error) {
       if (!isObjectError(error)) throw error;
       // A missing marker was deleted after the listing, which is not an error.
@@ -230,13 +230,13 @@ export async function readMarkers(
       return undefined;
     }
   };
-  const marks = await mapConcurrently(ids, READ_CONCURRENCY, read);
-  return new Map(ids.flatMap((id, at) => (marks[at] === undefined ? [] : [[id, marks[at]]])));
+  const markers = await mapConcurrently(ids, READ_CONCURRENCY, read);
+  return new Map(ids.flatMap((id, at) => (markers[at] === undefined ? [] : [[id, markers[at]]])));
 }
 
 /** Whether a `pinned` marker has not expired yet. */
-export function isPinned(mark: Marker): boolean {
-  return typeof mark['until'] !== 'string' || Date.parse(mark['until']) > Date.now();
+export function isPinned(marker: Marker): boolean {
+  return typeof marker['until'] !== 'string' || Date.parse(marker['until']) > Date.now();
 }
 
 function markerContext(

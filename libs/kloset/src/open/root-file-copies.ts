@@ -232,8 +232,8 @@ export async function removeKeyFiles(
   );
   for (const name of names) {
     if (marked.has(digestInKeyFileName(name))) continue;
-    const mark = await createRemovalMarker(bundle, name, now);
-    await storage.put(KEYS_PREFIX + mark.name, mark.bytes, { signal });
+    const marker = await createRemovalMarker(bundle, name, now);
+    await storage.put(KEYS_PREFIX + marker.name, marker.bytes, { signal });
   }
   const remaining = (await listRootFiles(storage, signal)).filter(
     ({ name }) => !names.includes(stripKeysPrefix(name)),

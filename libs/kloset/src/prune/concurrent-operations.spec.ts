@@ -189,7 +189,7 @@ describe('operations that overlap with a prune', () => {
     // The grace period ends long after this copy, so no protection is needed.
     const first = await listReusableObjects(cluster);
     expect(await protectFromPrune(cluster, first, old.needs)).toBe(first);
-    expect((await listCluster(cluster)).doomed.size).toBe(1);
+    expect((await listCluster(cluster)).deletionLists.size).toBe(1);
     advanceHours(47);
     const waits: string[] = [];
     const copy = async (): Promise<void> => {

@@ -13,15 +13,15 @@ import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
  */
 export async function deleteObsoleteMetadata(run: PruneRun, folder: PruneListing, began: Date): Promise<void> {
   const existing = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
-  const { marks } = folder;
+  const { markers } = folder;
   const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
-    marks[kind].filter((id) => !existing.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
+    markers[kind].filter((id) => !existing.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
   );
   const restored = await findRestoredOriginals(
     run.cluster,
-    marks.replaced.filter((digest) => !run.replacements.has(digest)),
+    markers.replaced.filter((digest) => !run.replacements.has(digest)),
   );
-  const replaced = marks.replaced
+  const replaced = markers.replaced
     .filter(
       (digest) => restored.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
     )
@@ -50,7 +50,7 @@ export async function deleteObsoleteMetadata(run: PruneRun, folder: PruneListing
  */
 function findObsoleteLists(run: PruneRun, folder: PruneListing, began: Date): string[] {
   const { graceMs, settledMs } = deletionTimings(run.cluster.store);
-  const isPruneRunning = [...folder.doomed.values()].some(({ modified }) => +began - +modified < settledMs);
+  const isPruneRunning = [...folder.deletionLists.values()].some(({ modified }) => +began - +modified < settledMs);
   if (isPruneRunning) return [];
   return run.lists.findObsolete(new Date(+began - graceMs), ({ kind, digest }, written) => {
     const info = folder[kind].get(digest);

@@ -4,11 +4,11 @@ import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cl
 import { listWithinMemoryLimit } from '../store/read-object.ts';
 
 /** A cluster's listing with the size, time and storage class of each object, as prune needs it. */
-export interface PruneListing extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks' | 'roots'> {
+export interface PruneListing extends Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers' | 'roots'> {
   readonly chunk: ReadonlyMap<string, ObjectInfo>;
   readonly table: ReadonlyMap<string, ObjectInfo>;
   readonly record: ReadonlyMap<string, ObjectInfo>;
-  readonly doomed: ReadonlyMap<string, ObjectInfo>;
+  readonly deletionLists: ReadonlyMap<string, ObjectInfo>;
   readonly notes: readonly string[];
   /** Names that this version does not know. */
   readonly unknown: readonly string[];
@@ -20,10 +20,10 @@ export async function listForPrune(
 ): Promise<PruneListing> {
   const chunk = new Map<string, ObjectInfo>();
   const table = new Map<string, ObjectInfo>();
-  const doomed = new Map<string, ObjectInfo>();
+  const deletionLists = new Map<string, ObjectInfo>();
   const record = new Map<string, ObjectInfo>();
   const roots = new Map<string, Date>();
-  const marks = emptyMarkerIds();
+  const markers = emptyMarkerIds();
   const notes: string[] = [];
   const unknown: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
@@ -31,9 +31,9 @@ export async function listForPrune(
     if (name.kind === 'chunk') chunk.set(name.id, info);
     else if (name.kind === 'table') table.set(name.id, info);
     else if (name.kind === 'snapshot') record.set(name.id, info);
-    else if (name.kind === 'doomed') doomed.set(name.id, info);
+    else if (name.kind === 'doomed') deletionLists.set(name.id, info);
     else if (name.kind === 'roots') roots.set(name.id, info.modified);
-    else if (name.kind in marks) marks[name.kind as MarkerKind].push(name.id);
+    else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
     else if (name.kind === 'note') notes.push(name.id);
     else if (name.kind === 'unknown') unknown.push(info.name);
   }
@@ -42,9 +42,9 @@ export async function listForPrune(
     chunk,
     table,
     record,
-    doomed,
+    deletionLists,
     notes,
-    marks,
+    markers,
     roots,
     unknown,
     arrivals,

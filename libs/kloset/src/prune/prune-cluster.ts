@@ -52,7 +52,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   const folder = await listForPrune(run.cluster, signal);
   if (folder.unknown.length > 0) throw unknownNamesError(folder.unknown);
   const history = await readRecords(run, folder);
-  await run.lists.refresh(modificationTimes(folder.doomed));
+  await run.lists.refresh(modificationTimes(folder.deletionLists));
   await deleteForgottenRecords(run, folder, history);
   if (run.options.isFollowed) await deleteExpiredSegments(run, folder, history, began);
   await requireNothingMissing(run, folder, history);
@@ -105,6 +105,6 @@ function findOldestSnapshotTime(
   return Number.isFinite(oldest) ? new Date(oldest) : undefined;
 }
 
-function modificationTimes(lists: PruneListing['doomed']): ReadonlyMap<string, Date> {
+function modificationTimes(lists: PruneListing['deletionLists']): ReadonlyMap<string, Date> {
   return new Map([...lists].map(([id, { modified }]) => [id, modified]));
 }

@@ -73,14 +73,14 @@ describe('prune', () => {
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 0 } });
     advanceHours(1);
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 4 }, waiting: [] });
-    const { chunks, marks } = await listCluster(cluster);
+    const { chunks, markers } = await listCluster(cluster);
     expect(chunks.size).toBe(before.chunks.size + 2 - 3);
-    expect(marks.forgotten).toEqual([]);
+    expect(markers.forgotten).toEqual([]);
     expect(await isIntact()).toBe(true);
     // The deletion lists are removed once no prune can still be using them.
     advanceHours(48);
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 0 }, waiting: [] });
-    expect((await listCluster(cluster)).doomed.size).toBe(0);
+    expect((await listCluster(cluster)).deletionLists.size).toBe(0);
   });
 
   it('removes the damage notes of deleted objects', async () => {

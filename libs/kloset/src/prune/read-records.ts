@@ -17,7 +17,7 @@ import { type PruneRun } from './prune-run.ts';
 export async function readRecords(run: PruneRun, folder: PruneListing): Promise<History> {
   const { signal } = run.options;
   const { store, id: cluster } = run.cluster;
-  run.replacements = await readReplacements(run.cluster, folder.marks.replaced, { orFrozen: true });
+  run.replacements = await readReplacements(run.cluster, folder.markers.replaced, { orFrozen: true });
   const recordUnreadable = (name: string, error: Error): void => {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') {
       const { id } = parseObjectName(name);

@@ -125,13 +125,13 @@ async function planClusterRepair(
     ...{ cluster, options, listing, steps: [], left: [] },
     ...{ damaged: new Set(), undecided: new Set() },
   };
-  const replacements = await readReplacements(cluster, listing.marks.replaced);
+  const replacements = await readReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete
   // ones.
   const partial = new Map([...replacements].filter(([, replacement]) => isPartial(replacement)));
   const replaced = options.from === undefined ? partial : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
-  if (problems.length + listing.marks.incomplete.length + replacements.size === 0) return planning;
+  if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planning;
   const needed: CheckProblem[] = [];
   for (const problem of problems) {
     const isNeeded = problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
@@ -141,7 +141,7 @@ async function planClusterRepair(
   needed.push(
     ...[...replaced].map(([digest, { kind }]) => lostOriginalProblem(listing, cluster.id, kind, digest)),
   );
-  const marked = await readMarkers(cluster, 'incomplete', listing.marks.incomplete);
+  const marked = await readMarkers(cluster, 'incomplete', listing.markers.incomplete);
   const affected =
     replacements.size > 0
       ? listing.snapshots
@@ -371,11 +371,11 @@ async function planIncompleteMarkers(
     const content = await read(snapshot);
     if (content === undefined || content.record.needs.some(({ digest }) => undecided.has(digest))) continue;
     const object = snapshotName(cluster.id, snapshot);
-    const mark = marked.get(snapshot);
-    const before = mark && parseLoss(mark);
+    const marker = marked.get(snapshot);
+    const before = marker && parseLoss(marker);
     const loss = lossAfterRepair(content.summary, content.map, lost);
     if (loss === undefined) {
-      if (mark !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });
+      if (marker !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });
     } else if (
       before === undefined ||
       JSON.stringify(comparableLoss(before)) !== JSON.stringify(comparableLoss(loss))

@@ -216,7 +216,7 @@ describe('a lost chunk without a copy', () => {
     const done = steps(await runRepair());
     expect(done).toContain(`make chunk ${chunk(first)}`);
     expect(await isIntact()).toBe(true);
-    expect((await listCluster(first.cluster)).marks.incomplete).toEqual([]);
+    expect((await listCluster(first.cluster)).markers.incomplete).toEqual([]);
     const found = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id));
     expect(found.loss).toBeUndefined();
   });

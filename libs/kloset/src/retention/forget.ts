@@ -278,16 +278,16 @@ function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): number {
  */
 export async function readSnapshotHistory(
   cluster: Cluster,
-  { snapshots, arrivals, marks }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'marks'>,
+  { snapshots, arrivals, markers }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
   read: ReadSummary,
   onRefused?: (name: string, error: Error) => void,
 ): Promise<History> {
   const [forgotten, pinned, accepted] = (await Promise.all(
     (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
-      readMarkers(cluster, kind, marks[kind], kind === 'forgotten' ? onRefused : undefined),
+      readMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
     ),
   )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
-  const incomplete = await readIncompleteIds(cluster, marks);
+  const incomplete = await readIncompleteIds(cluster, markers);
   const unreadable: string[] = [];
   const lateIds = new Set<string>();
   const readOne = async (id: string): Promise<SummarizedCandidate[]> => {
@@ -311,7 +311,7 @@ export async function readSnapshotHistory(
     forgotten: dated.filter(({ id }) => forgotten.has(id)),
     forgottenIds: new Set(forgotten.keys()),
     unreadable,
-    pinned: new Set([...pinned].filter(([, mark]) => isPinned(mark)).map(([id]) => id)),
+    pinned: new Set([...pinned].filter(([, marker]) => isPinned(marker)).map(([id]) => id)),
     incomplete,
     last: findLastAcceptedHistory([...accepted.values()]),
     usual: estimateBackupInterval(present),
@@ -355,8 +355,8 @@ export async function findAlwaysKept(
   return always;
 }
 
-function findLastAcceptedHistory(marks: readonly Marker[]): Omit<AcceptedHistory, 'upTo'> | undefined {
-  const parsed = marks.flatMap(({ arrived, every }) => {
+function findLastAcceptedHistory(markers: readonly Marker[]): Omit<AcceptedHistory, 'upTo'> | undefined {
+  const parsed = markers.flatMap(({ arrived, every }) => {
     const at = new Date(String(arrived));
     return Number.isNaN(+at) ? [] : [{ arrived: at, every: typeof every === 'number' ? every : undefined }];
   });

@@ -86,17 +86,17 @@ export async function listSnapshots(
     const listing = known ?? (await listCluster(cluster));
     const forgotten = await readForgottenIds(cluster, listing);
     const ids = listing.snapshots.filter((id) => forgotten.has(id) === (which === 'forgotten'));
-    const pinned = await readMarkers(cluster, 'pinned', listing.marks.pinned);
-    const incomplete = await readIncompleteIds(cluster, listing.marks);
+    const pinned = await readMarkers(cluster, 'pinned', listing.markers.pinned);
+    const incomplete = await readIncompleteIds(cluster, listing.markers);
     await withSummaryCache(cluster, listing, (read) =>
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
         try {
           const { summary, epoch } = await read(id);
           const late = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
-          const mark = pinned.get(id);
+          const marker = pinned.get(id);
           snapshots.push({
             ...{ cluster, summary, ...(late !== undefined && { late }) },
-            ...{ isPinned: mark !== undefined && isPinned(mark), isIncomplete: incomplete.has(id) },
+            ...{ isPinned: marker !== undefined && isPinned(marker), isIncomplete: incomplete.has(id) },
           });
         } catch (error) {
           if (!isObjectError(error)) throw error;
@@ -113,10 +113,10 @@ export async function listSnapshots(
 /** Returns the ids of the existing snapshots that have a validly signed `forgotten` marker. */
 export async function readForgottenIds(
   cluster: Cluster,
-  { marks, snapshots }: Pick<ClusterListing, 'marks' | 'snapshots'>,
+  { markers, snapshots }: Pick<ClusterListing, 'markers' | 'snapshots'>,
 ): Promise<ReadonlySet<string>> {
   const there = new Set(snapshots);
-  const marked = marks.forgotten.filter((id) => there.has(id));
+  const marked = markers.forgotten.filter((id) => there.has(id));
   return marked.length === 0 ? new Set() : new Set((await readMarkers(cluster, 'forgotten', marked)).keys());
 }
 
@@ -165,7 +165,7 @@ export async function findLatestSnapshot(
 interface FoundSnapshot extends LatestOfCluster {
   readonly cluster: Cluster;
   /** The markers in the cluster's listing, which show losses and replacement objects. */
-  readonly marks?: ClusterListing['marks'] | undefined;
+  readonly markers?: ClusterListing['markers'] | undefined;
 }
 
 /** A snapshot as it can be read now, with replacement objects and losses taken into account. */
@@ -186,28 +186,28 @@ export interface ResolvedSnapshot {
  * @throws `snapshot.incomplete`, and the errors of `readSnapshot`
  */
 export async function resolveSnapshot(
-  { cluster, id, content, marks }: FoundSnapshot,
+  { cluster, id, content, markers }: FoundSnapshot,
   isLossAllowed = false,
 ): Promise<ResolvedSnapshot> {
-  const snapshot = await applyRepairs(cluster, id, content ?? (await readSnapshot(cluster, id)), marks);
+  const snapshot = await applyRepairs(cluster, id, content ?? (await readSnapshot(cluster, id)), markers);
   if (snapshot.loss !== undefined && !isLossAllowed) throw incompleteError(id, snapshot.loss);
   return snapshot;
 }
 
-type LossMarkers = Pick<ClusterListing['marks'], 'incomplete' | 'replaced'>;
+type LossMarkers = Pick<ClusterListing['markers'], 'incomplete' | 'replaced'>;
 
 /** Applies replacement objects and recomputes the loss, because objects recorded as lost may exist again. */
 async function applyRepairs(
   cluster: Cluster,
   id: string,
   { record, summary, map }: SnapshotContent,
-  marks: LossMarkers | undefined,
+  markers: LossMarkers | undefined,
 ): Promise<ResolvedSnapshot> {
-  const replacements = await readReplacements(cluster, marks?.replaced ?? [], { needs: record.needs });
+  const replacements = await readReplacements(cluster, markers?.replaced ?? [], { needs: record.needs });
   const there = applyReplacementsToMap(map, replacements);
-  const marked = marks?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
+  const marked = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
   if (replacements.size === 0 && marked === undefined) return { summary, map };
-  const gone = await findStillLost(cluster, marks?.replaced ?? [], marked?.objects ?? []);
+  const gone = await findStillLost(cluster, markers?.replaced ?? [], marked?.objects ?? []);
   const loss = measureLoss(summary, there, gone);
   if (loss === undefined) return { summary, map: there };
   return {
@@ -222,13 +222,13 @@ async function applyRepairs(
  *
  * @param marks from the cluster's listing
  */
-export async function readIncompleteIds(cluster: Cluster, marks: LossMarkers): Promise<ReadonlySet<string>> {
-  const marked = await readMarkers(cluster, 'incomplete', marks.incomplete);
-  const found = await mapConcurrently(marked, READ_CONCURRENCY, async ([id, mark]) => {
+export async function readIncompleteIds(cluster: Cluster, markers: LossMarkers): Promise<ReadonlySet<string>> {
+  const marked = await readMarkers(cluster, 'incomplete', markers.incomplete);
+  const found = await mapConcurrently(marked, READ_CONCURRENCY, async ([id, marker]) => {
     // A newer version wrote this marker in a form that we cannot interpret, so assume that the loss remains.
-    if (parseLoss(mark) === undefined) return [id];
+    if (parseLoss(marker) === undefined) return [id];
     try {
-      const { loss } = await applyRepairs(cluster, id, await readSnapshot(cluster, id), marks);
+      const { loss } = await applyRepairs(cluster, id, await readSnapshot(cluster, id), markers);
       return loss === undefined ? [] : [id];
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -298,7 +298,7 @@ export async function findSnapshot(
       all.map(({ id }) => id),
       listings.get(cluster.id)!,
     );
-    if (latest !== undefined) return { ...latest, cluster, marks: listings.get(cluster.id)?.marks };
+    if (latest !== undefined) return { ...latest, cluster, markers: listings.get(cluster.id)?.markers };
     throw new KlosetStoreError('snapshot.none', `no snapshot in ${where} can be used as "latest"`, {
       advice:
         'The existing snapshots were imported from damaged files or have permanently lost data. Specify one by its id.',
@@ -328,7 +328,7 @@ export async function findSnapshot(
     );
   }
   const [found] = matches as [(typeof matches)[0]];
-  return { ...found, marks: listings.get(found.cluster.id)?.marks };
+  return { ...found, markers: listings.get(found.cluster.id)?.markers };
 }
 
 /**
@@ -351,15 +351,15 @@ export async function findLatestIntact(
 async function findLatestComplete(
   cluster: Cluster,
   ids: readonly string[],
-  { marks, arrivals }: Pick<ClusterListing, 'marks' | 'arrivals'>,
+  { markers, arrivals }: Pick<ClusterListing, 'markers' | 'arrivals'>,
 ): Promise<LatestOfCluster | undefined> {
   let left = ids;
   let passed: string | undefined;
   for (;;) {
     const latest = await findLatestSnapshot(cluster, left, arrivals);
     const loss =
-      latest !== undefined && marks.incomplete.includes(latest.id)
-        ? (await resolveSnapshot({ ...latest, cluster, marks }, true)).loss
+      latest !== undefined && markers.incomplete.includes(latest.id)
+        ? (await resolveSnapshot({ ...latest, cluster, markers }, true)).loss
         : undefined;
     if (latest === undefined || loss === undefined) {
       if (latest === undefined || passed === undefined) return latest;

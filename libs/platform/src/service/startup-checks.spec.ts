@@ -60,9 +60,9 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
   expect(other!.retention).toMatchObject({ daily: 7 });
   expect(() => requireConfigurationContent(config, 'store-keeper')).not.toThrow();
-  const told = collectWarnings('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
+  const reported = collectWarnings('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
   const places = ['stores.main.retention', 'stores.main.retentionFor[0]', 'clusters.own.retention'];
-  expect(told.map(({ msg }) => msg)).toEqual(
+  expect(reported.map(({ msg }) => msg)).toEqual(
     places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),
   );
   expect(() => requireConfigurationContent(config)).toThrow('The configuration has 3 mistakes:');
@@ -71,13 +71,13 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
 it('clusters whose names look the same are reported', () => {
   const cluster = { store: 'main', endpoints: ['127.0.0.1:1'] };
   const stores = { main: { url: '/srv/etcd' } };
-  const told = (...names: string[]): string[] =>
+  const reported = (...names: string[]): string[] =>
     collectWarnings('storage-writer', {
       stores,
       clusters: Object.fromEntries(names.map((name) => [name, cluster])),
     }).map(({ msg }) => msg);
-  expect(told('Größe', 'Gro\u0308ße')).toEqual([expect.stringContaining('look the same')]);
-  expect(told('Größe', 'Große')).toEqual([]);
+  expect(reported('Größe', 'Gro\u0308ße')).toEqual([expect.stringContaining('look the same')]);
+  expect(reported('Größe', 'Große')).toEqual([]);
 });
 
 describe('the startup log of the API', () => {

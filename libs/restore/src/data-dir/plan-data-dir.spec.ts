@@ -49,8 +49,8 @@ describe('the notices before a data directory is created', () => {
       /token 20261124t203716661z-e0c66143-[0-9a-f]{8}: all other members need the same/,
     );
     expect(warnings).toMatch(/restored before.*pass its --initial-cluster-token/);
-    const told = { name: 'm2', initialCluster, initialClusterToken: 'x' };
-    expect(collectNotices(summaryWith('3.5.16'), told).warnings).toBe('');
+    const reported = { name: 'm2', initialCluster, initialClusterToken: 'x' };
+    expect(collectNotices(summaryWith('3.5.16'), reported).warnings).toBe('');
     expect(collectNotices(summaryWith('3.5.16')).warnings).toBe('');
   });
 

@@ -219,17 +219,17 @@ describe('thawing', () => {
     await thaw(cold.storage, found, WISH);
     cold.states.delete(names[4]!);
     cold.states.set(names[2]!, { until: new Date(Date.now() + HOUR) });
-    const told: number[] = [];
+    const reported: number[] = [];
     await waitUntilThawed(cold.storage, found, WISH, {
       firstPauseMs: 1,
       longestPauseMs: 2,
       progress: ({ objects, of, expected }) => {
-        told.push(objects);
+        reported.push(objects);
         expect([of, expected]).toEqual([4, 414]);
       },
     });
-    expect(told[0]).toBe(0);
-    expect(told.at(-1)).toBe(4);
+    expect(reported[0]).toBe(0);
+    expect(reported.at(-1)).toBe(4);
     expect(cold.asked.map(({ name }) => name).slice(4)).toEqual([names[4], names[2]]);
     expect(isReady(await plan())).toBe(true);
   });

@@ -118,9 +118,9 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
         (reason: unknown) => reason,
       );
       expect(error).toMatchObject({ code: 'storage.bad-credentials', retryable: false });
-      const told = `${inspect(error, { depth: 10, showHidden: true })} ${JSON.stringify(error)}`;
-      expect(told).not.toContain(key);
-      expect(told).not.toContain(signature);
+      const reported = `${inspect(error, { depth: 10, showHidden: true })} ${JSON.stringify(error)}`;
+      expect(reported).not.toContain(key);
+      expect(reported).not.toContain(signature);
     }
   });
 
