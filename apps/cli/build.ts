@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
-import { importByFile } from './import-by-file.ts';
+import { importByFile } from './bypass-library-indexes.ts';
 import { inlinePackageFiles } from './inline-package-files.ts';
 import { formatLicences, findBundledPackages } from './licences.ts';
 

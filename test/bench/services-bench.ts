@@ -11,7 +11,7 @@ import { availableParallelism } from 'node:os';
 import { type BackupResult, readEvents } from '@etcd-kloset/jobs';
 import { churnKubeHour, EtcdCluster, fillKube, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { callApi } from '../e2e/support/services/api-calls.ts';
-import { triggerSchedules } from '../e2e/support/services/let-time-come.ts';
+import { triggerSchedules } from '../e2e/support/services/trigger-schedules.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { BackupClock } from './backup-clock.ts';
 import { runAndMeasure, median } from './measured-run.ts';

@@ -10,10 +10,10 @@ import { ChaosSystem } from './support/chaos-system.ts';
 import { eventually, withDeadline } from '../e2e/support/eventually.ts';
 import { type Fault, planFaults } from './support/fault-plan.ts';
 import { Ledger, type Reported } from './support/ledger.ts';
-import { expectAllEmpty, expectAllRequestsFinish, expectAllStored } from './support/promises.ts';
+import { expectAllEmpty, expectAllRequestsFinish, expectAllStored } from './support/expect-invariants.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 import { Traffic } from './support/traffic.ts';
-import { startFault } from './support/victims.ts';
+import { startFault } from './support/fault-targets.ts';
 
 const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 100);
 /** `ETCD_KLOSET_SEED=… npm run test:chaos` repeats the same faults. Their exact timing depends on the machine. */

@@ -9,7 +9,7 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { interceptStorage } from './support/held-storage.ts';
+import { interceptStorage } from './support/intercept-storage.ts';
 import { type Random, createSeededRandom } from '../e2e/support/random.ts';
 import {
   backupOperation,

@@ -24,7 +24,7 @@ import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { buildEarlierRelease } from './support/earlier-release.ts';
 import { Kubelet } from './support/kubelet.ts';
-import { schemalessCrd } from './support/open-definition.ts';
+import { schemalessCrd } from './support/schemaless-crd.ts';
 
 const NAMESPACE = 'etcd-kloset';
 const GROUP = '/apis/etcd-kloset.io/v1alpha1';

@@ -5,7 +5,7 @@ import { chartVariants } from '../shipping/support/chart.ts';
 import { buildKustomizations } from '../shipping/support/kustomize.ts';
 import { listPods } from '../shipping/support/pods.ts';
 import { text } from '../shipping/support/repository.ts';
-import { schemalessCrd } from './support/open-definition.ts';
+import { schemalessCrd } from './support/schemaless-crd.ts';
 
 /**
  * Custom resources of third-party operators. They have no schema here.

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { describeWith, requireEtcd, requireSchemathesis } from '@etcd-kloset/testing';
 import { listOperationLabels, listOperations, fetchOpenApiDocument } from '../e2e/support/fuzz/document.ts';
 import { type FuzzSystem, startFuzzSystem } from '../e2e/support/fuzz/fuzz-system.ts';
-import { restrictToExistingResources } from '../e2e/support/fuzz/lively-document.ts';
+import { restrictToExistingResources } from '../e2e/support/fuzz/restrict-to-existing-resources.ts';
 import { fuzz } from '../e2e/support/fuzz/schemathesis.ts';
 
 /**

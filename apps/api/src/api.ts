@@ -15,8 +15,8 @@ import { observeRequests, rejectMalformedRequest, securityHeaders } from './http
 import { getRequestContext } from './http/operation.ts';
 import { sendProblem } from './http/problem.filter.ts';
 import { createConsoleRouter } from './pages/console.ts';
-import { createSwaggerRouter } from './pages/docs.ts';
-import { createBullBoardRouter } from './pages/queues.ts';
+import { createSwaggerRouter } from './pages/swagger-ui.ts';
+import { createBullBoardRouter } from './pages/bull-board.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
 

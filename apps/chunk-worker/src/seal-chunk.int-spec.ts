@@ -7,7 +7,7 @@ import { verifyChunkMac } from '@etcd-kloset/backup';
 import { StorageError } from '@etcd-kloset/storage';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { encryptChunkAndQueuePut, type SealResult } from './seal-chunk.ts';
-import { ChunkWorkerFixture } from './spec-support/seal-bench.ts';
+import { ChunkWorkerFixture } from './spec-support/chunk-worker-fixture.ts';
 
 await describeWith(requireRedis(), 'a plain chunk', (program) => {
   let bench: ChunkWorkerFixture;

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, EtcdCluster, type EtcdTools, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
 import { saveSnapshotFiles } from './testing/snapshot-files.ts';
 

@@ -15,7 +15,7 @@ import {
   type WriteOperation,
 } from '@etcd-kloset/testing';
 import fc from 'fast-check';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
 
 interface Difference {

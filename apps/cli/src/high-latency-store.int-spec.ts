@@ -9,7 +9,7 @@ import {
   SshServer,
   TcpProxy,
 } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, type Program, runProcess } from './testing/program.ts';
 
 /**

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describeWith, EtcdCluster, requireEtcd, RestoredEtcd, type EtcdTools } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, type Program, runProcess } from './testing/program.ts';
 
 interface ImportedFile extends SnapshotDocument {

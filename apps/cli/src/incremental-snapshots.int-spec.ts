@@ -9,7 +9,7 @@ import {
   requireEtcd,
   requireMoto,
 } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, type Program } from './testing/program.ts';
 
 const tools = Promise.all([requireEtcd(), requireMoto()]);

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireEtcd } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
 import { saveSnapshotFiles, type SnapshotFiles } from './testing/snapshot-files.ts';
 

@@ -1,4 +1,4 @@
-import { allCommands, shownCommands } from './commands/all.ts';
+import { allCommands, shownCommands } from './commands/all-commands.ts';
 import { flagName } from './options/option.ts';
 import { booleanFlags, resolveOptions, normalizeBooleanFlags } from './options/resolve-options.ts';
 import { buildProgram } from './program.ts';

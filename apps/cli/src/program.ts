@@ -1,5 +1,5 @@
 import { Argument, Command, CommanderError, Help, Option as CommanderOption } from 'commander';
-import { allCommands, commandGroups, helpSections } from './commands/all.ts';
+import { allCommands, commandGroups, helpSections } from './commands/all-commands.ts';
 import { type CommandDefinition } from './commands/command.ts';
 import {
   describeCommand,

@@ -23,7 +23,7 @@ import {
   requireEtcd,
   requireMoto,
 } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { startCountingProxy } from './testing/counting-proxy.ts';
 import { buildProgram, type Program } from './testing/program.ts';
 import { addDeleteMarker, overwriteS3Object } from './testing/tamper.ts';

@@ -2,9 +2,9 @@ import { type Readable } from 'node:stream';
 import { createInterface } from 'node:readline/promises';
 import { printable } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
-import { allCommands, failureExitCode } from './commands/all.ts';
+import { allCommands, failureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition } from './commands/command.ts';
-import { Interrupted } from './interrupted.ts';
+import { Interrupted } from './interrupted-error.ts';
 import { variableName } from './options/option.ts';
 import {
   booleanFlags,

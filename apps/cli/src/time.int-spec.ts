@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { type SnapshotDocument } from './output/documents.ts';
+import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, type Program } from './testing/program.ts';
 
 const WEB = '/registry/configmaps/default/web';

@@ -22,7 +22,7 @@ import { type INestApplication } from '@nestjs/common';
 import { buildConfiguration, type Configured } from './configure/configure.ts';
 import { type Demo } from './demo/demo.ts';
 import { parseOptions, USAGE } from './options.ts';
-import { findRedisServer, startEmbeddedRedis } from './redis/own-redis.ts';
+import { findRedisServer, startEmbeddedRedis } from './redis/embedded-redis.ts';
 import { openStateFolder, type StateFolder } from './state/state-folder.ts';
 
 const STATE_FOLDER = 'etcd-kloset-data';

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/platform';
 import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
-import { createInProcessSink, createRemoteSink } from './sinks.ts';
+import { createInProcessSink, createRemoteSink } from './chunk-sinks.ts';
 import { type ProgressReporter, createProgressReporter } from './progress.ts';
 
 /**

@@ -4,7 +4,7 @@ import { openQueue, type PutJob, putsQueue, requestCancel } from '@etcd-kloset/j
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type Job } from 'bullmq';
 import { putChunk, type PutResult } from './put-chunk.ts';
-import { PutFixture } from './spec-support/put-bench.ts';
+import { PutFixture } from './spec-support/put-fixture.ts';
 
 await describeWith(requireRedis(), 'an encrypted chunk', (program) => {
   let bench: PutFixture;

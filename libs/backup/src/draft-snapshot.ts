@@ -19,7 +19,7 @@ import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
 import { compareHashes, unprovenVerdict, type Verdict } from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
-import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent.ts';
+import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
 import { describeSource } from './1-take/describe-source.ts';
 import { memberLabel, spoolSnapshotStream } from './1-take/take-stream.ts';
 import { makeDraft } from './make-draft.ts';

@@ -6,17 +6,17 @@ import { type DecodedFile, timeStage } from '@etcd-kloset/pipeline';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from './4-store/chunk-sink.ts';
-import { buildIncrementalBasis, isRebuiltBucket } from './4-store/basis.ts';
-import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-name.ts';
+import { buildIncrementalBasis, isRebuiltBucket } from './4-store/rebuild-incremental-buckets.ts';
+import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-cluster-name.ts';
 import {
   selectReusableParts,
   readParent,
   type ReadParent,
   findChunksInMinimumStorage,
-} from './4-store/parent.ts';
+} from './4-store/parent-snapshot.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { blocksAsRows } from './4-store/blocks-as-rows.ts';
-import { storeDecodedRows } from './4-store/store-decoded.ts';
+import { storeDecodedRows } from './4-store/store-decoded-rows.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
 import {

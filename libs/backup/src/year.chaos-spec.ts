@@ -19,7 +19,7 @@ import { countingStorage, openStorage, type CountingStorage } from '@etcd-kloset
 import { restoreToFile } from '@etcd-kloset/restore';
 import { encodeRow, sampleSummary, ScratchFolder, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
-import { selectReusableParts, readParent } from './4-store/parent.ts';
+import { selectReusableParts, readParent } from './4-store/parent-snapshot.ts';
 import { commitSnapshotRecord } from './5-commit/commit.ts';
 import { SimulatedCluster } from './spec-support/simulated-cluster.ts';
 import { encodeWrites, readStoredRows, storeWrites } from './spec-support/row-store.ts';

@@ -12,8 +12,8 @@ import { LeaseRequests } from './lease-ttls.ts';
 import { type BaseTimeline, type Position } from './pending-segment.ts';
 import { type PendingSegments } from './pending-segments.ts';
 import { findResumePoint, type ResumePoint } from './resume-point.ts';
-import { type StoredTimes } from './stored-until.ts';
-import { convertWatchEventsToRows } from './watched-rows.ts';
+import { type StoredTimes } from './stored-until-tracker.ts';
+import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 
 /** A small HTTP/2 window, so that etcd holds back its responses while the store is unavailable. */
 const WINDOW_BYTES = 128 * 1024;

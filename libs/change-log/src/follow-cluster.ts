@@ -13,7 +13,7 @@ import { ClusterWatcher } from './cluster-watcher.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
 import { FollowerClock } from './follower-clock.ts';
 import { PendingSegments } from './pending-segments.ts';
-import { StoredTimes } from './stored-until.ts';
+import { StoredTimes } from './stored-until-tracker.ts';
 
 /** How often the writer checks that its key is still valid, and reads the store's clock. */
 const STORE_CHECK_MS = 10 * 60_000;

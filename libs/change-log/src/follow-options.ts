@@ -3,7 +3,7 @@ import { type Cluster, type SnapshotSummary, type SegmentActivity } from '@etcd-
 import { type Observer } from '@etcd-kloset/pipeline';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { type SharedMemoryBudget } from './memory-budget.ts';
-import { type StoredUntil } from './stored-until.ts';
+import { type StoredUntil } from './stored-until-tracker.ts';
 
 /** How long the follower waits before it retries an unavailable cluster or store. */
 export const RETRY_MS = 5_000;

@@ -1,4 +1,4 @@
-export { resourceKind } from './activity.ts';
+export { resourceKind } from './write-activity-counter.ts';
 export { describeDisagreement } from './compaction-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export { detectTimeline, findFirstRowChecksums, type ObservedState, readStoredHistory } from './detect-timeline.ts';
@@ -8,7 +8,7 @@ export { collectLeaseTtls } from './lease-ttls.ts';
 export { SharedMemoryBudget } from './memory-budget.ts';
 export { replayChangeLog } from './replay.ts';
 export { withSegmentChunks } from './segment-storage.ts';
-export { type StoredUntil } from './stored-until.ts';
+export { type StoredUntil } from './stored-until-tracker.ts';
 export { verifyChangeLog, verifyRestorePoint } from './verify.ts';
-export { convertWatchEventsToRows } from './watched-rows.ts';
+export { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 export { PendingSegment } from './pending-segment.ts';

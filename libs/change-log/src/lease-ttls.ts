@@ -1,7 +1,7 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type SegmentOutline } from '@etcd-kloset/kloset';
 import { emptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
-import { type WatchedRow } from './watched-rows.ts';
+import { type WatchedRow } from './watch-events-to-rows.ts';
 
 /** A lease that is forgotten here is only requested again. */
 const MAX_REMEMBERED = 10_000;

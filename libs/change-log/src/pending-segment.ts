@@ -14,9 +14,9 @@ import {
   emptyFields,
   parseCanonicalKeyValue,
 } from '@etcd-kloset/mvcc';
-import { ActivityCounter } from './activity.ts';
+import { ActivityCounter } from './write-activity-counter.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
-import { type WatchedRows } from './watched-rows.ts';
+import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** The memory that a buffered revision needs in addition to its rows. */
 const REVISION_OVERHEAD_BYTES = 500;

@@ -1,6 +1,6 @@
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow } from '@etcd-kloset/pipeline/testing';
-import { type WatchedRows } from './watched-rows.ts';
+import { type WatchedRows } from './watch-events-to-rows.ts';
 import { SharedMemoryBudget } from './memory-budget.ts';
 import { type Arrival, type PendingSegment } from './pending-segment.ts';
 import { PendingSegments } from './pending-segments.ts';

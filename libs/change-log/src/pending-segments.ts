@@ -5,7 +5,7 @@ import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type SharedMemoryBudget } from './memory-budget.ts';
 import { type Arrival, type BaseTimeline, PendingSegment, type Position } from './pending-segment.ts';
-import { type WatchedRow, type WatchedRows } from './watched-rows.ts';
+import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 
 /** A segment of this size is stored without waiting for the interval. */
 const FULL_SEGMENT_BYTES = 8 * 1024 * 1024;

@@ -10,7 +10,7 @@ import {
   requireCurrentEpoch,
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
-import { type WatchedRow } from './watched-rows.ts';
+import { type WatchedRow } from './watch-events-to-rows.ts';
 
 /** The end of the stored history, from which a follower continues. */
 export interface ResumePoint {

@@ -42,9 +42,9 @@ import {
   walkBuckets,
 } from '@etcd-kloset/pipeline/testing';
 import { drillSnapshot, type DrillOptions } from './drill.ts';
-import { findDrillTools } from './drill-tools.ts';
+import { findDrillTools } from './find-etcd-programs.ts';
 import { listDrillReports } from './drill-report.ts';
-import { decryptOutput } from './drill-output.ts';
+import { decryptOutput } from './encrypt-probe-output.ts';
 
 for (const version of testedEtcdVersions()) {
   await describeWith(requireEtcd(version), `a drill of etcd ${version}`, (tools: EtcdTools) => {

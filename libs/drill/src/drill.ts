@@ -43,11 +43,11 @@ import {
   type RestoredRows,
 } from './verify-restored-data.ts';
 import { type DrillReport, isDrillReport, readNewestReports } from './drill-report.ts';
-import { type DrillTools, requireCompatibleEtcd } from './drill-tools.ts';
+import { type DrillTools, requireCompatibleEtcd } from './find-etcd-programs.ts';
 import { createDrillWorkspace, type DrillWorkspace } from './workspace.ts';
 import { type Probe, runProbe } from './run-probe.ts';
 import { startTemporaryEtcd, type ThrowawayEtcd, generateMemberName } from './throwaway-etcd.ts';
-import { encryptOutput } from './drill-output.ts';
+import { encryptOutput } from './encrypt-probe-output.ts';
 import { verifyChangeLog } from '@etcd-kloset/change-log';
 
 export interface DrillOptions extends Observer {

@@ -9,5 +9,5 @@ export {
   findPasteMistakes,
   withoutLineEnding,
 } from './decode-text.ts';
-export { printable } from './printable.ts';
-export { suggestClosestName } from './suggest.ts';
+export { printable } from './escape-control-characters.ts';
+export { suggestClosestName } from './suggest-closest-name.ts';

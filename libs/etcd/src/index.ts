@@ -6,12 +6,12 @@
 export { rankSnapshotSources } from './client/choose-members.ts';
 export { type EtcdClient } from './client/client.ts';
 export { connectEtcd } from './client/connect-etcd.ts';
-export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/cluster.ts';
-export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection.ts';
+export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/member-types.ts';
+export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection-settings.ts';
 export { parseEndpoint } from './client/endpoint-address.ts';
 export { EndpointFilter, isEndpointPattern } from './client/endpoint-filter.ts';
 export { EtcdError } from './client/etcd-error.ts';
 export { type V2Data } from './client/http-get.ts';
-export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/keys.ts';
+export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/key-value-types.ts';
 export { type RankedMember } from './client/rank-members.ts';
 export { type WatchedRevision } from './client/watch-member.ts';

@@ -42,7 +42,7 @@ export {
   type BeforeDeletion,
   findRevisionBeforeDeletion,
   formatNamespaceSuffix,
-} from './keys/missing-key.ts';
+} from './keys/missing-key-errors.ts';
 export {
   readCustomResources,
   listEntriesWithPrefix,

@@ -12,7 +12,7 @@ export {
   describeRedis,
 } from './redis/connect-redis.ts';
 export { bracedPrefix, DEFAULT_PREFIX } from './redis/key-names.ts';
-export { publishedKeys as keys } from './redis/published-keys.ts';
+export { publishedKeys as keys } from './redis/public-key-names.ts';
 export { orRedisError } from './redis/redis-errors.ts';
 export { assertRedisPolicy, type RedisPolicyOptions } from './redis/redis-policy.ts';
 export { type RedisScript, redisScript, runScript } from './redis/run-script.ts';
@@ -196,6 +196,6 @@ export {
   verifyWebhook,
   type VerifyWebhookOptions,
 } from './webhooks/signature.ts';
-export { isPublicAddress } from './webhooks/guarded-lookup.ts';
+export { isPublicAddress } from './webhooks/public-address-lookup.ts';
 export { deliver, type Delivered, type DeliverOptions, type Webhook } from './webhooks/deliver.ts';
 export { isForWebhook, queueWebhook, retryDeadLetter } from './webhooks/queue-webhook.ts';

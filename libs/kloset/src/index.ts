@@ -17,7 +17,7 @@ export { matchRowsAgainstParent } from './rows/match-rows.ts';
 export { chunksToRewrite, DEFAULT_REWRITE, chooseItemsToMerge } from './rows/choose-chunks-to-rewrite.ts';
 export { computeRowColumns, buildTableSection } from './rows/build-table-section.ts';
 export { type IndexedChunk, type KeyBounds, type KeyRow, iterateRowsByKey, rowsOfKey } from './rows/rows-by-key.ts';
-export { ByteReader, ByteWriter } from './format/bytes.ts';
+export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export { compress, decompress, prependPlainBytesToFrame, releaseBuffer, splitPlainBytesFromFrame } from './format/compress.ts';
 export {
   chunkName,
@@ -41,7 +41,7 @@ export {
   STORE_FILE,
   tableName,
   timeOfId,
-} from './format/names.ts';
+} from './format/object-names.ts';
 export { type DecodedRows, decodeRowsPayload, rowMismatchError } from './format/rows-payload-reader.ts';
 export { encodeRowsPayload, type PayloadSections } from './format/rows-payload.ts';
 export {
@@ -79,7 +79,7 @@ export {
   listReusableObjects,
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
-export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './store/bucket-rules.ts';
+export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './store/harmful-lifecycle-rules.ts';
 export {
   listClusterIds,
   resolveClusterName,
@@ -115,8 +115,8 @@ export {
   type SnapshotContent,
   withoutFallbacks,
   decryptRecordSummary,
-} from './cluster/cluster.ts';
-export { arrivedAfterEpochEnd, detectLateArrival } from './keys/ended-epoch.ts';
+} from './cluster/cluster-folder.ts';
+export { arrivedAfterEpochEnd, detectLateArrival } from './keys/late-writes-with-retired-keys.ts';
 export { readEpochStartTimes } from './key-management/epoch-announcements.ts';
 export {
   requireCurrentEpoch,
@@ -166,7 +166,7 @@ export { readSegment, readSegmentRows, readRowsOfSegments } from './change-log/s
 export { renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
 export { cacheKeyList, readKeyList, readKeySection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
-export { type Loss, describeLoss } from './damage/losses.ts';
+export { type Loss, describeLoss } from './damage/snapshot-losses.ts';
 export {
   type Marker,
   MAX_MARKER_BYTES,
@@ -261,7 +261,7 @@ export {
   needsOwnerError,
 } from './keys/key-ring.ts';
 export { addEpoch, createMasterBundle, type MasterBundle, ownerRing } from './keys/master-bundle.ts';
-export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/removed-key.ts';
+export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {
   generateIdentity,
   readIdentityFile,
@@ -280,15 +280,15 @@ export {
   requireRequestedLocksEnforced,
   surveyLocks,
   testLockEnforcement,
-} from './locks/locks.ts';
+} from './locks/object-locks.ts';
 export { KEEP_FOLLOWED_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
 export { prune } from './prune/prune.ts';
-export { type DeferredDeletions } from './prune/removals.ts';
+export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
 export { type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
-export { type Candidate, chooseSnapshotsToKeep, type KeepReason } from './retention/choose-kept.ts';
+export { type Candidate, chooseSnapshotsToKeep, type KeepReason } from './retention/choose-snapshots-to-keep.ts';
 export {
   acceptHistory,
   applyForgetPlan,

@@ -9,12 +9,12 @@ export { createDecryptor, type ValueDecryptor } from './encrypted/value-decrypto
 export { type Json, type JsonObject, parseJson, toJson } from './json.ts';
 export { KubernetesError } from './kubernetes-error.ts';
 export { rankForApply } from './objects/apply-order.ts';
-export { describeExternalState } from './objects/external-state.ts';
+export { describeExternalState } from './objects/external-state-warnings.ts';
 export { findRecreator } from './objects/recreated-objects.ts';
 export { type Recreatable, toManifest, type ManifestOptions, TOO_LARGE_REMARK } from './objects/manifest.ts';
 export { isSecret, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-commands.ts';
-export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noise.ts';
+export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';
 export { type KnownTypes } from './objects/served-version.ts';
 export { resolveObjectName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';

@@ -5,7 +5,7 @@ export {
   createEventLoopYielder,
   runWithYields,
 } from './abortable.ts';
-export { formatNames } from './archives/archive-files.ts';
+export { formatNames } from './archives/archive-attachments.ts';
 export { inspectDatabaseHead, HEAD_BYTES } from './archives/database-head.ts';
 export {
   badFileError,
@@ -14,7 +14,7 @@ export {
   notADatabaseError,
   openPackedFile,
   type PackedFile,
-} from './archives/packed-file.ts';
+} from './archives/open-compressed-file.ts';
 export { collectHead, type Packing, splitHead } from './archives/decompress.ts';
 export { writeTar } from './archives/write-tar.ts';
 export {
@@ -25,7 +25,7 @@ export {
   requireNoAgeIdentity,
   requireOrdinaryFolder,
   requireWithinSizeLimit,
-} from './attachments/attachment-file.ts';
+} from './attachments/validate-attachments.ts';
 export { type AttachPreset, isPresetLocation, type PresetPaths, presetPaths } from './attachments/presets.ts';
 export { isSafeName } from './attachments/safe-name.ts';
 export { PipelineError, type PipelineErrorCode, corruptSpoolError } from './errors.ts';
@@ -48,7 +48,7 @@ export {
   kubernetesKeyPrefixes,
   inferApiServerPrefix,
   startsWith,
-} from './scan/kubernetes.ts';
+} from './scan/classify-kubernetes-rows.ts';
 export { RowDigester } from './scan/page-scanner.ts';
 export {
   type DecodedFile,
@@ -61,7 +61,7 @@ export {
 export { readCompactRevision } from './scan/stream-scan.ts';
 export { shellCommand } from './shell-command.ts';
 export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './store-clock.ts';
-export { decryptAndDecompressChunk } from './threads/open-job.ts';
+export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 export {
   type DigestedStream,
   PipelineThreads,

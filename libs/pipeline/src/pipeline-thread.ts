@@ -20,7 +20,7 @@ import { SLAB_BYTES, TrailerAwareHash } from './scan/scan-result.ts';
 import { StreamScan } from './scan/stream-scan.ts';
 import { updateStreamDigest, finishStreamDigest, forgetDigests } from './threads/digest-job.ts';
 import { hashChunkKeys } from './threads/key-hashes-job.ts';
-import { toTransferable, decryptAndDecompressChunk } from './threads/open-job.ts';
+import { toTransferable, decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 import { serializeError } from './threads/portable-error.ts';
 import {
   type BlocksJob,

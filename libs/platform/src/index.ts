@@ -6,7 +6,7 @@
 export { EndpointFilter, parseEndpoint } from '@etcd-kloset/etcd';
 export { createApiKeyAuthenticator, type ApiKeys, hashApiKey, newApiKey } from './auth/api-keys.ts';
 export { authorize, hasLabels, hasRole, maySeeCluster } from './auth/authorize.ts';
-export { createSecretPathRedactor, type FileNames } from './auth/file-names.ts';
+export { createSecretPathRedactor, type FileNames } from './auth/redact-secret-paths.ts';
 export { type ClusterDefinition, type ClusterSchedule, PROOF_SCOPES } from './config/cluster-definition.ts';
 export {
   type ApiConfig,
@@ -45,7 +45,7 @@ export { createLogger, type Logger, createNestLogger, withLogFields } from './lo
 export { findChannel, NotificationChannel } from './notifications/channel.ts';
 export { findRaisedProblem, listResolvedProblems } from './notifications/problems.ts';
 export { readWebhookSecrets } from './notifications/webhook-secrets.ts';
-export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/cluster-registry.ts';
+export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/registry-types.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
 export { parseDefinitionKeys, isOrderSigned, newDefinitionKeys, signOrder } from './registry/definition-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
@@ -61,7 +61,7 @@ export {
   runService,
   serveUntilStopped,
 } from './service/run-service.ts';
-export { probeRedisWrite } from './service/register-checks.ts';
+export { probeRedisWrite } from './service/readiness-checks.ts';
 export { reloadOnChange } from './service/reload-configuration.ts';
 export { startService, combineModules } from './service/start-service.ts';
 export { logStartup } from './service/startup-checks.ts';

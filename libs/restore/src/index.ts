@@ -53,11 +53,11 @@ export {
   type StoredState,
   storedState,
   decodeUtf8,
-} from './data-dir/stored-state.ts';
+} from './data-dir/read-members-and-alarms.ts';
 export { buildGenericEtcdutlCommand, defaultCommandBump, buildEtcdutlCommands } from './etcdutl-commands.ts';
 export { chownContents, withOpenFolder, removeTree, syncFolder } from './folders.ts';
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
-export { type Handover, buildHandover } from './instructions/handover.ts';
+export { type Handover, buildHandover } from './instructions/distribution-procedures.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
 export { buildRestoreRunManifest } from './instructions/restore-run.ts';
 export {
@@ -88,10 +88,10 @@ export {
   stateWarnings,
 } from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
-export { planRestoredFile } from './restored-bytes.ts';
+export { planRestoredFile } from './generate-restored-file.ts';
 export { restoredHashKV } from './restored-hash-kv.ts';
 export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './safe-bump.ts';
-export { streamThroughSpool } from './spooled-parts.ts';
+export { streamThroughSpool } from './stream-through-spool.ts';
 export { type SnapshotStream, streamOpened, type StreamOptions, streamSnapshot } from './stream-snapshot.ts';
 export {
   AWS_LIST,

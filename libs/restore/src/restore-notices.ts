@@ -1,7 +1,7 @@
 import { describeLoss } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
 import { type GuessedLease } from './lease-rows.ts';
-import { type StoredAlarm, type StoredState } from './data-dir/stored-state.ts';
+import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-alarms.ts';
 
 /** The warnings and notes that every kind of restore shows first. */
 interface RestoreNotices {

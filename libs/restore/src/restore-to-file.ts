@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/pipeline';
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { leaseWarning, describeVerification, verifyState } from './restore-notices.ts';
-import { type FileOptions, planRestoredFile } from './restored-bytes.ts';
+import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
 import { syncFolder } from './folders.ts';
 
 export interface RestoredTo {

@@ -8,7 +8,7 @@ import {
   PipelineError,
 } from '@etcd-kloset/pipeline';
 import { deriveSnapshotAtRevision, openSnapshot } from './opened-snapshot.ts';
-import { type FileOptions, planRestoredFile, type RestoredFile } from './restored-bytes.ts';
+import { type FileOptions, planRestoredFile, type RestoredFile } from './generate-restored-file.ts';
 import { describeVerification } from './restore-notices.ts';
 
 /** A restored snapshot file as a stream, for a caller that sends or stores the bytes itself. */

@@ -14,7 +14,7 @@ import {
   VersityServer,
 } from '@etcd-kloset/testing';
 import { defineConformanceSuite } from './conformance.ts';
-import { createLocalTestFolder } from './local/testing/local-place.ts';
+import { createLocalTestFolder } from './local/testing/local-test-folder.ts';
 import { openStorage } from './open-storage.ts';
 import { withRetry } from './storage-wrappers.ts';
 

@@ -3,7 +3,7 @@ import { claimed } from './conformance/testing/fault.ts';
 import { listFaults } from './conformance/testing/list-faults.ts';
 import { putFaults } from './conformance/testing/put-faults.ts';
 import { readFaults } from './conformance/testing/read-faults.ts';
-import { type LocalPlace, createLocalTestFolder } from './local/testing/local-place.ts';
+import { type LocalPlace, createLocalTestFolder } from './local/testing/local-test-folder.ts';
 
 /**
  * Tests the conformance suite itself against storages that each have one fault. A check that no fault can

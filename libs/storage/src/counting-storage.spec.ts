@@ -1,6 +1,6 @@
 import { listInfos } from './conformance/check.ts';
 import { countingStorage } from './counting-storage.ts';
-import { createLocalTestFolder } from './local/testing/local-place.ts';
+import { createLocalTestFolder } from './local/testing/local-test-folder.ts';
 
 describe('countingStorage', () => {
   it('counts requests by kind, listed objects, and bytes both ways', async () => {

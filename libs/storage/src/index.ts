@@ -26,7 +26,7 @@ export {
 } from './storage.ts';
 export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
 export { openStorage } from './open-storage.ts';
-export { recogniseOtherToolAddress } from './foreign-addresses.ts';
+export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 export { homeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { openFileUrl, openLocal } from './local/open-local.ts';
 import { redactUrl } from './addresses.ts';
-import { recogniseOtherToolAddress } from './foreign-addresses.ts';
+import { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 import { type OpenOptions, type Storage } from './storage.ts';
 import { StorageError } from './storage-error.ts';
 

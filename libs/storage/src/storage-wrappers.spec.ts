@@ -1,5 +1,5 @@
 import { listInfos, listNames } from './conformance/check.ts';
-import { type LocalPlace, createLocalTestFolder } from './local/testing/local-place.ts';
+import { type LocalPlace, createLocalTestFolder } from './local/testing/local-test-folder.ts';
 import { type RetriedFailure, type RetryPolicy, withRetry } from './storage-wrappers.ts';
 import { StorageError } from './storage-error.ts';
 import { type ListOptions, type ObjectInfo, type Storage } from './storage.ts';

@@ -5,7 +5,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pauseProcess } from './freeze.ts';
+import { pauseProcess } from './pause-process.ts';
 import { type Reaper, startReaper } from './reaper.ts';
 
 /**

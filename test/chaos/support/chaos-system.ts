@@ -9,10 +9,10 @@ import {
 } from '@etcd-kloset/testing';
 import { fillRandom } from '../../e2e/support/services/fill-random.ts';
 import { TestSystem } from '../../e2e/support/services/test-system.ts';
-import { type Replicas } from './ask-api.ts';
+import { type Replicas } from './request-with-failover.ts';
 import { ChaosService } from './chaos-service.ts';
 import { PowerLoss } from './power-loss.ts';
-import { etcdVictim, redisVictim, serviceVictim, type Victim } from './victims.ts';
+import { etcdVictim, redisVictim, serviceVictim, type Victim } from './fault-targets.ts';
 
 type ClusterInput = NonNullable<ConfigurationInput['clusters']>[string];
 

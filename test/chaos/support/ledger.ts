@@ -1,5 +1,5 @@
 import { type BackupResult, type CloudEvent, readEvents, type RedisHandle } from '@etcd-kloset/jobs';
-import { type JobAnswer } from './ask-api.ts';
+import { type JobAnswer } from './request-with-failover.ts';
 import { type Loss } from './power-loss.ts';
 
 /** A backup request that the system has acknowledged. */

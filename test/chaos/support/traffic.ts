@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isJobsError, type RedisHandle, requestBackup, waitForBackup } from '@etcd-kloset/jobs';
 import { type EtcdClient } from '@etcd-kloset/testing';
-import { requestWithFailover, type JobAnswer, type Replicas } from './ask-api.ts';
+import { requestWithFailover, type JobAnswer, type Replicas } from './request-with-failover.ts';
 import { Follower, type Ledger } from './ledger.ts';
 import { type Random } from '../../e2e/support/random.ts';
 

@@ -26,11 +26,11 @@ import {
 } from '@etcd-kloset/testing';
 import { runJson } from '../support/command.ts';
 import { backupThroughApi, callApi, clientOf, committed, getJson } from '../support/services/api-calls.ts';
-import { triggerSchedules } from '../support/services/let-time-come.ts';
+import { triggerSchedules } from '../support/services/trigger-schedules.ts';
 import { storeArguments } from '../support/services/test-store.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 import { TraceReceiver } from '../support/services/trace-receiver.ts';
-import { readRedisFiles } from '../support/services/written-by-redis.ts';
+import { readRedisFiles } from '../support/services/read-redis-files.ts';
 
 const folder = temporaryFolder();
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { type ApiConfig, type Boot, readSecretSync } from '@etcd-kloset/platform';
 import { type ClientAuth, type Configuration, type IDToken } from 'openid-client';
 import { ApiError } from '../api-error.ts';
-import { listMatchingGroups, hasGroupOverage, readClaim } from './claims.ts';
+import { listMatchingGroups, hasGroupOverage, readClaim } from './openid-claims.ts';
 import { createTokens } from './tokens.ts';
 
 type Provider = NonNullable<ApiConfig['openid']>;

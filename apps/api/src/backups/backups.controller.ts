@@ -6,7 +6,7 @@ import { type JobView } from '../contract/routes/backups.ts';
 import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
 import { type Page } from '../http/pagination.ts';
 import { BackupsService } from './backups.service.ts';
-import type { AcceptedBackup } from './dispatch.ts';
+import type { AcceptedBackup } from './assign-request-to-backup.ts';
 
 @Controller()
 export class BackupsController {

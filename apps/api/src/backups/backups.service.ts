@@ -11,7 +11,7 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type AcceptedBackup, requestBackup } from './dispatch.ts';
+import { type AcceptedBackup, requestBackup } from './assign-request-to-backup.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
 import { type FoundJob, verifyResultsAgainstIndex, findJob, noSuchJobError, describeJob } from './job-view.ts';

@@ -15,7 +15,7 @@ import {
 import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
 import { type BackupsQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
-import { ClusterBackupQueue, releaseWaitingBackups } from './backup-line.ts';
+import { ClusterBackupQueue, releaseWaitingBackups } from './cluster-backup-queue.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 /** Tolerance for the clock of Redis, which assigns the event ids. */

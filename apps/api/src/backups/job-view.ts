@@ -16,7 +16,7 @@ import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, includesSorted } from '../store-index/store-state.ts';
-import { ClusterBackupQueue, waitsForEarlierBackup } from './backup-line.ts';
+import { ClusterBackupQueue, waitsForEarlierBackup } from './cluster-backup-queue.ts';
 
 /** The API's view of a backup job, or undefined if the job was removed in the meantime. */
 export async function describeJob(

@@ -3,7 +3,7 @@ import { type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type BackupsQueue } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
-import { requestBackup } from './dispatch.ts';
+import { requestBackup } from './assign-request-to-backup.ts';
 
 const CLUSTER = { name: 'a', store: 'main' } as RegisteredCluster;
 const CALLER = { name: 'team-a', role: 'operator' } as Principal;

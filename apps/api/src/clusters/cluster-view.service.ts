@@ -14,7 +14,7 @@ import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type Newest, type StoreState, findIndexedCluster, findNewest } from '../store-index/store-state.ts';
 import { describeConnection } from './connection-view.ts';
-import { summarizeRecentHours } from './recent-hours.ts';
+import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ClusterHealthService } from './cluster-health.service.ts';
 import { assessRpo } from '@etcd-kloset/catalog';
 

@@ -17,7 +17,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { hasSnapshot } from '../store-index/store-state.ts';
 import { type CopyState, readCopyState, finishedSinceLastScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
-import { isInStore, listReplicationTargets } from './replications.ts';
+import { isInStore, listReplicationTargets } from './replication-targets.ts';
 import { type IsWorthCopying, createWorthCopyingCheck } from './target-retention.ts';
 
 /** Reports the replication state of snapshots, and retries failed copies. */

@@ -11,7 +11,7 @@ import type { CopyView } from '../contract/routes/snapshots.ts';
 import type { CopyJobQueue, Queues } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import type { StoreState } from '../store-index/store-state.ts';
-import { isInStore, listReplications, type SourceSnapshot } from './replications.ts';
+import { isInStore, listReplications, type SourceSnapshot } from './replication-targets.ts';
 
 /** Tolerance for the clocks of workers, which record when a job finished. */
 const CLOCKS_APART_MS = 10 * 60_000;

@@ -21,7 +21,7 @@ import {
   listReplications,
   type SourceSnapshot,
   listMissingCopies,
-} from './replications.ts';
+} from './replication-targets.ts';
 import { type IsWorthCopying, withoutForgotten } from './target-retention.ts';
 
 /**

@@ -4,7 +4,7 @@ import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform'
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots } from '../store-index/store-state.ts';
-import { type Replication, type SourceSnapshot } from './replications.ts';
+import { type Replication, type SourceSnapshot } from './replication-targets.ts';
 
 /** Whether the target's retention policy would keep a snapshot. If not, copying it would be wasted work. */
 export type IsWorthCopying = (

@@ -26,7 +26,7 @@ import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed, SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { decodeValue, type DecodedValue, valueDocument } from './decode-value.ts';
-import { sendSpooledResponse } from './send-generated.ts';
+import { sendSpooledResponse } from './send-spooled-response.ts';
 import {
   type OpenedView,
   requireSecretAccess,

@@ -23,7 +23,7 @@ import { abortOnClose } from '../http/stream-response.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
 import { withoutSecrets } from './decode-value.ts';
-import { sendSpooledResponse } from './send-generated.ts';
+import { sendSpooledResponse } from './send-spooled-response.ts';
 import { requireSecretAccess, type ViewQuery, SnapshotReaderService } from './snapshot-reader.service.ts';
 
 interface ExportQuery extends ViewQuery {

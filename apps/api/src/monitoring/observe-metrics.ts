@@ -21,7 +21,7 @@ import {
 import { type Boot, effectiveRpoSeconds } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreComparison } from '../copies/reconcile-copies.ts';
-import { listReplications } from '../copies/replications.ts';
+import { listReplications } from '../copies/replication-targets.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 import {
   readContinuousBackupProgress,

@@ -8,7 +8,7 @@ import {
 import { type Boot, PlatformError } from '@etcd-kloset/platform';
 import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
-import { assignRequestToBackup, type Dispatched } from '../backups/dispatch.ts';
+import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
 import { legacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
 import { refuseRequest } from './refuse-request.ts';

@@ -14,7 +14,7 @@ import {
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
-import { assignRequestToBackup, type Dispatched } from '../backups/dispatch.ts';
+import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewest } from '../store-index/store-state.ts';

@@ -15,7 +15,7 @@ import {
   snapshotDetailSchema,
 } from '../contract/routes/snapshots.ts';
 import { CopiesService } from '../copies/copies.service.ts';
-import { holdsOriginal } from '../copies/replications.ts';
+import { holdsOriginal } from '../copies/replication-targets.ts';
 import { decodeCursor, encodeCursor, type Page } from '../http/pagination.ts';
 import {
   describeStoreError,

@@ -30,7 +30,7 @@ import { type ClusterAccessService } from '../cluster-access/cluster-access.serv
 import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { DeliveryLog } from './delivery-log.ts';
-import { OpenProblems } from './open-problems.ts';
+import { OpenProblems } from './route-alerts.ts';
 import { limitRate } from './queue-upkeep.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */

@@ -2,7 +2,7 @@ import { type TimedStage } from '@etcd-kloset/pipeline';
 import { encryptionNotes } from '@etcd-kloset/restore';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';
-import { snapshotDocument } from '../output/documents.ts';
+import { snapshotDocument } from '../output/snapshot-json.ts';
 import { type Report } from '../output/report.ts';
 import { formatStoredSnapshot, formatSnapshotTitle } from '../output/snapshot-text.ts';
 import { UsageError } from '../usage-error.ts';

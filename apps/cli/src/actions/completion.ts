@@ -1,4 +1,4 @@
-import { shownCommands } from '../commands/all.ts';
+import { shownCommands } from '../commands/all-commands.ts';
 import { type Action } from '../commands/command.ts';
 import { type completionOptions } from '../commands/completion.ts';
 import { bashCompletion, fishCompletion, zshCompletion } from '../completion/scripts.ts';

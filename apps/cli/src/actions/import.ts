@@ -15,7 +15,7 @@ import {
   createStageTimer,
   noteKubernetesEncryption,
 } from './backup-result.ts';
-import { snapshotDocument } from '../output/documents.ts';
+import { snapshotDocument } from '../output/snapshot-json.ts';
 import { formatSnapshotTitle, formatStoredSnapshot } from '../output/snapshot-text.ts';
 
 type ImportInvocation = Invocation<typeof importOptions>;

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type repairOptions } from '../commands/repair.ts';
-import { lossDocument } from '../output/documents.ts';
+import { lossDocument } from '../output/snapshot-json.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { withStore } from '../store/with-store.ts';

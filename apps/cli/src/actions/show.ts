@@ -4,7 +4,7 @@ import { encryptionNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
-import { lossDocument, snapshotDocument } from '../output/documents.ts';
+import { lossDocument, snapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
 import { contentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';

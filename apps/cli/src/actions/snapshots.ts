@@ -2,7 +2,7 @@ import { type ListedSnapshot, listSnapshots, requireCluster, selectClusters } fr
 import { type Action } from '../commands/command.ts';
 import { type snapshotsOptions } from '../commands/snapshots.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
-import { snapshotDocument } from '../output/documents.ts';
+import { snapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatTime } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';

@@ -167,7 +167,7 @@ export const keysWriter = defineCommand({
       line: 'keys writer --store /srv/backups/etcd --cluster prod --key-file me.key --output prod-writer.key',
     },
   ],
-  load: async () => (await import('../actions/keys-credential.ts')).createWriterKey,
+  load: async () => (await import('../actions/keys-writer-and-keeper.ts')).createWriterKey,
 });
 
 export const keysKeeperOptions = { ...storeOption, ...credentialOptions } as const;
@@ -184,5 +184,5 @@ export const keysKeeper = defineCommand({
       line: 'keys keeper --store /srv/backups/etcd --key-file me.key --output keeper.key',
     },
   ],
-  load: async () => (await import('../actions/keys-credential.ts')).createMaintenanceKey,
+  load: async () => (await import('../actions/keys-writer-and-keeper.ts')).createMaintenanceKey,
 });

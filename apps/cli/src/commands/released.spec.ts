@@ -1,6 +1,6 @@
 import { compareWithReleased } from '@etcd-kloset/testing';
 import { flagName, variableNames } from '../options/option.ts';
-import { allCommands } from './all.ts';
+import { allCommands } from './all-commands.ts';
 import { type Argument } from './command.ts';
 
 /** Returns the usage line with all arguments, and one for each optional argument that is left out. */

@@ -1,4 +1,4 @@
-import { shownCommands } from '../commands/all.ts';
+import { shownCommands } from '../commands/all-commands.ts';
 import { flagName } from '../options/option.ts';
 import { describeCommands } from './describe-commands.ts';
 

@@ -1,4 +1,4 @@
-import { commandGroups } from '../commands/all.ts';
+import { commandGroups } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
 import { flagName, type Completion, type Option } from '../options/option.ts';
 

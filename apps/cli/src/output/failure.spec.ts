@@ -1,5 +1,5 @@
 import { KlosetError } from '@etcd-kloset/errors';
-import { Interrupted } from '../interrupted.ts';
+import { Interrupted } from '../interrupted-error.ts';
 import { UsageError } from '../usage-error.ts';
 import { describeFailure, errorDocument, exitCodeForError } from './failure.ts';
 

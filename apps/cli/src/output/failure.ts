@@ -1,5 +1,5 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { Interrupted } from '../interrupted.ts';
+import { Interrupted } from '../interrupted-error.ts';
 import { PROGRAM } from '../version.ts';
 import { indentContinuationLines } from './escaping-writer.ts';
 

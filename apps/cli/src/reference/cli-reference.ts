@@ -1,4 +1,4 @@
-import { allCommands, helpSections, shownCommands } from '../commands/all.ts';
+import { allCommands, helpSections, shownCommands } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
 import { EXIT_CODES } from '../commands/exit-codes.ts';
 import { describeCommand, describeOption, formatExamples, groupHeading, sortByGroup } from '../help.ts';

@@ -21,7 +21,7 @@ export interface JsonOutput {
 /** Maps each command name to the documents that the command can print. */
 export function findJsonOutputs(root: string): ReadonlyMap<string, readonly JsonOutput[]> {
   const source = path.join(root, 'apps/cli/src');
-  const program = createProgram(root, path.join(source, 'commands/all.ts'));
+  const program = createProgram(root, path.join(source, 'commands/all-commands.ts'));
   const checker = program.getTypeChecker();
   const outputs = new Map<string, JsonOutput[]>();
   for (const file of program.getSourceFiles()) {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { compareWithReleased } from '@etcd-kloset/testing';
-import { allCommands } from '../commands/all.ts';
+import { allCommands } from '../commands/all-commands.ts';
 import { findJsonOutputs } from './json-outputs.ts';
 import { listFieldPaths } from './json-shape.ts';
 import { generatePage, PAGE, ROOT } from './publish.ts';

@@ -12,8 +12,8 @@ import {
   findReplacedAdminKey,
   readOrCreateDefinitionKeys,
   readOrCreateAdminKey,
-} from './own-keys.ts';
-import { openOrCreateDefaultStore, type OwnStore } from './own-store.ts';
+} from './generated-keys.ts';
+import { openOrCreateDefaultStore, type OwnStore } from './default-store.ts';
 
 export interface Configured {
   readonly config: Configuration;

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { describeWith, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
-import { findFreePort } from '../redis/own-redis.ts';
+import { findFreePort } from '../redis/embedded-redis.ts';
 import { startDemoEtcd } from './demo-etcd.ts';
 
 const folder = temporaryFolder();

@@ -5,7 +5,7 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EmbeddedError } from '../errors.ts';
-import { isPortFree } from '../redis/own-redis.ts';
+import { isPortFree } from '../redis/embedded-redis.ts';
 import { terminateWithParent } from '../redis/redis-process.ts';
 import { type Change } from './simulated-kubernetes.ts';
 

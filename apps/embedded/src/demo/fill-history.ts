@@ -6,7 +6,7 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { type Configuration } from '@etcd-kloset/platform';
 import { type ObjectInfo, openStorage, type Storage, wrapStorage } from '@etcd-kloset/storage';
-import { openMasterKeys, type OwnStore } from '../configure/own-store.ts';
+import { openMasterKeys, type OwnStore } from '../configure/default-store.ts';
 import { CLUSTERS, type DemoCluster, MINUTE, BACKUP_HOURS } from './clusters.ts';
 import { SimulatedKubernetes } from './simulated-kubernetes.ts';
 import { writeChanges } from './demo-etcd.ts';

@@ -1,7 +1,7 @@
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { findRedisServer } from './own-redis.ts';
+import { findRedisServer } from './embedded-redis.ts';
 
 describe('redis-server', () => {
   let folder: string;

@@ -1,5 +1,5 @@
 /** Starts a Redis in the given state folder, prints its URL, and waits to be killed. */
-import { startEmbeddedRedis } from '../redis/own-redis.ts';
+import { startEmbeddedRedis } from '../redis/embedded-redis.ts';
 import { openStateFolder } from '../state/state-folder.ts';
 
 const [, , folder, program] = process.argv;

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { KEY_FOLDER, snapshotName } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { CopyFixture } from '../spec-support/copy-bench.ts';
+import { CopyFixture } from '../spec-support/copy-fixture.ts';
 import { replicateSnapshot } from './replicate-snapshot.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);

@@ -7,7 +7,7 @@ import {
   throttleProgress,
   timeStage,
 } from '@etcd-kloset/pipeline';
-import { requireCaughtUp } from './require-caught-up.ts';
+import { requireCaughtUp } from './require-member-caught-up.ts';
 import { type Intake, type IntakeOptions, StreamIntake } from './stream-intake.ts';
 import { checkV2Data } from './source-warnings.ts';
 

@@ -3,7 +3,7 @@ import { ATTACHMENT_BLOCK_SIZE, decodeBlocksPayload, listCluster, readChunk } fr
 import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/pipeline';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { storeAttachments } from './store-buckets-and-attachments.ts';
-import { type Parent } from './parent.ts';
+import { type Parent } from './parent-snapshot.ts';
 
 describe('attachments of a snapshot', () => {
   let test: TestStore;

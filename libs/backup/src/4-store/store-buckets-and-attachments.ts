@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type AttachmentFile } from '@etcd-kloset/pipeline';
 import { type StoredChunk } from './chunk-sink.ts';
-import { type Parent } from './parent.ts';
+import { type Parent } from './parent-snapshot.ts';
 
 type Attachment = SnapshotSummary['attachments'][number];
 

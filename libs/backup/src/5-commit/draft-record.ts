@@ -30,8 +30,8 @@ import {
   findLastUnambiguous,
   type OwnParent,
   warnAboutAmbiguousName,
-} from '../4-store/ambiguous-name.ts';
-import { type Parent } from '../4-store/parent.ts';
+} from '../4-store/ambiguous-cluster-name.ts';
+import { type Parent } from '../4-store/parent-snapshot.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfRowsCollapsed, warnIfOtherCluster } from '../1-take/source-warnings.ts';
 

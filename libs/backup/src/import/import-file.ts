@@ -27,7 +27,7 @@ import { type AttachOptions, readAttachedFiles } from '../attachments/read-attac
 import { unprovenVerdict } from '../3-prove/compare-hashes.ts';
 import { createLocalSink } from '../4-store/chunk-sink.ts';
 import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
-import { renewKeyFileCopies, readParent } from '../4-store/parent.ts';
+import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { createBackupThreads } from '../draft-snapshot.ts';
 import { makeDraft } from '../make-draft.ts';

@@ -1,11 +1,11 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { LENGTH, ROW_U32, type RowSequence, StatusHash } from '@etcd-kloset/mvcc';
 import { type KubernetesFindings, timeStage } from '@etcd-kloset/pipeline';
-import { rebuildBuckets, summarizeBuckets } from '../4-store/basis.ts';
+import { rebuildBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
-import { selectReusableParts, type ReadParent } from '../4-store/parent.ts';
+import { selectReusableParts, type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
-import { storeAddedRows } from '../4-store/store-decoded.ts';
+import { storeAddedRows } from '../4-store/store-decoded-rows.ts';
 import { storeBuckets } from '../4-store/store-buckets-and-attachments.ts';
 import { draftRecord, type RecordOptions, createWarnCallback } from '../5-commit/draft-record.ts';
 import { type ReadChanges } from './read-changes.ts';

@@ -13,7 +13,7 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder } from '@etcd-kloset/pipeline';
-import { encodeParentRowPosition } from '../4-store/store-decoded.ts';
+import { encodeParentRowPosition } from '../4-store/store-decoded-rows.ts';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 
 /**

@@ -16,12 +16,12 @@ import { checkV2Data } from '../1-take/source-warnings.ts';
 import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/take-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
-import { type ReadParent } from '../4-store/parent.ts';
+import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
 import { ASSUME_SINGLE_WRITE, readSubRevisions, type SubRevisionLookup } from './sub-revisions.ts';
-import { type BasisSnapshot, requireIncrementalParent, requireUnchangedClusterState } from './require-basis.ts';
+import { type BasisSnapshot, requireIncrementalParent, requireUnchangedClusterState } from './require-usable-parent.ts';
 import { SpooledRows } from './spooled-rows.ts';
 
 interface ReadChangesOptions extends Observer {

@@ -2,7 +2,7 @@ import { damagedFileError } from '../bolt-error.ts';
 import { readU64, toDataView } from '../format/bytes.ts';
 import { BUCKET_HEADER_BYTES, MAX_DEPTH } from '../format/layout.ts';
 import { LeafPage } from '../format/leaf-page.ts';
-import { type PageClaims } from './page-claims.ts';
+import { type PageClaims } from './page-ownership.ts';
 import { type PageReader } from './page-reader.ts';
 import { type BoltLeaf, type KnownLeaf, walkLeaves } from './walk-leaves.ts';
 import { parseBranchPage } from '../format/branch-page.ts';

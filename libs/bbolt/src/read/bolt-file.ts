@@ -2,7 +2,7 @@ import { damagedFileError } from '../bolt-error.ts';
 import { META_AREA_BYTES, readMeta, type BoltMeta } from '../format/meta.ts';
 import { openBucket, type BoltBucket } from './bolt-bucket.ts';
 import { type ByteSource } from './byte-source.ts';
-import { PageClaims } from './page-claims.ts';
+import { PageClaims } from './page-ownership.ts';
 import { PageReader } from './page-reader.ts';
 import { walkLeaves } from './walk-leaves.ts';
 

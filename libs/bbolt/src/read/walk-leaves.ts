@@ -3,7 +3,7 @@ import { parseBranchPage, type BranchPage } from '../format/branch-page.ts';
 import { compareBytes } from '../format/bytes.ts';
 import { MAX_DEPTH } from '../format/layout.ts';
 import { LeafPage } from '../format/leaf-page.ts';
-import { type PageWalk } from './page-claims.ts';
+import { type PageWalk } from './page-ownership.ts';
 import { type PageReader } from './page-reader.ts';
 
 /** Returns the overflow count of page `id` if the caller knows that it is a leaf, and undefined otherwise. */

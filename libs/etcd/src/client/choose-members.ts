@@ -1,5 +1,5 @@
 import { type EtcdClient } from './client.ts';
-import { type Alarm, type Member, type MemberStatus } from './cluster.ts';
+import { type Alarm, type Member, type MemberStatus } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type MemberView, rankMembers, type RankedMember } from './rank-members.ts';
 

@@ -1,6 +1,6 @@
-import { unlessCancelled } from './connection.ts';
+import { unlessCancelled } from './connection-settings.ts';
 import { rankSnapshotSources } from './choose-members.ts';
-import { type Alarm, GRPC_PROXY, type Member, type MemberHash, type MemberStatus } from './cluster.ts';
+import { type Alarm, GRPC_PROXY, type Member, type MemberHash, type MemberStatus } from './member-types.ts';
 import { type Endpoint } from './endpoint.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type GrpcStatus } from './grpc/call.ts';
@@ -12,9 +12,9 @@ import {
   type KeyWrite,
   type StoredKey,
   type ConditionalWriteResult,
-} from './keys.ts';
+} from './key-value-types.ts';
 import { formatId, type MemberDirectory } from './member-directory.ts';
-import { type CallSettings, type Session } from './session.ts';
+import { type CallSettings, type Session } from './auth-session.ts';
 import {
   type BlobSink,
   readSnapshot,

@@ -1,11 +1,11 @@
 import { EtcdClient } from './client.ts';
-import { type EndpointSettings, type EtcdConnection } from './connection.ts';
+import { type EndpointSettings, type EtcdConnection } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
 import { addressKey, parseEndpoint } from './endpoint-address.ts';
 import { EndpointFilter } from './endpoint-filter.ts';
 import { EtcdError } from './etcd-error.ts';
 import { MemberDirectory } from './member-directory.ts';
-import { Session } from './session.ts';
+import { Session } from './auth-session.ts';
 import { loadSecureContext } from './tls-files.ts';
 import { ReceivedBytes } from './received-bytes-counter.ts';
 

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import net, { type Socket } from 'node:net';
 import tls, { type PeerCertificate } from 'node:tls';
-import { type EtcdTls } from './connection.ts';
+import { type EtcdTls } from './connection-settings.ts';
 import { type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError, type TlsFailure } from './etcd-error.ts';
 import { truncate } from './truncate.ts';

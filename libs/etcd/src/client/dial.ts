@@ -2,11 +2,11 @@ import { type EventEmitter } from 'node:events';
 import { type ClientHttp2Session } from 'node:http2';
 import net, { type Socket } from 'node:net';
 import tls from 'node:tls';
-import { cancelledError, type EndpointSettings, type EtcdTls } from './connection.ts';
+import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
 import { diagnoseDialFailure, type DialStage, dialTimeoutError } from './dial-failure.ts';
 import { addressKey, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
-import { loadHttp2 } from './node-http.ts';
+import { loadHttp2 } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import { withTimeoutOr } from '@etcd-kloset/timing';
-import { cancelledError, type EndpointSettings, type EtcdTls } from './connection.ts';
+import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
 import { describeCallFailure } from './call-failure.ts';
 import { dial } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';

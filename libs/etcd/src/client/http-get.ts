@@ -1,8 +1,8 @@
 import { type ClientRequest, type IncomingMessage } from 'node:http';
-import { type EndpointSettings } from './connection.ts';
+import { type EndpointSettings } from './connection-settings.ts';
 import { handshakeOptions } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
-import { loadHttp, loadHttps } from './node-http.ts';
+import { loadHttp, loadHttps } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /** Only the start of the body is needed, and a v2 directory listing can be arbitrarily large. */

@@ -1,11 +1,11 @@
 import { withTimeoutOr } from '@etcd-kloset/timing';
-import { findBalancedMembers } from './balanced-endpoint.ts';
-import { type Member } from './cluster.ts';
-import { type EndpointSettings } from './connection.ts';
+import { findBalancedMembers } from './members-behind-load-balancer.ts';
+import { type Member } from './member-types.ts';
+import { type EndpointSettings } from './connection-settings.ts';
 import { Endpoint } from './endpoint.ts';
 import { addressKey, type EndpointAddress, parseEndpoint } from './endpoint-address.ts';
 import { combineFailures, EtcdError } from './etcd-error.ts';
-import { type Session } from './session.ts';
+import { type Session } from './auth-session.ts';
 import { type ResponseHeader, STATUS } from './wire/messages.ts';
 
 /** Once one endpoint has answered, the others get this long to show that they belong to the same cluster. */

@@ -6,12 +6,12 @@ import { fastForward, freezeTimers } from '../spec-support/fake-timers.ts';
 import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
-import { type Member } from './cluster.ts';
-import { type EtcdConnection } from './connection.ts';
+import { type Member } from './member-types.ts';
+import { type EtcdConnection } from './connection-settings.ts';
 import { dial } from './dial.ts';
 import { parseEndpoint } from './endpoint-address.ts';
 import { EndpointFilter } from './endpoint-filter.ts';
-import { type StoredKey } from './keys.ts';
+import { type StoredKey } from './key-value-types.ts';
 
 const LIMIT_MS = 300_000;
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { type Alarm, type MemberStatus } from './cluster.ts';
+import { type Alarm, type MemberStatus } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type MemberView, rankMembers } from './rank-members.ts';
 

@@ -1,4 +1,4 @@
-import { type Alarm, type Member, type MemberStatus } from './cluster.ts';
+import { type Alarm, type Member, type MemberStatus } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { truncate } from './truncate.ts';
 

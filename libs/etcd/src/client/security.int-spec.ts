@@ -13,7 +13,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
-import { type EtcdAuth, type EtcdTls } from './connection.ts';
+import { type EtcdAuth, type EtcdTls } from './connection-settings.ts';
 
 const LIMIT_MS = 300_000;
 const root: EtcdAuth = { user: ROOT.name, password: ROOT.password };

@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { EtcdError, type EtcdErrorCode } from './etcd-error.ts';
-import { type KeyQuery, type StoredKey } from './keys.ts';
-import { type Session } from './session.ts';
+import { type KeyQuery, type StoredKey } from './key-value-types.ts';
+import { type Session } from './auth-session.ts';
 import { TXN } from './wire/key-messages.ts';
 
 /** etcd's default limit on the operations in one transaction (--max-txn-ops). */

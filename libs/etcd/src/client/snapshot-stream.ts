@@ -1,4 +1,4 @@
-import { cancelledError } from './connection.ts';
+import { cancelledError } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type Call, GRPC, type GrpcStatus } from './grpc/call.ts';
 

@@ -6,7 +6,7 @@ import { jest } from '@jest/globals';
 import { fastForward, freezeTimers } from '../spec-support/fake-timers.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
-import { type Member } from './cluster.ts';
+import { type Member } from './member-types.ts';
 import { Endpoint } from './endpoint.ts';
 import { parseEndpoint } from './endpoint-address.ts';
 import { CHECKSUM_BYTES, readSnapshot, SNAPSHOT_PATH, type SnapshotStart } from './snapshot-stream.ts';

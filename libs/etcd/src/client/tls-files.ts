@@ -1,7 +1,7 @@
 import { decodeText } from '@etcd-kloset/errors';
 import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
-import { type EtcdTls } from './connection.ts';
+import { type EtcdTls } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 
 const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();

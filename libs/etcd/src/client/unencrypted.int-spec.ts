@@ -8,8 +8,8 @@ import { respondWithMessages, respondWithStatus, FakeMember } from '../spec-supp
 import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
-import { type Member } from './cluster.ts';
-import { type EtcdConnection } from './connection.ts';
+import { type Member } from './member-types.ts';
+import { type EtcdConnection } from './connection-settings.ts';
 import { GRPC } from './grpc/call.ts';
 import { type RankedMember } from './rank-members.ts';
 import { STATUS } from './wire/messages.ts';

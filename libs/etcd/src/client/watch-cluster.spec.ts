@@ -1,4 +1,4 @@
-import { type Member } from './cluster.ts';
+import { type Member } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type RankedMember } from './rank-members.ts';
 import { watchCluster } from './watch-cluster.ts';

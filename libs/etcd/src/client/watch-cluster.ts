@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Member } from './cluster.ts';
-import { cancelledError, unlessCancelled } from './connection.ts';
+import { type Member } from './member-types.ts';
+import { cancelledError, unlessCancelled } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type RankedMember } from './rank-members.ts';
-import { ENDPOINT_SPECIFIC_CODES } from './session.ts';
+import { ENDPOINT_SPECIFIC_CODES } from './auth-session.ts';
 import {
   LAG_TIMEOUT_MS,
   type MemberWatchOptions,

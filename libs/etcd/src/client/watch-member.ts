@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cancelledError } from './connection.ts';
+import { cancelledError } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
 import { readMessages } from './grpc/read-messages.ts';

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { rankSnapshotSources } from './choose-members.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
-import { type EtcdConnection } from './connection.ts';
+import { type EtcdConnection } from './connection-settings.ts';
 import { type WatchedRevision, type WatchOptions } from './watch-member.ts';
 
 const MIB = 1024 * 1024;

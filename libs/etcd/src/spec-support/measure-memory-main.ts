@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-import { type EtcdConnection } from '../client/connection.ts';
+import { type EtcdConnection } from '../client/connection-settings.ts';
 import { connectEtcd } from '../client/connect-etcd.ts';
 
 /**

@@ -11,7 +11,7 @@ import { PipelineError } from '@etcd-kloset/pipeline';
 import { type CompareOptions } from './compare-views.ts';
 import { firstKeyWithPrefix, type KeyEntry, type KeyVersion, type KeyView, latin1 } from './key-view.ts';
 import { parseKey } from './key-text.ts';
-import { missingKeyError, emptyRangeError, versionsOfNamespace } from './missing-key.ts';
+import { missingKeyError, emptyRangeError, versionsOfNamespace } from './missing-key-errors.ts';
 
 const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions/';
 

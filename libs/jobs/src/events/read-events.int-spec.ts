@@ -2,7 +2,7 @@ import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { SAMPLES } from '../spec-support/sample-events.ts';
-import { pollUntil } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/poll-until.ts';
 import { emitEvent, type StreamedEvent } from './emit-event.ts';
 import { lastEventId, readEvents, type ReadEventsOptions } from './read-events.ts';
 import { type EventGap, type UnreadableEntry } from './stream.ts';

@@ -4,7 +4,7 @@ import { type Job } from 'bullmq';
 import { connectRedis } from '../redis/connect-redis.ts';
 import { sampleBackupJob, samplePutJob, sampleSealJob } from '../spec-support/job-data.ts';
 import { JobSystem } from '../spec-support/job-system.ts';
-import { pollUntil } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/poll-until.ts';
 import {
   addChild,
   readJobFailure,

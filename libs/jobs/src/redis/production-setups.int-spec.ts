@@ -17,7 +17,7 @@ import { emitEventsOnce } from '../events/emit-event.ts';
 import { openQueue } from '../queues/open-queue.ts';
 import { drainWorker, openWorker } from '../queues/open-worker.ts';
 import { sampleSealJob } from '../spec-support/job-data.ts';
-import { pollUntil } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/poll-until.ts';
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from './connect-redis.ts';
 import { toRedisError } from './redis-errors.ts';
 import { assertRedisPolicy } from './redis-policy.ts';

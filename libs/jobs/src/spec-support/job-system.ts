@@ -4,7 +4,7 @@ import { type JobQueue, openQueue } from '../queues/open-queue.ts';
 import { type JobProcessor, openWorker, type OpenWorkerOptions } from '../queues/open-worker.ts';
 import { type QueueName } from '../queues/queue-names.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
-import { pollUntil } from './until.ts';
+import { pollUntil } from './poll-until.ts';
 
 /** A Redis server with queues and workers. `stop` closes all of them. */
 export class JobSystem {

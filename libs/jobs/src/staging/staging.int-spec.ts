@@ -4,7 +4,7 @@ import { type ChunkRef } from '../backup/chunk-job.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { runScript } from '../redis/run-script.ts';
-import { pollUntil } from '../spec-support/until.ts';
+import { pollUntil } from '../spec-support/poll-until.ts';
 import { MAX_DRAFT_BYTES, Staging, type StagingLimits } from './staging.ts';
 import { type NumberedChunk } from './watch-stored-chunks.ts';
 import { ARRIVED, RESERVE, SEALED } from './staging-scripts.ts';

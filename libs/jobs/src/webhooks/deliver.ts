@@ -1,7 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { JobsError } from '../errors.ts';
 import { type CloudEvent } from '../events/event-types.ts';
-import { assertPublicHost, guardedLookup, type Resolve } from './guarded-lookup.ts';
+import { assertPublicHost, guardedLookup, type Resolve } from './public-address-lookup.ts';
 import { type PostedAnswer, type PostLimits, postOnce } from './post-once.ts';
 import { signatureHeader, standardWebhookHeaders } from './signature.ts';
 

@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { snapshotName, tableName } from '../format/names.ts';
+import { snapshotName, tableName } from '../format/object-names.ts';
 import { createDiskCache, type ObjectCache } from './disk-cache.ts';
 
 const store = 'a'.repeat(32);

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { chownFile, makeFolderForOwner } from '@etcd-kloset/storage';
-import { type ObjectKind, parseObjectName } from '../format/names.ts';
+import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
 
 /**
  * A local cache for the immutable objects of one store. A cached object may no longer exist in the store, and

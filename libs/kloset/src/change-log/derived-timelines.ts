@@ -5,7 +5,7 @@
  * ends, or where two snapshots overlap, their rows are compared. Times only put runs and snapshots in order. If that order is wrong,
  * the checksum comparison during replay still refuses to mix two histories.
  */
-import { type Cluster, readSnapshot } from '../cluster/cluster.ts';
+import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { readRowChecksums, type RowChecksums } from './row-checksums.ts';

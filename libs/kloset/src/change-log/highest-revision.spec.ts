@@ -1,9 +1,9 @@
-import { newTimestampedId, snapshotName } from '../format/names.ts';
+import { newTimestampedId, snapshotName } from '../format/object-names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
-import { type Cluster, clusterByName } from '../cluster/cluster.ts';
+import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { putSegment } from './segment.ts';
 import { findHighestRevision } from './highest-revision.ts';
 import { putMarker } from '../markers/markers.ts';

@@ -1,6 +1,6 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { type Cluster, listCluster } from '../cluster/cluster.ts';
+import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
 import { readSegmentHeaders } from './segment-headers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 

@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { openStorage } from '@etcd-kloset/storage';
 import { newStore } from '../testing/new-store.ts';
 import { damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
-import { newTimestampedId } from '../format/names.ts';
-import { type Cluster, clusterByName } from '../cluster/cluster.ts';
+import { newTimestampedId } from '../format/object-names.ts';
+import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { joinSegments, verifyAndListJoined, listJoinedSegments } from './joined-segments.ts';
 
 const BEGIN = Date.parse('2026-06-01T00:00:00Z');

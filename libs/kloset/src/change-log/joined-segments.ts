@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
-import { ByteReader } from '../format/bytes.ts';
-import { changeLogObjectName, joinedId } from '../format/names.ts';
+import { ByteReader } from '../format/byte-reader-writer.ts';
+import { changeLogObjectName, joinedId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { verifySignature, SIGNATURE_BYTES, signInContext } from '../crypto/signature.ts';
@@ -10,8 +10,8 @@ import { type ObjectContext } from '../crypto/object-context.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
 import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
-import { type Cluster } from '../cluster/cluster.ts';
-import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 
 /**
  * A week of segments is ten thousand objects, so a prune merges the segments of each hour into one object.

@@ -8,7 +8,7 @@
  * - `revisionBefore` precedes every counted deletion, and also the update that marked a namespace for deletion. A cluster that was
  *   restored to a later revision would delete the namespace's objects again.
  */
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { readSegmentOutlines } from './segment-outlines.ts';

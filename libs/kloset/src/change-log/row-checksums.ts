@@ -1,4 +1,4 @@
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, createTableLoader } from '../rows/live-rows.ts';
 

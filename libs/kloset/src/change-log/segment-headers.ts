@@ -7,10 +7,10 @@ import {
   isJoinedId,
   newTimestampedId,
   timeOfId,
-} from '../format/names.ts';
+} from '../format/object-names.ts';
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
-import { type Cluster } from '../cluster/cluster.ts';
-import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegmentHeader, splitSegmentObject, type SegmentHeader } from './segment.ts';
 import { findHeadersEnd, verifyAndListUnlessRevoked } from './joined-segments.ts';
 import {

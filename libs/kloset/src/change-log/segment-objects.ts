@@ -8,10 +8,10 @@ import {
   hourOfId,
   isJoinedId,
   parseObjectName,
-} from '../format/names.ts';
+} from '../format/object-names.ts';
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES } from '../objects/header.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';

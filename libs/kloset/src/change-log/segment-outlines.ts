@@ -1,4 +1,4 @@
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readSegmentHeaders, type StoredSegment } from './segment-headers.ts';
 import { lastReceivedMs, readWriteTimes } from './write-times.ts';
 

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, isJoinedId } from '../format/names.ts';
+import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Segment, SEGMENT_BYTES, openSegment, openSegmentHeader, requireChunkMatchesHeader } from './segment.ts';
 import { type StoredSegment, readHeadersOfObject } from './segment-headers.ts';
 import { verifyAndListJoined } from './joined-segments.ts';

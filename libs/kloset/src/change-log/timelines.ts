@@ -10,7 +10,7 @@
  * - Objects from version 0.1 have no number. Their timeline is derived from their rows (see derived-timelines.ts). Number 1 continues
  *   the last derived timeline.
  */
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { deriveTimelines, type TimelineDraft } from './derived-timelines.ts';

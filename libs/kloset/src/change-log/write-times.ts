@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '../format/bytes.ts';
-import { timeOfId } from '../format/names.ts';
+import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
+import { timeOfId } from '../format/object-names.ts';
 import { type SegmentHeader } from './segment.ts';
 
 /** A revision had been written by this time, in milliseconds since 1970. The time is an upper bound. */

@@ -1,8 +1,8 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
-import { changeLogObjectName } from '../format/names.ts';
+import { changeLogObjectName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
-import { clusterByName, type Cluster } from '../cluster/cluster.ts';
+import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { putSegment } from '../change-log/segment.ts';
 import { listSegments, listSegmentObjects } from '../change-log/segment-objects.ts';
 import { joinSegmentsNow } from '../testing/index.ts';

@@ -1,7 +1,7 @@
-import { suffixOfId, changeLogObjectName, isJoinedId } from '../format/names.ts';
+import { suffixOfId, changeLogObjectName, isJoinedId } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk } from '../objects/chunk-object.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Segment, SEGMENT_BYTES } from '../change-log/segment.ts';
 import { decodeValidHeaders } from '../change-log/segment-headers.ts';
 import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';

@@ -11,12 +11,12 @@ import {
   noteName,
   parseObjectName,
   snapshotName,
-} from '../format/names.ts';
+} from '../format/object-names.ts';
 import { type PlainRecord } from '../objects/snapshot-record.ts';
-import { type Cluster, listCluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster.ts';
+import { type Cluster, listCluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { decryptConfigName } from '../cluster/cluster-config.ts';
-import { detectLateArrival } from '../keys/ended-epoch.ts';
-import { parseLoss } from '../damage/losses.ts';
+import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
+import { parseLoss } from '../damage/snapshot-losses.ts';
 import { decryptMarker } from '../markers/markers.ts';
 import { MAX_NOTED_OBJECTS, decryptNote, putDamageNote } from '../damage/damage-notes.ts';
 import {
@@ -31,7 +31,7 @@ import {
   reportTableDisagreement,
   reportRecordsContradictingTables,
   createTableChecker,
-} from './check-claims.ts';
+} from './check-records-against-tables.ts';
 import { checkRootCopies } from './check-root-files.ts';
 import { checkChangeLog, type HeldRevisions, historyKey } from './check-change-log.ts';
 import { checkDigests, checkSmallObjects } from './check-objects.ts';
@@ -53,7 +53,7 @@ import { type CheckOptions, type CheckProblem, type ProblemKind } from './check-
 import { createTableSectionComparator, createChunkVerifier } from './verify-chunks.ts';
 import { type ClusterCheck, addFinding, tryDecrypt, collectProblems } from './cluster-check-state.ts';
 import { createNeededObjectIndex } from './needed-objects.ts';
-import { type Survey, withDeletedObjects } from './survey.ts';
+import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
 
 /**

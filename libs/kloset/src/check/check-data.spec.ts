@@ -1,5 +1,5 @@
 import { encodeRowsPayload } from '../format/rows-payload.ts';
-import { chunkName, snapshotName } from '../format/names.ts';
+import { chunkName, snapshotName } from '../format/object-names.ts';
 import { encodeColumns } from '../format/table.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { checkStore } from './check-store.ts';

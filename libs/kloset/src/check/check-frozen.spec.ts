@@ -1,5 +1,5 @@
 import { StorageError, type Storage } from '@etcd-kloset/storage';
-import { chunkName, snapshotName, tableName } from '../format/names.ts';
+import { chunkName, snapshotName, tableName } from '../format/object-names.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { damageObject } from './testing/damage.ts';

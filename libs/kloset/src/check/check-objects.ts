@@ -1,10 +1,10 @@
 import { createHash, hash } from 'node:crypto';
 import { mapInOrder } from '@etcd-kloset/timing';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
-import { chunkName, tableName } from '../format/names.ts';
+import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
-import { requireDigest } from '../cluster/cluster.ts';
+import { requireDigest } from '../cluster/cluster-folder.ts';
 import { findReplacement } from '../damage/replacements.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';

@@ -1,8 +1,8 @@
 import { countingStorage, type CountingStorage, StorageError } from '@etcd-kloset/storage';
-import { chunkName, markerName, tableName } from '../format/names.ts';
+import { chunkName, markerName, tableName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { type Cluster, listCluster } from '../cluster/cluster.ts';
+import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
 import { putReport } from '../markers/markers.ts';
 import { readLastCheckReport } from './check-reports.ts';
 import { checkStore } from './check-store.ts';

@@ -1,5 +1,5 @@
 import { mapInOrder } from '@etcd-kloset/timing';
-import { snapshotName } from '../format/names.ts';
+import { snapshotName } from '../format/object-names.ts';
 import { type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import {
@@ -7,7 +7,7 @@ import {
   decryptRecordMap,
   MAX_RECORD_BYTES,
   decryptRecordSummary,
-} from '../cluster/cluster.ts';
+} from '../cluster/cluster-folder.ts';
 import { SMALL_BYTES } from '../store/read-object.ts';
 import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replacements.ts';
 import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
@@ -15,8 +15,8 @@ import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { describeLoss, measureLoss } from '../damage/losses.ts';
-import { type MapClaims } from './check-claims.ts';
+import { describeLoss, measureLoss } from '../damage/snapshot-losses.ts';
+import { type MapClaims } from './check-records-against-tables.ts';
 
 interface Found {
   readonly found: Finding;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { markerName } from '../format/names.ts';
-import { type Cluster, type ClusterListing } from '../cluster/cluster.ts';
+import { markerName } from '../format/object-names.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { putReport, readMarker } from '../markers/markers.ts';
 import { type CheckProblem } from './check-types.ts';

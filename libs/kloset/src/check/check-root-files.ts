@@ -1,8 +1,8 @@
 import { mapInOrder } from '@etcd-kloset/timing';
-import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/names.ts';
+import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/object-names.ts';
 import { parseSignedObject } from '../objects/signed-object.ts';
 import { checkKeyFile, epochOfKeyFile } from '../keys/key-file.ts';
-import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/removed-key.ts';
+import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
 import {
   decodeRootCopy,
   decodeStoreFile,
@@ -23,7 +23,7 @@ import {
   restoreDeletedObject,
 } from './findings.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
-import { type Survey } from './survey.ts';
+import { type Survey } from './list-store-contents.ts';
 
 /** The result of checking the root files: `kloset.json`, the key files and the epoch announcements. */
 interface RootFilesResult {

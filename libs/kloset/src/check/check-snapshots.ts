@@ -16,10 +16,10 @@ import {
   StatusHash,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { chunkName, snapshotName, tableName } from '../format/names.ts';
+import { chunkName, snapshotName, tableName } from '../format/object-names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
-import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster.ts';
+import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster-folder.ts';
 import { type ClusterCheck, effectiveMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
 import { catchFinding, isFinding, isLost } from './findings.ts';

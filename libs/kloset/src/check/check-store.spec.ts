@@ -1,5 +1,5 @@
-import { chunkName, snapshotName, tableName, STORE_FILE } from '../format/names.ts';
-import { withDigest } from '../cluster/cluster.ts';
+import { chunkName, snapshotName, tableName, STORE_FILE } from '../format/object-names.ts';
+import { withDigest } from '../cluster/cluster-folder.ts';
 import { checkStore } from './check-store.ts';
 import { damageObject, flipBit } from './testing/damage.ts';
 import { sampleRows } from './testing/plain-rows.ts';

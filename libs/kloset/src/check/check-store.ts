@@ -3,12 +3,12 @@ import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
 import { noSuchClusterError } from '../cluster/require-cluster.ts';
 import { resolveClusterName } from '../cluster/cluster-config.ts';
-import { findHarmfulRules } from '../store/bucket-rules.ts';
+import { findHarmfulRules } from '../store/harmful-lifecycle-rules.ts';
 import { checkCluster } from './check-cluster.ts';
 import { checkRootFiles, reviseProblemsWithRootCopies } from './check-root-files.ts';
 import { type CheckOptions, type CheckProblem, type CheckResult } from './check-types.ts';
 import { createCheckTracker } from './findings.ts';
-import { type Survey, listStoreContents } from './survey.ts';
+import { type Survey, listStoreContents } from './list-store-contents.ts';
 import { type Store } from '../store/store.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { type ObjectKind } from '../format/names.ts';
+import { type ObjectKind } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type CheckReport } from './check-reports.ts';
 

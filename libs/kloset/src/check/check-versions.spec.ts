@@ -1,6 +1,6 @@
-import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/names.ts';
+import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
 import { readNote } from '../damage/damage-notes.ts';
-import { listCluster } from '../cluster/cluster.ts';
+import { listCluster } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';

@@ -1,9 +1,9 @@
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { snapshotName, tableName } from '../format/names.ts';
+import { snapshotName, tableName } from '../format/object-names.ts';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
-import { listCluster } from '../cluster/cluster.ts';
+import { listCluster } from '../cluster/cluster-folder.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
 import { readNote } from '../damage/damage-notes.ts';

@@ -1,13 +1,13 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
-import { type ObjectKind, parseObjectName } from '../format/names.ts';
-import { type Cluster, type ClusterListing } from '../cluster/cluster.ts';
+import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { applyReplacementsToMap, type Replacements } from '../damage/replacements.ts';
 import { type CheckOptions, type CheckProblem } from './check-types.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type Finding, type Report } from './findings.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
-import { withoutChunks } from '../damage/losses.ts';
+import { withoutChunks } from '../damage/snapshot-losses.ts';
 
 /** The shared state of one cluster's check. */
 export interface ClusterCheck {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { chunkName } from '../format/names.ts';
-import { clusterByName, listCluster } from '../cluster/cluster.ts';
+import { chunkName } from '../format/object-names.ts';
+import { clusterByName, listCluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { type CheckProblem } from './check-types.ts';
 import { writeDamageNotes } from './check-cluster.ts';

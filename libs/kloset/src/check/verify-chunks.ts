@@ -13,19 +13,19 @@ import {
   decodeBucketsPayload,
   type PlainBlock,
 } from '../format/bucket-and-block-payloads.ts';
-import { chunkName, tableName } from '../format/names.ts';
+import { chunkName, tableName } from '../format/object-names.ts';
 import { decodeColumns, type RowColumns, type TableSection } from '../format/table.ts';
 import { type DecodedRows, decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { openChunk, type OpenChunk, checkChunkFitsMemory } from '../objects/chunk-object.ts';
 import { type HashRowInto, ROW_HASH_BYTES, createRowHasher } from '../crypto/digests.ts';
-import { type Cluster, readTable } from '../cluster/cluster.ts';
+import { type Cluster, readTable } from '../cluster/cluster-folder.ts';
 import {
   type ChunkPlace,
   type ChunkPlaces,
   type MapClaims,
   reportTableDisagreement,
-} from './check-claims.ts';
+} from './check-records-against-tables.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type DigestedObject } from './check-objects.ts';

@@ -1,6 +1,6 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { configName, snapshotName } from '../format/names.ts';
+import { configName, snapshotName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
@@ -15,7 +15,7 @@ import {
   decryptConfigName,
   listAccessibleClusterIds,
 } from './cluster-config.ts';
-import { clusterByName, listCluster } from './cluster.ts';
+import { clusterByName, listCluster } from './cluster-folder.ts';
 
 let test: TestStore;
 beforeEach(async () => (test = await makeTestStore()));

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, CLUSTERS_PREFIX, configName, parseObjectName } from '../format/names.ts';
+import { clusterPrefix, CLUSTERS_PREFIX, configName, parseObjectName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { type Cluster, clusterById, listCluster, readSummary, withoutFallbacks } from './cluster.ts';
+import { type Cluster, clusterById, listCluster, readSummary, withoutFallbacks } from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireNameMatchesFolder } from '../objects/header.ts';

@@ -3,10 +3,10 @@ import { type Storage } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { configName } from '../format/names.ts';
+import { configName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { type Cluster, clusterByName, listCluster } from './cluster.ts';
+import { type Cluster, clusterByName, listCluster } from './cluster-folder.ts';
 import {
   ensureConfig,
   listClusters,

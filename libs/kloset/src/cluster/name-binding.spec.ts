@@ -1,5 +1,5 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { snapshotName } from '../format/names.ts';
+import { snapshotName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
@@ -8,7 +8,7 @@ import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
 import { ensureConfig, listClusters, putConfig, readConfig, readDefinition } from './cluster-config.ts';
-import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster.ts';
+import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster-folder.ts';
 import { findSnapshot, listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
 
 const TRUE = '20261124t190000000z-aaaa0001';

@@ -1,10 +1,10 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { noteName } from '../format/names.ts';
+import { noteName } from '../format/object-names.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, listCluster, type Cluster } from '../cluster/cluster.ts';
+import { clusterByName, listCluster, type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests, putDamageNote, readNote } from './damage-notes.ts';
 
 let test: TestStore;

@@ -1,10 +1,10 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { newTimestampedId, noteName } from '../format/names.ts';
+import { newTimestampedId, noteName } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 
 /** A damage note lists objects that were found to be corrupt. The next backup stores their rows again. */

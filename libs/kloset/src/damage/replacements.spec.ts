@@ -6,13 +6,13 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { chunkName, markerName } from '../format/names.ts';
+import { chunkName, markerName } from '../format/object-names.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { type Cluster, listCluster } from '../cluster/cluster.ts';
-import { putIncompleteMarker } from './losses.ts';
+import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { putIncompleteMarker } from './snapshot-losses.ts';
 import { findSnapshot, listSnapshots, resolveSnapshot } from '../snapshots/snapshots.ts';
 import {
   putReplacement,

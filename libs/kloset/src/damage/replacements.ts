@@ -1,9 +1,9 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
-import { chunkName, clusterPrefix, markerName, parseObjectName, tableName } from '../format/names.ts';
+import { chunkName, clusterPrefix, markerName, parseObjectName, tableName } from '../format/object-names.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type Cluster, MAX_CHUNK_OBJECT_BYTES, requireDigest, withoutFallbacks } from '../cluster/cluster.ts';
+import { type Cluster, MAX_CHUNK_OBJECT_BYTES, requireDigest, withoutFallbacks } from '../cluster/cluster-folder.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { getObject, readObject, type SizeRange } from '../store/read-object.ts';
 import {

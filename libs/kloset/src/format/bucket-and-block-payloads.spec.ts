@@ -10,7 +10,7 @@ import {
   type PlainBlock,
   type PlainBucket,
 } from './bucket-and-block-payloads.ts';
-import { ByteWriter } from './bytes.ts';
+import { ByteWriter } from './byte-reader-writer.ts';
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const buckets: fc.Arbitrary<PlainBucket[]> = fc.array(

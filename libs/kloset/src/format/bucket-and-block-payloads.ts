@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from './byte-reader-writer.ts';
 import { type PayloadSections } from './rows-payload.ts';
 
 /** 64 KiB is a multiple of every bbolt page size, so a page never straddles two blocks. */

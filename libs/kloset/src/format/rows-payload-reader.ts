@@ -7,7 +7,7 @@ import {
 } from '@etcd-kloset/mvcc';
 import { KlosetStoreError } from '../errors.ts';
 import { ROW_LEASE, ROW_RAW, ROW_TOMBSTONE } from './rows-payload.ts';
-import { ByteReader } from './bytes.ts';
+import { ByteReader } from './byte-reader-writer.ts';
 
 /** The rows of one chunk, addressed in revision order. */
 export interface DecodedRows {

@@ -9,7 +9,7 @@ import {
   encodePutRow,
   tombstoneRow,
 } from '../spec-support/plain-rows.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from './byte-reader-writer.ts';
 import { type DecodedRows, decodeRowsPayload, rowMismatchError } from './rows-payload-reader.ts';
 import { encodeRowsPayload } from './rows-payload.ts';
 

@@ -7,7 +7,7 @@ import {
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { ByteWriter } from './bytes.ts';
+import { ByteWriter } from './byte-reader-writer.ts';
 
 /**
  * Encodes rows of the `key` bucket for a chunk. The payload has two sections, so that keys can be listed

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
-import { ByteWriter } from './bytes.ts';
+import { ByteWriter } from './byte-reader-writer.ts';
 import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type RowChunk, type SnapshotMap } from './snapshot-map.ts';
 
 const object = (kind: NeededObject['kind'], i: number): NeededObject => ({

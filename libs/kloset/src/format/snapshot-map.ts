@@ -1,5 +1,5 @@
 import { KlosetStoreError } from '../errors.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from './byte-reader-writer.ts';
 
 /** An object that is needed to restore a snapshot. The record lists these unencrypted. */
 export interface NeededObject {

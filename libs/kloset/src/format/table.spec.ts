@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { buildRowColumns, type PlainRow, plainRows } from '../spec-support/plain-rows.ts';
-import { ByteWriter } from './bytes.ts';
+import { ByteWriter } from './byte-reader-writer.ts';
 import {
   decodeColumns,
   decodeTable,

@@ -1,5 +1,5 @@
 import { KlosetStoreError } from '../errors.ts';
-import { ByteReader, ByteWriter } from './bytes.ts';
+import { ByteReader, ByteWriter } from './byte-reader-writer.ts';
 
 /** Rows of the `key` bucket as columns, in revision order. All arrays have at least `count` elements. */
 export interface RowColumns {

@@ -1,7 +1,7 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { epochId, epochName } from '../format/names.ts';
+import { epochId, epochName } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
 import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';

@@ -1,9 +1,9 @@
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, epochId, epochName, EPOCHS_PREFIX, markerName, parseObjectName } from '../format/names.ts';
+import { clusterPrefix, epochId, epochName, EPOCHS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
 import type { MasterBundle } from '../keys/master-bundle.ts';
 import { type KeyRing, describeRole } from '../keys/key-ring.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import { COMMIT_GRACE_MS } from '../keys/ended-epoch.ts';
+import type { Cluster } from '../cluster/cluster-folder.ts';
+import { COMMIT_GRACE_MS } from '../keys/late-writes-with-retired-keys.ts';
 import { readMarkers } from '../markers/markers.ts';
 import { type Store } from '../store/store.ts';
 import {

@@ -1,7 +1,7 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
-import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/names.ts';
+import { epochId, epochName, KEYS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
 import { addEpoch, type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
 import {
   type Credential,
@@ -21,8 +21,8 @@ import { generateIdentity } from '../keys/secret-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterById, clusterByName, listCluster } from '../cluster/cluster.ts';
-import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
+import { clusterById, clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { readEpochStartTimes } from './epoch-announcements.ts';
 import { requireCurrentEpoch, requireCurrentMaintenanceKey, requireNewestEpoch } from './epoch-checks.ts';
 import { rotateKeys } from './key-rotation.ts';

@@ -1,10 +1,10 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { epochId, epochName, markerName } from '../format/names.ts';
+import { epochId, epochName, markerName } from '../format/object-names.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
 import { KEY_FOLDER, keyFileName, labelOfEpoch, createEpochKeyFile } from '../keys/key-file.ts';
-import { clusterById } from '../cluster/cluster.ts';
+import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
 import { putMarker, readMarkers } from '../markers/markers.ts';

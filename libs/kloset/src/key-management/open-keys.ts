@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { epochName, KEYS_PREFIX } from '../format/names.ts';
+import { epochName, KEYS_PREFIX } from '../format/object-names.ts';
 import {
   checkKeyFile,
   digestInKeyFileName,
@@ -15,7 +15,7 @@ import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { readCredentialFile } from '../keys/credential-file.ts';
 import { readIdentityFile, readPassphraseFile } from '../keys/secret-file.ts';
-import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/removed-key.ts';
+import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { unsignedAnnouncementWarning } from './epoch-checks.ts';
 import { findNextEpochAnnouncer, requireAnnounced } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';

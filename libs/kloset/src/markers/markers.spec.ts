@@ -1,9 +1,9 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { markerName } from '../format/names.ts';
+import { markerName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, type Cluster, listCluster } from '../cluster/cluster.ts';
+import { clusterByName, type Cluster, listCluster } from '../cluster/cluster-folder.ts';
 import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
 
 let test: TestStore;

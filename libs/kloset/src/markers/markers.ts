@@ -1,15 +1,15 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { type MarkerKind, markerName, newTimestampedId } from '../format/names.ts';
+import { type MarkerKind, markerName, newTimestampedId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { verifySignedObject, parseSignedObject, signObject } from '../objects/signed-object.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
-import { type Cluster } from '../cluster/cluster.ts';
-import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 
 /**

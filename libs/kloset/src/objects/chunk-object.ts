@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
 import { KlosetStoreError } from '../errors.ts';
-import { ByteReader } from '../format/bytes.ts';
+import { ByteReader } from '../format/byte-reader-writer.ts';
 import { compress, decompress, decompressAsync, releaseBuffer } from '../format/compress.ts';
 import { type PayloadSections } from '../format/rows-payload.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from './header.ts';

@@ -1,7 +1,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { CLUSTERS_PREFIX, KEYS_PREFIX, STORE_FILE } from '../format/names.ts';
+import { CLUSTERS_PREFIX, KEYS_PREFIX, STORE_FILE } from '../format/object-names.ts';
 import { createDiskCache, type DiskCacheOptions } from '../cache/disk-cache.ts';
 import { getObject, readObject } from '../store/read-object.ts';
 import { restoreLostRootFiles, buildStoreFile } from './root-file-copies.ts';

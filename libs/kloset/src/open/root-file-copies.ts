@@ -9,12 +9,12 @@ import {
   ROOT_PREFIXES,
   rootCopyName,
   STORE_FILE,
-} from '../format/names.ts';
+} from '../format/object-names.ts';
 import { digestInKeyFileName } from '../keys/key-file.ts';
-import { createRemovalMarker, parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/removed-key.ts';
+import { createRemovalMarker, parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
-import { type Cluster, type ClusterListing } from '../cluster/cluster.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';

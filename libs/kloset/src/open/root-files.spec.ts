@@ -1,10 +1,10 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
-import { clusterPrefix, configName, KEYS_PREFIX, newTimestampedId, rootCopyName, STORE_FILE } from '../format/names.ts';
+import { clusterPrefix, configName, KEYS_PREFIX, newTimestampedId, rootCopyName, STORE_FILE } from '../format/object-names.ts';
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
 import { keyFileName, type OwnerSecrets, wrapBundle } from '../keys/key-file.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { listCluster } from '../cluster/cluster.ts';
+import { listCluster } from '../cluster/cluster-folder.ts';
 import {
   renewRootCopyIfDue,
   findObsoleteRootCopies,

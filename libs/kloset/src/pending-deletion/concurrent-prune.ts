@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { snapshotName } from '../format/names.ts';
+import { snapshotName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster.ts';
+import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
 import {

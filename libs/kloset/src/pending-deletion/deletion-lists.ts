@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { clusterPrefix, deletionListName, newTimestampedId, parseObjectName } from '../format/names.ts';
+import { clusterPrefix, deletionListName, newTimestampedId, parseObjectName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { decodeNeededObjects, encodeNeededObjects } from '../objects/snapshot-record.ts';
 import {
@@ -8,7 +8,7 @@ import {
   signObject,
   unsignedObject,
 } from '../objects/signed-object.ts';
-import { type Cluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster.ts';
+import { type Cluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 

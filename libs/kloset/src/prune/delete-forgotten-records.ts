@@ -1,5 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { markerName, snapshotName } from '../format/names.ts';
+import { markerName, snapshotName } from '../format/object-names.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/forget.ts';
 import { findAnomaly } from '../retention/anomalies.ts';

@@ -1,5 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { deletionListName, markerName } from '../format/names.ts';
+import { deletionListName, markerName } from '../format/object-names.ts';
 import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { deletionTimings } from '../store/store.ts';

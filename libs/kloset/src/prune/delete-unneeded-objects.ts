@@ -1,6 +1,6 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { minimumStorageDays } from '@etcd-kloset/storage';
-import { chunkName, tableName } from '../format/names.ts';
+import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { deletionTimings } from '../store/store.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';

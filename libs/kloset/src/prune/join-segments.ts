@@ -1,8 +1,8 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName, hourOfId, isJoinedId } from '../format/names.ts';
-import { type Cluster, withoutFallbacks } from '../cluster/cluster.ts';
-import { arrivedAfterEpochEnd } from '../keys/ended-epoch.ts';
+import { changeLogObjectName, hourOfId, isJoinedId } from '../format/object-names.ts';
+import { type Cluster, withoutFallbacks } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/segment-headers.ts';

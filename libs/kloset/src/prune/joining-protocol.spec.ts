@@ -1,4 +1,4 @@
-import { JOINING_RULE, searchForSegmentLoss } from './testing/joining-model.ts';
+import { JOINING_RULE, searchForSegmentLoss } from './testing/segment-joining-model.ts';
 
 describe('the protocol for joining segments', () => {
   it('loses nothing in any order of steps', () => {

@@ -1,6 +1,6 @@
 import { type ObjectInfo } from '@etcd-kloset/storage';
-import { clusterPrefix, type MarkerKind, parseObjectName } from '../format/names.ts';
-import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cluster.ts';
+import { clusterPrefix, type MarkerKind, parseObjectName } from '../format/object-names.ts';
+import { type Cluster, type ClusterListing, emptyMarkerIds } from '../cluster/cluster-folder.ts';
 import { listWithinMemoryLimit } from '../store/read-object.ts';
 
 /** A cluster's listing with the size, time and storage class of each object, as prune needs it. */

@@ -1,13 +1,13 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
-import { newTimestampedId } from '../format/names.ts';
+import { newTimestampedId } from '../format/object-names.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readSegmentsAfter } from '../change-log/timelines.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { clusterByName, type Cluster } from '../cluster/cluster.ts';
+import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { putSegment, putRetraction } from '../change-log/segment.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
 import { putMarker } from '../markers/markers.ts';

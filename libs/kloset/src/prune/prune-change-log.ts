@@ -1,11 +1,11 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { changeLogNeededSince } from '../change-log/segment-outlines.ts';
 import { isObjectError } from '../errors.ts';
-import { changeLogObjectName } from '../format/names.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { changeLogObjectName } from '../format/object-names.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
 import { isJoinedObjectIntact, joinOldSegments } from './join-segments.ts';
-import { type ObjectDeleter } from './removals.ts';
+import { type ObjectDeleter } from './object-deleter.ts';
 import {
   MASS_DELETION_LOOKBACK_MS,
   type MassDeletionPolicy,

@@ -1,5 +1,5 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/forget.ts';
 import { KEEP_FOLLOWED_MS, pruneChangeLog, extendForMassDeletions } from './prune-change-log.ts';

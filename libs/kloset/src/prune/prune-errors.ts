@@ -1,4 +1,4 @@
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 
 export function unknownNamesError(names: readonly string[]): KlosetStoreError {

@@ -1,12 +1,12 @@
 import { createNeededObjectIndex, type NeededObjectIndex } from '../check/needed-objects.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
 import { applyReplacementsToNeeds, type Replacements } from '../damage/replacements.ts';
-import { type KeepReason } from '../retention/choose-kept.ts';
+import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
-import { type Amount, ObjectDeleter, type DeferredDeletions } from './removals.ts';
+import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 
 export interface PrunedCluster {

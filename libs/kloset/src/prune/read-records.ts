@@ -1,12 +1,12 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, parseObjectName, snapshotName } from '../format/names.ts';
+import { clusterPrefix, parseObjectName, snapshotName } from '../format/object-names.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
-import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster.ts';
+import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
 import { readStoreClock } from '../store/store.ts';
 import { readObject } from '../store/read-object.ts';
 import { readReplacements } from '../damage/replacements.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
-import { readNeedsOfAllVersions } from '../locks/needed-names.ts';
+import { readNeedsOfAllVersions } from '../locks/list-needed-objects.ts';
 import { type History, readSnapshotHistory } from '../retention/forget.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';

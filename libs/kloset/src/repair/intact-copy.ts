@@ -1,5 +1,5 @@
 import { isStorageError } from '@etcd-kloset/storage';
-import { parseObjectName } from '../format/names.ts';
+import { parseObjectName } from '../format/object-names.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import {
@@ -9,7 +9,7 @@ import {
   MAX_RECORD_BYTES,
   requireDigest,
   decryptRecordSummary,
-} from '../cluster/cluster.ts';
+} from '../cluster/cluster-folder.ts';
 import { decryptConfigName } from '../cluster/cluster-config.ts';
 import { isObjectError } from '../errors.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';

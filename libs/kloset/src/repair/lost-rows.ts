@@ -1,15 +1,15 @@
 import { decodeColumns, type RowColumns, type TableSection } from '../format/table.ts';
 import { ROW_HASH_BYTES } from '../crypto/digests.ts';
 import { type ChunkRebuild } from './repair-types.ts';
-import { chunkName } from '../format/names.ts';
+import { chunkName } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { openChunk } from '../objects/chunk-object.ts';
-import { type Cluster, MAX_CHUNK_OBJECT_BYTES } from '../cluster/cluster.ts';
+import { type Cluster, MAX_CHUNK_OBJECT_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { getObject } from '../store/read-object.ts';
-import { type Loss, measureLoss } from '../damage/losses.ts';
+import { type Loss, measureLoss } from '../damage/snapshot-losses.ts';
 
 /** Finds the rows of lost chunks in other chunks. */
 interface RowFinder {

@@ -1,6 +1,6 @@
 import { ignoreObjectError } from '../errors.ts';
-import { type Claim } from '../check/check-claims.ts';
-import { type Cluster, readSnapshot, type SnapshotContent } from '../cluster/cluster.ts';
+import { type Claim } from '../check/check-records-against-tables.ts';
+import { type Cluster, readSnapshot, type SnapshotContent } from '../cluster/cluster-folder.ts';
 import {
   applyReplacementsToMap,
   applyReplacementsToNeeds,

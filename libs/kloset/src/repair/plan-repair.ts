@@ -1,8 +1,8 @@
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { checkStore, resolveClusterFolder } from '../check/check-store.ts';
 import { type CheckProblem } from '../check/check-types.ts';
-import { type Claim } from '../check/check-claims.ts';
-import { chunkName, parseObjectName, snapshotName, tableName } from '../format/names.ts';
+import { type Claim } from '../check/check-records-against-tables.ts';
+import { chunkName, parseObjectName, snapshotName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/table.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
@@ -13,9 +13,9 @@ import {
   listCluster,
   readTable,
   type SnapshotContent,
-} from '../cluster/cluster.ts';
+} from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { parseLoss } from '../damage/losses.ts';
+import { parseLoss } from '../damage/snapshot-losses.ts';
 import { type Marker, readMarkers } from '../markers/markers.ts';
 import {
   replacementObjects,

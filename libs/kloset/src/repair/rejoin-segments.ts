@@ -1,6 +1,6 @@
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { changeLogObjectName } from '../format/names.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { changeLogObjectName } from '../format/object-names.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { SEGMENT_BYTES, openSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
 import { joinSegments, verifyAndListUnlessRevoked } from '../change-log/joined-segments.ts';
 import { getObject } from '../store/read-object.ts';

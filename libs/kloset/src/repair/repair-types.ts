@@ -1,7 +1,7 @@
 import { type CheckProgress } from '../check/check-types.ts';
-import { type Claim } from '../check/check-claims.ts';
-import { type Loss } from '../damage/losses.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Claim } from '../check/check-records-against-tables.ts';
+import { type Loss } from '../damage/snapshot-losses.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 
 export interface RepairOptions {

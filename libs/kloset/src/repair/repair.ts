@@ -1,7 +1,7 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { isJoinedId, parseObjectName } from '../format/names.ts';
-import { type Cluster, listCluster } from '../cluster/cluster.ts';
-import { putIncompleteMarker } from '../damage/losses.ts';
+import { isJoinedId, parseObjectName } from '../format/object-names.ts';
+import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';

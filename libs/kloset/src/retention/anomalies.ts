@@ -1,6 +1,6 @@
-import { timeOfId } from '../format/names.ts';
+import { timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { type Candidate, arrivedOnTime, type BackupSchedule, findCloseTogether } from './choose-kept.ts';
+import { type Candidate, arrivedOnTime, type BackupSchedule, findCloseTogether } from './choose-snapshots-to-keep.ts';
 
 /** An anomaly that stops retention for a cluster until an operator has reviewed it. */
 export interface RetentionAnomaly {

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '../format/summary.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readTimelines } from '../change-log/timelines.ts';
 

@@ -1,12 +1,12 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newTimestampedId } from '../format/names.ts';
+import { newTimestampedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
-import { type Cluster, clusterByName } from '../cluster/cluster.ts';
+import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { putMarker } from '../markers/markers.ts';
 import { acceptHistory, applyForgetPlan, type ForgetOptions, planForget, unforget } from './forget.ts';
 

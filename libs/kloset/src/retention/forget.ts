@@ -1,9 +1,9 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
-import { isBackdatedId } from '../format/names.ts';
+import { isBackdatedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster.ts';
-import { detectLateArrival } from '../keys/ended-epoch.ts';
+import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster-folder.ts';
+import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
 import {
   isPinned,
@@ -15,7 +15,7 @@ import {
 } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary, withSummaryCache } from '../snapshots/summary-cache.ts';
-import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-kept.ts';
+import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 import { validateRetentionRules, type RetentionRules } from './rules.ts';
 import { type PruneWaitOptions, confirmSnapshotKept } from '../pending-deletion/concurrent-prune.ts';

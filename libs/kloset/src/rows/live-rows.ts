@@ -2,7 +2,7 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { decodeColumns, newRowColumns, type RowColumns, type TableSection } from '../format/table.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { KlosetStoreError } from '../errors.ts';
-import { type Cluster, readTable } from '../cluster/cluster.ts';
+import { type Cluster, readTable } from '../cluster/cluster-folder.ts';
 
 /**
  * Rows of a snapshot with their locations: `chunk` indexes the map's row chunks, and `index` is the row in

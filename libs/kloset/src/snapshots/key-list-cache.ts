@@ -1,9 +1,9 @@
 import { StorageError } from '@etcd-kloset/storage';
-import { chunkName, keyListCacheName, keySectionCacheName } from '../format/names.ts';
+import { chunkName, keyListCacheName, keySectionCacheName } from '../format/object-names.ts';
 import { deriveKey } from '../crypto/object-context.ts';
 import { type MetadataKeyAndContext, decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { type Cluster, readChunk } from '../cluster/cluster.ts';
+import { type Cluster, readChunk } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { bytesToIndexEnd, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../objects/chunk-object.ts';

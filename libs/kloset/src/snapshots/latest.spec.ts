@@ -1,4 +1,4 @@
-import { newBackdatedId, newTimestampedId } from '../format/names.ts';
+import { newBackdatedId, newTimestampedId } from '../format/object-names.ts';
 import { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './latest.ts';
 
 const HOUR = 3_600_000;

@@ -1,4 +1,4 @@
-import { isBackdatedId, timeOfId } from '../format/names.ts';
+import { isBackdatedId, timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 
 /** The summary fields that decide which of two snapshots is newer. */

@@ -1,13 +1,13 @@
 import { countingStorage, StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { newBackdatedId, newTimestampedId, snapshotName } from '../format/names.ts';
+import { newBackdatedId, newTimestampedId, snapshotName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
-import { clusterByName } from '../cluster/cluster.ts';
+import { clusterByName } from '../cluster/cluster-folder.ts';
 import { findSnapshot, listSnapshots, selectClusters } from './snapshots.ts';
 
 const A = '20261124t190000000z-aaaa0001';

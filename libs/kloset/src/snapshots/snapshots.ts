@@ -1,6 +1,6 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError, ignoreObjectError } from '../errors.ts';
-import { clusterPrefix, parseObjectName } from '../format/names.ts';
+import { clusterPrefix, parseObjectName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
@@ -13,14 +13,14 @@ import {
   readSnapshot,
   readSummary,
   type SnapshotContent,
-} from '../cluster/cluster.ts';
+} from '../cluster/cluster-folder.ts';
 import { resolveClusterName, listClusters, listAccessibleClusterIds } from '../cluster/cluster-config.ts';
 import {
   arrivedAfterEpochEnd,
   detectLateArrival,
   type LateArrival,
   dropLateSnapshots,
-} from '../keys/ended-epoch.ts';
+} from '../keys/late-writes-with-retired-keys.ts';
 import { type Latest, chooseLatestSnapshot } from './latest.ts';
 import {
   type Loss,
@@ -29,7 +29,7 @@ import {
   measureLoss,
   readLoss,
   withoutChunks,
-} from '../damage/losses.ts';
+} from '../damage/snapshot-losses.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
 import { applyReplacementsToMap, readReplacements, findStillLost } from '../damage/replacements.ts';
 import { withSummaryCache } from './summary-cache.ts';

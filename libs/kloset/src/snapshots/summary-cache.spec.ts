@@ -3,9 +3,9 @@ import path from 'node:path';
 import { countingStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { createDiskCache } from '../cache/disk-cache.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { snapshotName } from '../format/names.ts';
+import { snapshotName } from '../format/object-names.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
-import { clusterByName, type Cluster } from '../cluster/cluster.ts';
+import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { listSnapshots } from './snapshots.ts';
 
 const IDS = ['20261124t190000000z-aaaa0001', '20261124t200000000z-bbbb0001'];

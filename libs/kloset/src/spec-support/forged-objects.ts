@@ -1,10 +1,10 @@
-import { configName, snapshotName } from '../format/names.ts';
+import { configName, snapshotName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
-import { type Cluster, clusterById } from '../cluster/cluster.ts';
+import { type Cluster, clusterById } from '../cluster/cluster-folder.ts';
 import { putConfig } from '../cluster/cluster-config.ts';
 import { sampleSummary } from './sample-summary.ts';
 import { type Store } from '../store/store.ts';

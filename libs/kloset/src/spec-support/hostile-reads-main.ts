@@ -20,7 +20,7 @@ import {
   readSnapshot,
   readSummary,
   readTable,
-} from '../cluster/cluster.ts';
+} from '../cluster/cluster-folder.ts';
 import { listClusterIds, listClusters } from '../cluster/cluster-config.ts';
 import { openOwnerKeys, readCredentialRing } from '../key-management/open-keys.ts';
 import { listSnapshots, selectClusters } from '../snapshots/snapshots.ts';

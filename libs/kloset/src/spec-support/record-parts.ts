@@ -3,7 +3,7 @@ import { encodeHeader, FORMAT_VERSION } from '../objects/header.ts';
 import { compressWithSize } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
-import { type Cluster } from '../cluster/cluster.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 
 /** The parts of a record before encryption. */
 export interface PlainParts {

@@ -2,4 +2,4 @@
 export { type NewStore, newStore } from './new-store.ts';
 export { withTestClock, type TestClock } from './clocked-storage.ts';
 export { sampleSummary } from '../spec-support/sample-summary.ts';
-export { joinSegmentsNow } from './join-now.ts';
+export { joinSegmentsNow } from './join-segments-now.ts';

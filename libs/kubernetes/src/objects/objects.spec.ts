@@ -1,12 +1,12 @@
 import { parse } from 'yaml';
 import { type JsonObject } from '../json.ts';
 import { compareForApply } from './apply-order.ts';
-import { describeExternalState } from './external-state.ts';
+import { describeExternalState } from './external-state-warnings.ts';
 import { findRecreator } from './recreated-objects.ts';
 import { toManifest } from './manifest.ts';
 import { maskSecrets } from './mask-secrets.ts';
 import { buildNodeCommands } from './node-commands.ts';
-import { isNoisyResource, withoutNoise } from './noise.ts';
+import { isNoisyResource, withoutNoise } from './noisy-fields.ts';
 
 function object(apiVersion: string, kind: string, rest = '{}'): JsonObject {
   return { apiVersion, kind, ...(parse(rest) as JsonObject) };

@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedChunk, type OpenJob } from '../threads/thread-messages.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
-import { toTransferable, verifyAndOpenChunk } from '../threads/open-job.ts';
+import { toTransferable, verifyAndOpenChunk } from '../threads/decrypt-chunk-job.ts';
 import {
   type DigestedStream,
   PipelineThreads,

@@ -23,7 +23,7 @@ import {
   SUB,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { KubernetesRows } from './kubernetes.ts';
+import { KubernetesRows } from './classify-kubernetes-rows.ts';
 import { corruptSpoolError } from '../errors.ts';
 
 const BRANCH_PAGE = 1;

@@ -1,6 +1,6 @@
 import { decodeRowsPayload, type DecodedRows } from '@etcd-kloset/kloset';
 import { findUserKey, createKeyHasher } from '@etcd-kloset/mvcc';
-import { verifyAndOpenChunk } from './open-job.ts';
+import { verifyAndOpenChunk } from './decrypt-chunk-job.ts';
 import { type KeyHashes, type KeyHashesJob } from './thread-messages.ts';
 
 /**

@@ -6,7 +6,7 @@ import { detectStoreKind } from './schema/stores-schema.ts';
 import { toRetentionRules } from './assemble.ts';
 import { NEEDS_PROOF } from './cluster-definition.ts';
 import { isInsideFolder } from './file-paths.ts';
-import { type Finding } from './problems/issue-sentences.ts';
+import { type Finding } from './problems/validation-messages.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type RetentionInFile } from './schema/retention-schema.ts';
 import { findWebhookMistakes, listWebhookFiles } from './schema/webhooks-schema.ts';

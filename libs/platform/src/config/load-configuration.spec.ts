@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { configurationFrom, loadConfiguration } from './load-configuration.ts';
-import { ConfigurationFolder } from './spec-support/loaded.ts';
+import { ConfigurationFolder } from './spec-support/configuration-folder.ts';
 
 let folder: ConfigurationFolder;
 beforeEach(() => {

@@ -6,7 +6,7 @@ import { assembleConfiguration } from './assemble.ts';
 import { checkConsistency, checkRetention, type ValidSections } from './check-consistency.ts';
 import { type Configuration, type RedisConfig } from './configuration.ts';
 import { configurationJsonSchema, knownKeys, formatPath } from './json-schema.ts';
-import { type Finding, toFindings } from './problems/issue-sentences.ts';
+import { type Finding, toFindings } from './problems/validation-messages.ts';
 import { redisUrlProblem } from './schema/services-schema.ts';
 import {
   type ConfigurationInput,
@@ -14,7 +14,7 @@ import {
   fileSchema,
   sections,
 } from './schema/file-schema.ts';
-import { listEnvironmentSettings, findUnknownVariables, withEnvironmentOverrides } from './source/settings.ts';
+import { listEnvironmentSettings, findUnknownVariables, withEnvironmentOverrides } from './source/environment-overrides.ts';
 import { type Environment, readSecretSync, createVariableLookup } from './source/variables.ts';
 import { type Source, parseYamlSource } from './source/yaml-source.ts';
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { ConfigurationFolder } from './spec-support/loaded.ts';
+import { ConfigurationFolder } from './spec-support/configuration-folder.ts';
 
 let folder: ConfigurationFolder;
 beforeEach(() => {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Configuration } from './configuration.ts';
 import { loadConfiguration } from './load-configuration.ts';
-import { ConfigurationFolder } from './spec-support/loaded.ts';
+import { ConfigurationFolder } from './spec-support/configuration-folder.ts';
 
 let folder: ConfigurationFolder;
 beforeEach(() => {

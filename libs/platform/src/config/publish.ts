@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts';
-import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/settings.ts';
+import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/environment-overrides.ts';
 
 const docs = path.resolve(import.meta.dirname, '../../../../docs');
 

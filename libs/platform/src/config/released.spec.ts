@@ -1,7 +1,7 @@
 import { compareWithReleased } from '@etcd-kloset/testing';
 import { configurationJsonSchema } from './json-schema.ts';
 import { listKeyRows } from './publish.ts';
-import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/settings.ts';
+import { VARIABLE_ALIASES, listEnvironmentSettings } from './source/environment-overrides.ts';
 
 /** Keys that were released as required and are optional today. Files that give them keep working. */
 const MADE_OPTIONAL = ['webhooks[].url', 'webhooks[].secretFile'];

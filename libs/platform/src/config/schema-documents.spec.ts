@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts';
 import { loadConfiguration } from './load-configuration.ts';
 import { listKeyRows, embedConfigurationSchema, regenerateKeyTables } from './publish.ts';
-import { listEnvironmentSettings } from './source/settings.ts';
+import { listEnvironmentSettings } from './source/environment-overrides.ts';
 
 const docs = path.resolve(import.meta.dirname, '../../../../docs');
 const read = (name: string): string => readFileSync(path.join(docs, name), 'utf8');

@@ -18,7 +18,7 @@ import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
-import { captureErrorCode, sampleDefinition, ENDPOINT, listClusterVersions, RegistryFixture } from '../spec-support/registry-place.ts';
+import { captureErrorCode, sampleDefinition, ENDPOINT, listClusterVersions, RegistryFixture } from '../spec-support/registry-fixture.ts';
 
 type Change = Parameters<typeof writeDefinition>[2];
 

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { CREDENTIAL_FIELDS, type CredentialField, type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
-import { type Finding } from '../config/problems/issue-sentences.ts';
+import { type Finding } from '../config/problems/validation-messages.ts';
 import { PlatformError } from '../errors.ts';
 import { invalidDefinitionError } from './parse-definition.ts';
 

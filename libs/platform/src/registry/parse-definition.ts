@@ -9,9 +9,9 @@ import {
 } from '../config/definition-schema.ts';
 import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { PlatformError, formatProblem } from '../errors.ts';
-import { type Finding, toFindings } from '../config/problems/issue-sentences.ts';
+import { type Finding, toFindings } from '../config/problems/validation-messages.ts';
 import { type JsonSchema, knownKeys, formatPath } from '../config/json-schema.ts';
-import { type Author } from './cluster-registry.ts';
+import { type Author } from './registry-types.ts';
 
 /**
  * Validates a stored definition against the schema, and against the restrictions on authors who do not

@@ -1,14 +1,14 @@
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type ClusterRequest, type StoredDefinitionInput } from '../config/definition-schema.ts';
 import { PlatformError } from '../errors.ts';
-import { type Author } from './cluster-registry.ts';
+import { type Author } from './registry-types.ts';
 import {
   readUnverifiedDefinition,
   readPayload,
   type SecretsPayload,
   readSecretsFolder,
 } from './definition-envelope.ts';
-import { buildDefinitionForOlderReleases } from './fallback-definition.ts';
+import { buildDefinitionForOlderReleases } from './definition-for-older-releases.ts';
 import { mergeCredentials } from './merge-credentials.ts';
 import { parseDefinition, parseRequest } from './parse-definition.ts';
 import { type SecretsCipher } from './secrets-cipher.ts';

@@ -9,7 +9,7 @@ import { indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
-import { captureErrorCode, sampleDefinition, listClusterVersions, RegistryFixture, waitUntilListed } from '../spec-support/registry-place.ts';
+import { captureErrorCode, sampleDefinition, listClusterVersions, RegistryFixture, waitUntilListed } from '../spec-support/registry-fixture.ts';
 
 await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   let server: RedisServer;

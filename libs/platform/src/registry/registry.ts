@@ -7,8 +7,8 @@ import { type Configuration } from '../config/configuration.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
 import { type StorePool } from '../stores/store-pool.ts';
-import * as refusals from './refusals.ts';
-import { writeDefinitionChange } from './change-in-store.ts';
+import * as refusals from './registry-errors.ts';
+import { writeDefinitionChange } from './write-definition-change.ts';
 import {
   type Author,
   type ClusterRegistry,
@@ -17,7 +17,7 @@ import {
   type Expected,
   type RegisteredCluster,
   type RegistryProblem,
-} from './cluster-registry.ts';
+} from './registry-types.ts';
 import { type DefinitionKeys, NO_DEFINITION_KEYS } from './definition-keys.ts';
 import {
   type CachedEntry,
@@ -31,7 +31,7 @@ import { readUnverifiedDefinition, readPayload } from './definition-envelope.ts'
 import { parseDefinition, parseRequest } from './parse-definition.ts';
 import { prepareDefinition } from './prepare-definition.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
-import { syncDefinitionsFromStore, readClusterEntry } from './read-stores.ts';
+import { syncDefinitionsFromStore, readClusterEntry } from './sync-definitions.ts';
 
 /** An unreadable store is retried after this time. */
 const RETRY_MS = 10_000;

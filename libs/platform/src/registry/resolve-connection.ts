@@ -7,7 +7,7 @@ import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { isInsideFolder } from '../config/file-paths.ts';
 import { PlatformError } from '../errors.ts';
-import { type RegisteredCluster } from './cluster-registry.ts';
+import { type RegisteredCluster } from './registry-types.ts';
 
 /** The fields of a cluster that its connection depends on. */
 type ConnectionFields = Pick<

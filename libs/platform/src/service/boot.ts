@@ -3,7 +3,7 @@ import { type Configuration } from '../config/configuration.ts';
 import { type LiveConfiguration } from '../config/live-configuration.ts';
 import { type HealthRegistry } from '../health/health-registry.ts';
 import { type Logger } from '../logs/logger.ts';
-import { type ClusterRegistry } from '../registry/cluster-registry.ts';
+import { type ClusterRegistry } from '../registry/registry-types.ts';
 import { type DefinitionKeys } from '../registry/definition-keys.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import { type Metrics } from '../telemetry/metrics.ts';

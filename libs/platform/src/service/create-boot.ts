@@ -9,7 +9,7 @@ import { createStorePool, type StorePoolOptions } from '../stores/store-pool.ts'
 import { startTelemetry } from '../telemetry/start-telemetry.ts';
 import { type Boot, createStop, type ServiceName } from './boot.ts';
 import { runsApi, readDefinitionKeys } from './read-definition-keys.ts';
-import { registerReadinessChecks } from './register-checks.ts';
+import { registerReadinessChecks } from './readiness-checks.ts';
 import { errorCode } from '../telemetry/spans.ts';
 import { type Metrics } from '../telemetry/metrics.ts';
 import { readSecretSync } from '../config/source/variables.ts';

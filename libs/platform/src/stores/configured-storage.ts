@@ -1,6 +1,6 @@
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { type StoreConfig } from '../config/configuration.ts';
-import { s3Credentials } from './store-secrets.ts';
+import { s3Credentials } from './store-keys-and-credentials.ts';
 
 /** Opens the storage of a store with the credentials in its configuration. `create` also creates a missing folder. */
 export function openConfiguredStorage(

@@ -13,7 +13,7 @@ import { PlatformError } from '../errors.ts';
 import { observedStorage } from './observed-storage.ts';
 import { reopeningStorage } from './reopening-storage.ts';
 import { openConfiguredStorage } from './configured-storage.ts';
-import { StoreKeys } from './store-secrets.ts';
+import { StoreKeys } from './store-keys-and-credentials.ts';
 import { type OpenedStore, type StoreNeed, type StorePoolOptions } from './store-pool.ts';
 
 /** One store of the pool. */

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type S3SignIn } from '../config/configuration.ts';
-import { s3Credentials } from './store-secrets.ts';
+import { s3Credentials } from './store-keys-and-credentials.ts';
 
 describe('S3 credentials', () => {
   let folder: string;

@@ -1,7 +1,7 @@
 import { AzuriteServer, describeWith, requireAzurite } from '@etcd-kloset/testing';
 import { defineConformanceSuite } from '../conformance.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openWithEnvironment } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-with-environment.ts';
 
 await describeWith(requireAzurite(), 'on Azurite', (program) => {
   let server: AzuriteServer;

@@ -1,6 +1,6 @@
 import { assertObjectName, assertPrefix, isNameSegment } from '../object-name.ts';
 import { type ObjectInfo, type ObjectVersions } from '../storage.ts';
-import { lockedError } from '../http/lock-test.ts';
+import { lockedError } from '../http/probe-lock-enforcement.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, isLocked, getHttpStatus } from './azblob-error.ts';
 import { readVersionLock } from './blob-lock.ts';

@@ -13,7 +13,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { type Storage } from '../storage.ts';
-import { openWithEnvironment } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-with-environment.ts';
 import { IDENTITY_HEADER, startTokenServer, TENANT, type TokenServer } from './testing/token-server.ts';
 
 const folder = temporaryFolder();

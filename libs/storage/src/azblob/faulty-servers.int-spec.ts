@@ -2,7 +2,7 @@ import { type ServerResponse } from 'node:http';
 import { type HostileServer, sendS3Error, startHostileServer } from '../s3/testing/hostile-server.ts';
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openWithEnvironment } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-with-environment.ts';
 
 const MODIFIED = 'Tue, 01 Dec 2026 00:00:00 GMT';
 

@@ -1,6 +1,6 @@
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openWithEnvironment } from './testing/open-as.ts';
+import { openWithEnvironment } from './testing/open-with-environment.ts';
 import { startVersionedServer, type VersionedServer } from './testing/versioned-server.ts';
 
 const DAY = 86_400_000;

@@ -18,7 +18,7 @@ import { type Storage } from '../storage.ts';
 import { type Disk, systemDisk } from './disk.ts';
 import { openLocal } from './open-local.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { withDiskHook } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const notAnObject = { code: 'storage.not-an-object' };
 

@@ -2,7 +2,7 @@ import { DISK_TMPDIR } from '@etcd-kloset/testing';
 import { conformanceChecks, defineConformanceSuite, runCheck } from '../conformance.ts';
 import { countingStorage } from '../counting-storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { type LocalPlace, createLocalTestFolder } from './testing/local-place.ts';
+import { type LocalPlace, createLocalTestFolder } from './testing/local-test-folder.ts';
 
 const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: true };
 

@@ -4,7 +4,7 @@ import { type Disk } from './disk.ts';
 import { openLocal } from './open-local.ts';
 import { type PowerCutDisk, powerCutDisk } from './testing/power-cut-disk.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { withDiskHook } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const bytes = Buffer.alloc(100_000, 'bytes');
 

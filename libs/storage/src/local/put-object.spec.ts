@@ -7,7 +7,7 @@ import { openLocal } from './open-local.ts';
 import { temporaryFolderName } from './file-tree.ts';
 import { systemError } from './testing/system-error.ts';
 import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
-import { type DiskCall, withDiskHook } from './testing/watched-disk.ts';
+import { type DiskCall, withDiskHook } from './testing/disk-with-hooks.ts';
 import { type DiskFile } from './disk.ts';
 import { writeParts } from './put-object.ts';
 

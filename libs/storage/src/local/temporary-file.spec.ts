@@ -8,7 +8,7 @@ import { openFileTree } from './file-tree.ts';
 import { newTemporaryPath } from './temporary-file.ts';
 import { systemError } from './testing/system-error.ts';
 import { temporaryRoot } from './testing/temporary-root.ts';
-import { withDiskHook } from './testing/watched-disk.ts';
+import { withDiskHook } from './testing/disk-with-hooks.ts';
 
 const day = 24 * 3600;
 

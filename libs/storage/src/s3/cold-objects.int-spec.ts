@@ -1,7 +1,7 @@
 import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
 import { type Storage } from '../storage.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
-import { openWithCredentials } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const CHUNK = 'clusters/a/chunks/0';
 const WISH = { tier: 'standard', days: 3 } as const;

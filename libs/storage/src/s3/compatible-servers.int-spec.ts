@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/testing';
 import { hash } from 'node:crypto';
 import { type Storage } from '../storage.ts';
-import { connectWithCredentials, openWithCredentials } from './testing/open-as.ts';
+import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
 const CHECKSUM = /^x-amz-(sdk-)?checksum/;
 

@@ -1,5 +1,5 @@
 import { DeleteObjectCommand } from '@aws-sdk/client-s3';
-import { lockedError } from '../http/lock-test.ts';
+import { lockedError } from '../http/probe-lock-enforcement.ts';
 import { StorageError } from '../storage-error.ts';
 import { readVersionLock } from './object-lock.ts';
 import { type FoundVersion, isVersioningUnsupported, listVersions } from './object-versions.ts';

@@ -13,7 +13,7 @@ import { type AddressInfo } from 'node:net';
 import { openStorage } from '../open-storage.ts';
 import { type StorageError } from '../storage-error.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
-import { type KeyPair, openWithCredentials } from './testing/open-as.ts';
+import { type KeyPair, openWithCredentials } from './testing/open-with-credentials.ts';
 
 const folder = temporaryFolder();
 

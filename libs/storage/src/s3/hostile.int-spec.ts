@@ -7,7 +7,7 @@ import { type StorageError } from '../storage-error.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type HttpLimits } from '../http/requests.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
-import { openWithCredentials } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 /**
  * Short timeouts for tests that expect one. The other tests keep the defaults, because the machine may be

@@ -6,7 +6,7 @@ import {
 import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
 import { selectRules } from './lifecycle-rules.ts';
 import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
-import { openWithCredentials } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const EXPIRES = { Status: 'Enabled', Expiration: { Days: 90 } } as const;
 

@@ -19,7 +19,7 @@ import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
-import { connectWithCredentials, openWithCredentials } from './testing/open-as.ts';
+import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
 await describeWith(requireMoto(), 'on moto', (program) =>
   describeLocksAndVersions(() => MotoServer.start(program)),

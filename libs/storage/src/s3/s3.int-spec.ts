@@ -1,7 +1,7 @@
 import { describeWith, requireVersitygw, VersityServer } from '@etcd-kloset/testing';
 import { conformanceChecks, defineConformanceSuite, runCheck, type StoragePlace } from '../conformance.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { openWithCredentials } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const claimed = { durableFolders: true, exclusivePut: true, readOnlyObjects: false };
 

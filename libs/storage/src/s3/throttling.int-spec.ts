@@ -1,5 +1,5 @@
 import { type ServerResponse } from 'node:http';
-import { openWithCredentials } from './testing/open-as.ts';
+import { openWithCredentials } from './testing/open-with-credentials.ts';
 import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { withRetry } from '../storage-wrappers.ts';
 

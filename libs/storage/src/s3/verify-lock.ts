@@ -11,7 +11,7 @@ import {
   newProbeObjectName,
   type ReportedLockSettings,
   testLock,
-} from '../http/lock-test.ts';
+} from '../http/probe-lock-enforcement.ts';
 import { type LockReport } from '../storage.ts';
 import { headObject } from './objects.ts';
 import { repeatPutForFeatureTest } from './put-object.ts';

@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DISK_TMPDIR } from '../disk.ts';
+import { DISK_TMPDIR } from '../disk-tmpdir.ts';
 import { freePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
 import { run, type RunResult } from '../run.ts';

@@ -1,6 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { DISK_TMPDIR } from '../disk.ts';
+import { DISK_TMPDIR } from '../disk-tmpdir.ts';
 import { freePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
 import { run } from '../run.ts';

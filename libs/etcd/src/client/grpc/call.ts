@@ -5,7 +5,7 @@ import {
   type IncomingHttpStatusHeader,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { loadHttp2 } from '../node-http.ts';
+import { loadHttp2 } from '../lazy-http-modules.ts';
 import { truncate } from '../truncate.ts';
 import { EtcdError } from '../etcd-error.ts';
 

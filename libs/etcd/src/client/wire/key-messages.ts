@@ -1,4 +1,4 @@
-import { type KeyCondition, type KeyQuery, type KeyWrite, type StoredKey } from '../keys.ts';
+import { type KeyCondition, type KeyQuery, type KeyWrite, type StoredKey } from '../key-value-types.ts';
 import { decodeHeader, emptyHeader, type Method, type WithHeader } from './messages.ts';
 import { encodeMessage, readFields, toSignedInt64 } from './protobuf.ts';
 

@@ -1,5 +1,5 @@
 import { EtcdError } from '../etcd-error.ts';
-import { type KeyPage, type KeyQuery } from '../keys.ts';
+import { type KeyPage, type KeyQuery } from '../key-value-types.ts';
 import { encodeRangeRequest, MAX_RANGE_BYTES } from './key-messages.ts';
 import { type Method } from './messages.ts';
 

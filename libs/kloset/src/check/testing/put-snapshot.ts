@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
 import { combineCrc32c, crc32c, StatusHash } from '@etcd-kloset/mvcc';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../../format/bucket-and-block-payloads.ts';
-import { chunkName, newTimestampedId, snapshotName, tableName } from '../../format/names.ts';
+import { chunkName, newTimestampedId, snapshotName, tableName } from '../../format/object-names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../../format/rows-payload.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../../format/summary.ts';
 import { encodeColumns, type TableSection } from '../../format/table.ts';
 import { type ChunkKind, encryptChunk } from '../../objects/chunk-object.ts';
 import { encryptRecord } from '../../objects/snapshot-record.ts';
-import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster.ts';
+import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster-folder.ts';
 import { ensureConfig } from '../../cluster/cluster-config.ts';
 import { buildRowColumns, encodeRow, type PlainRow, encodeRawRows } from './plain-rows.ts';
 import { type TestStore } from './test-store.ts';

@@ -1,7 +1,7 @@
 import { listInfos } from '../check.ts';
 import { StorageError } from '../../storage-error.ts';
 import { type ObjectInfo, type Storage } from '../../storage.ts';
-import { type LocalPlace } from '../../local/testing/local-place.ts';
+import { type LocalPlace } from '../../local/testing/local-test-folder.ts';
 
 /** A deliberate bug in a storage that the conformance suite must detect. */
 export interface Fault {

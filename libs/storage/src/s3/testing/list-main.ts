@@ -5,7 +5,7 @@
  * Usage: node list-main.ts ADDRESS TIMES
  */
 import { isStorageError } from '../../storage-error.ts';
-import { openWithCredentials } from './open-as.ts';
+import { openWithCredentials } from './open-with-credentials.ts';
 
 const [address = '', times = ''] = process.argv.slice(2);
 const storage = openWithCredentials(address);

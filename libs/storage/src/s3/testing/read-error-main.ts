@@ -5,7 +5,7 @@
  * Usage: node read-error-main.ts ADDRESS
  */
 import { type StorageError } from '../../storage-error.ts';
-import { openWithCredentials } from './open-as.ts';
+import { openWithCredentials } from './open-with-credentials.ts';
 
 /** The code is `none` if the read succeeded. */
 export interface ReadOutcome {

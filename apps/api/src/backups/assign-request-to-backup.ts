@@ -1,0 +1,122 @@
+import { randomUUID } from 'node:crypto';
+import {
+  emitOnce,
+  readRequestState,
+  type RedisHandle,
+  type RequestJob,
+  writeRequestState,
+} from '@etcd-kloset/jobs/internal';
+import {
+  activeTraceparent,
+  type ClusterDefinition,
+  PlatformError,
+  type Principal,
+  type RegisteredCluster,
+} from '@etcd-kloset/platform';
+import { ApiError } from '../api-error.ts';
+import { type JobView } from '../contract/routes/backups.ts';
+import { type BackupsQueue, type Queues } from '../queues/queues.ts';
+import { ClusterBackupQueue } from './cluster-backup-queue.ts';
+import { describeJob } from './job-view.ts';
+
+/** What a request became. */
+export interface Dispatched {
+  readonly backup: string;
+  readonly store: string;
+  /** True if the request joined a backup that had not started yet. */
+  readonly joined: boolean;
+}
+
+/**
+ * Assigns a request to a backup that reads etcd after the request arrived. Dispatching the same request twice yields one backup.
+ *
+ * @param options.delayMs the jitter of a schedule
+ * @throws ApiError `job.too-many`
+ */
+export async function assignRequestToBackup(
+  redis: RedisHandle,
+  queue: BackupsQueue,
+  cluster: Pick<ClusterDefinition, 'name' | 'store'>,
+  request: RequestJob,
+  { delayMs = 0 }: { readonly delayMs?: number } = {},
+): Promise<Dispatched> {
+  const decided = await readRequestState(redis, request.request);
+  if (decided?.state === 'accepted') return decided;
+
+  const { name, store } = cluster;
+  const { backup, joined } = await new ClusterBackupQueue(redis, queue, { store, cluster: name }).enqueueOrJoin(
+    request,
+    delayMs,
+  );
+  await writeRequestState(redis, {
+    state: 'accepted',
+    request: request.request,
+    cluster: name,
+    at: new Date().toISOString(),
+    backup,
+    store,
+    joined,
+  });
+  await emitOnce(
+    redis,
+    'backup.requested',
+    {
+      backup,
+      cluster: name,
+      store,
+      trigger: request.trigger,
+      request: request.request,
+      joined,
+      requestedBy: request.requestedBy,
+    },
+    { traceparent: activeTraceparent() },
+  );
+  return { backup, store, joined };
+}
+
+export interface AcceptedBackup {
+  readonly job: JobView;
+  readonly joined: boolean;
+}
+
+type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'retryOf'>;
+
+/** Requests a backup on behalf of an API caller. */
+export async function requestBackup(
+  redis: RedisHandle,
+  queues: Pick<Queues, 'backups'>,
+  principal: Principal,
+  cluster: RegisteredCluster,
+  wish: BackupOptions,
+): Promise<AcceptedBackup> {
+  const queue = queues.backups.get(cluster.store);
+  if (queue === undefined) throw noSuchStoreError(cluster);
+  const { backup, joined } = await assignRequestToBackup(redis, queue, cluster, {
+    version: 1,
+    request: randomUUID(),
+    cluster: cluster.name,
+    requestedBy: principal.name,
+    ...wish,
+  });
+  const job = await queue.getJob(backup);
+  const view = job && (await describeJob(redis, { job, queue }));
+  if (view === undefined) throw jobLostError(cluster);
+  return { job: view, joined };
+}
+
+/** Redis restarted and lost writes that it had not flushed. */
+function jobLostError({ name }: RegisteredCluster): ApiError {
+  return new ApiError(
+    'job.lost',
+    `Redis lost the backup request for ${JSON.stringify(name)} right after accepting it.`,
+    { advice: 'Repeat the request. No backup was started.', retryable: true },
+  );
+}
+
+function noSuchStoreError({ name, store }: RegisteredCluster): PlatformError {
+  return new PlatformError(
+    'store.unknown',
+    `The store ${store} of the cluster ${JSON.stringify(name)} is not in the configuration of this service.`,
+    { advice: 'Add the store to the configuration.' },
+  );
+}

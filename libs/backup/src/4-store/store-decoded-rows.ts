@@ -1,0 +1,126 @@
+import {
+  createChunkUses,
+  type Cluster,
+  markLive,
+  type RowChunk,
+  createTableLoader,
+  withLiveMap,
+} from '@etcd-kloset/kloset';
+import { LENGTH, LOCATION, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
+import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/pipeline';
+import { CHUNK_LEVEL, type ChunkSink, encryptionTarget } from './chunk-sink.ts';
+import { type Parent, findChunksInMinimumStorage } from './parent-snapshot.ts';
+import {
+  ChunkWriter,
+  type CutChunk,
+  type MatchedCounts,
+  type StoredRowsResult,
+  storeRows,
+} from './store-rows.ts';
+
+interface StoreDecodedOptions extends Observer {
+  readonly cluster: Cluster;
+  readonly sink: ChunkSink;
+  /** The spool file that contains the rows. */
+  readonly intake: { readonly spool: number };
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Stores the decoded rows of a database. */
+export function storeDecodedRows(
+  options: StoreDecodedOptions,
+  rows: RowSequence,
+  parent: Parent,
+): Promise<StoredRowsResult> {
+  const tracker = createStoreProgressTracker(options);
+  return storeRows({
+    ...options,
+    ...{ rows, jobOf: createRowsJobFactory(options), onMatched: tracker.matched, onChunk: tracker.chunk },
+    parent: parent.chunks,
+    parentTables: parent.map?.tables ?? [],
+    young: findChunksInMinimumStorage(parent.listing),
+  });
+}
+
+/** More than the rows of any chunk. */
+const ROW_PLACES = 2 ** 20;
+
+/** Encodes the position of a row in the parent's chunks as one number, for use instead of a file offset. */
+export function encodeParentRowPosition(chunk: number, row: number): number {
+  return chunk * ROW_PLACES + row;
+}
+
+/**
+ * Stores the rows that follow those from the parent. It rewrites no chunk, because the parent's row data is
+ * not available.
+ *
+ * @param rows the first `known` rows have a {@link encodeParentRowPosition} as their location
+ */
+export async function storeAddedRows(
+  options: StoreDecodedOptions,
+  { rows, known }: { readonly rows: RowSequence; readonly known: number },
+  parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
+): Promise<StoredRowsResult> {
+  const tracker = createStoreProgressTracker(options);
+  const newRows = rows.count - known;
+  tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
+  const uses = createChunkUses(parent.chunks);
+  const writer = new ChunkWriter({ ...options, jobOf: createRowsJobFactory(options), onChunk: tracker.chunk });
+  const yieldIfDue = createEventLoopYielder(options.signal);
+  let position = 0;
+  for (const batch of rows.batches()) {
+    await yieldIfDue();
+    for (let i = 0; i < batch.count; i++, position++) {
+      if (position < known) {
+        const place = batch.f64[i * ROW_F64 + LOCATION]!;
+        markLive(uses[Math.floor(place / ROW_PLACES)]!, place % ROW_PLACES, batch.u32[i * ROW_U32 + LENGTH]!);
+        continue;
+      }
+      const full = writer.add(batch, i);
+      if (full !== undefined) await full;
+    }
+  }
+  return {
+    ...(await writer.finish()),
+    kept: uses.filter((use) => use.rows > 0).map(withLiveMap),
+    ...{ newRows, knownRows: known, rewrittenRows: 0, sawAll: true },
+    loadTable: createTableLoader(options.cluster, parent.tables),
+  };
+}
+
+function createRowsJobFactory({
+  cluster,
+  intake: { spool },
+}: Pick<StoreDecodedOptions, 'cluster' | 'intake'>): (cut: CutChunk) => ChunkJob {
+  const target = encryptionTarget(cluster);
+  return ({ rows, locations }) => ({
+    kind: 'rows',
+    spool,
+    locations: locations.slice(0, rows.count),
+    lengths: rows.length.slice(0, rows.count),
+    crcs: rows.crc.slice(0, rows.count),
+    tombstones: rows.tombstone.slice(0, rows.count),
+    target,
+    level: CHUNK_LEVEL,
+  });
+}
+
+function createStoreProgressTracker({ progress }: Observer): {
+  readonly matched: (found: MatchedCounts) => void;
+  readonly chunk: (stored: { rows: number; bytes: number }) => void;
+} {
+  let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
+  const done = { rows: 0, bytes: 0 };
+  const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...done });
+  return {
+    matched(found) {
+      counts = found;
+      emitProgress();
+    },
+    chunk({ rows, bytes }) {
+      done.rows += rows;
+      done.bytes += bytes;
+      emitProgress();
+    },
+  };
+}

@@ -1,0 +1,78 @@
+import { type RankedMember } from '@etcd-kloset/etcd';
+import { type RowChunk, type SnapshotMap, type SnapshotSummary, timeOfId } from '@etcd-kloset/kloset';
+import { type Basis } from '../4-store/rebuild-incremental-buckets.ts';
+import { type ReadParent } from '../4-store/parent-snapshot.ts';
+import { NoUsableParent } from './fallback-errors.ts';
+
+/** A snapshot that can be the parent of an incremental snapshot. */
+export interface BasisSnapshot {
+  readonly summary: SnapshotSummary;
+  readonly basis: Basis;
+  readonly map: SnapshotMap;
+  readonly chunks: readonly RowChunk[];
+}
+
+/** The limit for comparing rows in memory. */
+const MAX_ROWS = 2 ** 26;
+
+/**
+ * Returns the previous snapshot if it is verified and intact, and the last full snapshot is recent enough.
+ * @throws NoUsableParent
+ */
+export function requireIncrementalParent(
+  { snapshot, isOfOurEpoch, intactChunks, intactTables }: ReadParent,
+  fullEveryMs: number,
+  now: Date,
+): BasisSnapshot {
+  if (snapshot === undefined) throw new NoUsableParent('there is no previous snapshot');
+  const { summary, map } = snapshot;
+  const { id, basis, encoding, insteadOf, proof, rows } = summary;
+  const { rowChunks: chunks, bucketChunks } = map;
+  if (!isOfOurEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
+  if (basis === undefined || encoding !== 'rows')
+    throw new NoUsableParent(`snapshot ${id} was not taken with incremental snapshots enabled, or is opaque`);
+  // The members' current hashes do not cover compacted rows, so the parent must have been verified itself.
+  if (proof !== 'proven') throw new NoUsableParent(`snapshot ${id} is not verified`);
+  if (insteadOf !== undefined) throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
+  if (now.getTime() - timeOfId(basis.full ?? id).getTime() >= fullEveryMs)
+    throw new NoUsableParent('the interval for full snapshots has passed');
+  const isIntact =
+    chunks.every(({ digest, table }) => intactChunks.has(digest) && intactTables.has(table)) &&
+    bucketChunks.every(({ digest }) => intactChunks.has(digest));
+  if (!isIntact) throw new NoUsableParent(`parts of snapshot ${id} are missing or corrupt`);
+  if (rows.total > MAX_ROWS) throw new NoUsableParent('the database has too many rows');
+  return { summary, basis, map, chunks };
+}
+
+/**
+ * Requires that the cluster's members and version are unchanged, and that it has no alarms or users. These
+ * are stored in buckets that only a full snapshot can read.
+ * @throws NoUsableParent
+ */
+export async function requireUnchangedClusterState(
+  client: { readonly hasUsers: () => Promise<boolean> },
+  { summary: { id, etcd, buckets } }: BasisSnapshot,
+  now: SnapshotSummary['etcd'],
+  ranked: readonly RankedMember[],
+): Promise<void> {
+  const stateChangedError = (what: string): NoUsableParent => new NoUsableParent(`${what} since snapshot ${id}`);
+  const hasRowsInBuckets = (...names: string[]): boolean =>
+    buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
+  if (etcd.clusterId !== now.clusterId) throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
+  if (memberFingerprint(etcd) !== memberFingerprint(now))
+    throw stateChangedError('the members of the cluster have changed');
+  if (etcd.version !== now.version || etcd.storageVersion !== now.storageVersion)
+    throw stateChangedError('the etcd version has changed');
+  if (hasRowsInBuckets('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
+    throw new NoUsableParent('the cluster has an alarm, or had one');
+  if (hasRowsInBuckets('authUsers', 'authRoles') || (await client.hasUsers()))
+    throw new NoUsableParent('the cluster has users');
+}
+
+function memberFingerprint({ members }: SnapshotSummary['etcd']): string {
+  return JSON.stringify(
+    members
+      .map(({ id, name, learner, peerUrls }) => [id, name, learner, ...peerUrls.toSorted()])
+      .sort(([a], [b]) => (String(a) < String(b) ? -1 : 1)),
+  );
+}

@@ -1,0 +1,191 @@
+import { hash } from 'node:crypto';
+import { KlosetStoreError } from '../errors.ts';
+import { snapshotName, tableName } from '../format/object-names.ts';
+import { decodeColumns, type TableSection } from '../format/table.ts';
+import {
+  type Cluster,
+  decryptRecordMap,
+  MAX_TABLE_BYTES,
+  decryptTable,
+  readPlainRecord,
+} from '../cluster/cluster-folder.ts';
+import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
+import { type DigestedObject } from './check-objects.ts';
+import { type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
+import { type SnapshotSummary } from '../format/summary.ts';
+import { type ChunkKind } from '../objects/chunk-object.ts';
+import { catchFinding, isFinding } from './findings.ts';
+import { getObject } from '../store/read-object.ts';
+
+/** What a snapshot map states about a chunk of rows. The check compares it with the chunk's table section. */
+export type Claim = Omit<RowChunk, 'live' | 'table'>;
+
+/** The distinct claims in the maps of all snapshots of a cluster. */
+export interface MapClaims {
+  add(snapshot: string, summary: SnapshotSummary, map: SnapshotMap): void;
+  ofTable(digest: string): readonly Claim[];
+  /** Records that a table contradicts a claim. */
+  refute(table: string, claim: Claim): void;
+  readonly isAnyRefuted: boolean;
+  /** Returns the first chunk in a map whose claim was refuted. */
+  refutedIn(map: SnapshotMap): RowChunk | undefined;
+  /** Returns the kind that the maps expect a chunk to have, or undefined if no map names it. */
+  kindOf(chunk: string): ChunkKind | undefined;
+  /** Chunks for which a snapshot expects another kind than an older snapshot does. */
+  readonly contradictions: readonly { readonly chunk: string; readonly snapshot: string }[];
+}
+
+export function createChunkClaimIndex(): MapClaims {
+  const claims = new Map<string, Map<string, Claim>>();
+  const refuted = new Set<string>();
+  const kinds = new Map<string, ChunkKind>();
+  const contradictions: { chunk: string; snapshot: string }[] = [];
+
+  const recordChunkKind = (chunk: string, kind: ChunkKind, snapshot: string): void => {
+    const known = kinds.get(chunk) ?? kind;
+    kinds.set(chunk, known);
+    if (known !== kind) contradictions.push({ chunk, snapshot });
+  };
+  return {
+    contradictions,
+    add(snapshot, { encoding, attachments }, map) {
+      for (const { table, live: _, ...claim } of map.rowChunks) {
+        recordChunkKind(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshot);
+        const tableClaims = claims.get(table) ?? new Map<string, Claim>();
+        claims.set(table, tableClaims);
+        const key = claimKey(claim);
+        if (!tableClaims.has(key)) tableClaims.set(key, claim);
+      }
+      for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshot);
+      for (const digest of attachments.flatMap(({ chunks }) => chunks)) recordChunkKind(digest, 'blocks', snapshot);
+    },
+    ofTable: (digest) => [...(claims.get(digest)?.values() ?? [])],
+    refute: (table, claim) => refuted.add(`${table} ${claimKey(claim)}`),
+    get isAnyRefuted() {
+      return refuted.size > 0;
+    },
+    refutedIn: ({ rowChunks }) => rowChunks.find((chunk) => refuted.has(`${chunk.table} ${claimKey(chunk)}`)),
+    kindOf: (chunk) => kinds.get(chunk),
+  };
+}
+
+function claimKey({ digest, objectSize, section, rows, plainBytes, firstMain, firstSub }: Claim): string {
+  return JSON.stringify([digest, objectSize, section, rows, plainBytes, firstMain, firstSub]);
+}
+
+/** The table section that describes a chunk. */
+export interface ChunkPlace {
+  readonly table: string;
+  readonly section: number;
+}
+
+/**
+ * By chunk digest. A chunk has several entries if tables disagree about it; only the chunk itself can then
+ * decide.
+ */
+export type ChunkPlaces = ReadonlyMap<string, readonly ChunkPlace[]>;
+
+/**
+ * Returns a function to call for each intact table. It decrypts the table, refutes the map claims that differ
+ * from it, and collects the distinct descriptions of each chunk in `places`.
+ */
+export function createTableChecker(
+  check: ClusterCheck,
+  cluster: Cluster,
+  claims: MapClaims,
+): { places: ChunkPlaces; checkTable: (table: DigestedObject) => Promise<void> } {
+  const places = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
+
+  const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
+    const whole = bytes ?? (await getObject(cluster.store, name, Math.min(size, MAX_TABLE_BYTES)));
+    const sections = tryDecrypt(check, () => decryptTable(cluster, digest, whole));
+    if (sections === undefined) return;
+    const fingerprints = sections.map((section) => fingerprintSection(section, name));
+    for (const claim of claims.ofTable(digest)) {
+      const section = sections[claim.section];
+      if (section === undefined || !claimMatchesSection(claim, section)) {
+        claims.refute(digest, claim);
+        continue;
+      }
+      const fingerprint = fingerprints[claim.section]!;
+      const known = places.get(claim.digest) ?? [];
+      if (known.some((place) => place.fingerprint === fingerprint)) continue;
+      places.set(claim.digest, [...known, { table: digest, section: claim.section, fingerprint }]);
+    }
+  };
+  return { places, checkTable };
+}
+
+/** @throws KlosetStoreError `object.malformed` if the columns are invalid */
+function fingerprintSection(section: TableSection, name: string): string {
+  const { length, count } = decodeColumns(section);
+  let bytes = 0;
+  for (let row = 0; row < count; row++) bytes += length[row]!;
+  if (bytes !== section.plainBytes) {
+    throw new KlosetStoreError(
+      'object.malformed',
+      `${name} is inconsistent: its rows add up to ${bytes} bytes.`,
+      {
+        context: { object: name },
+      },
+    );
+  }
+  return `${section.rows} ${section.plainBytes} ${hash('sha256', section.columns, 'base64url')}`;
+}
+
+function claimMatchesSection(claim: Claim, section: TableSection): boolean {
+  return (
+    claim.digest === section.digest &&
+    claim.objectSize === section.objectSize &&
+    claim.rows === section.rows &&
+    claim.plainBytes === section.plainBytes &&
+    claim.firstMain === section.firstMain &&
+    claim.firstSub === section.firstSub
+  );
+}
+
+/** Reports each table that disagrees with the first one about a chunk. Use it when the chunk is not read. */
+export function reportTableDisagreement(check: ClusterCheck, places: ChunkPlaces, chunk: string): void {
+  const [first, ...others] = places.get(chunk) ?? [];
+  for (const { table } of others) {
+    const name = tableName(check.id, table);
+    addFinding(check, name, {
+      problem: 'inconsistent',
+      message: `${name} and ${tableName(check.id, first!.table)} disagree about the chunk ${chunk}.`,
+    });
+  }
+}
+
+/**
+ * Reports every record that contains a refuted claim. Thousands of records make the same claims, so their
+ * origins are not kept in memory. Instead all records are read again, which happens only if one was forged.
+ */
+export async function reportRecordsContradictingTables(
+  check: ClusterCheck,
+  cluster: Cluster,
+  claims: MapClaims,
+): Promise<void> {
+  if (!claims.isAnyRefuted) return;
+  const { id, listing, findings, options } = check;
+  for (const snapshot of listing.snapshots) {
+    options.signal?.throwIfAborted();
+    const name = snapshotName(id, snapshot);
+    if (findings.has(name)) continue;
+    const chunk = await catchFinding(async () => {
+      const record = await readPlainRecord(cluster, snapshot);
+      const map = tryDecrypt(check, () =>
+        effectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
+      );
+      return map && claims.refutedIn(map);
+    });
+    if (isFinding(chunk)) {
+      // A record that is missing now was pruned in the meantime.
+      if (chunk.found.problem !== 'missing') addFinding(check, name, chunk.found);
+    } else if (chunk !== undefined) {
+      addFinding(check, name, {
+        problem: 'inconsistent',
+        message: `${name} and ${tableName(id, chunk.table)} do not agree about the chunk ${chunk.digest}.`,
+      });
+    }
+  }
+}

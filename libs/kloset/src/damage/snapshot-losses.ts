@@ -1,0 +1,177 @@
+import * as z from 'zod';
+import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
+import { createSectionDecrypter, encryptSections } from '../objects/chunk-object.ts';
+import { countLiveRows, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
+import { type SnapshotSummary } from '../format/summary.ts';
+import { FORMAT_VERSION } from '../objects/header.ts';
+import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
+import { type ObjectContext } from '../crypto/object-context.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { joinWithAnd, ignoreObjectError } from '../errors.ts';
+import { type Marker, readMarker, replaceMarker } from '../markers/markers.ts';
+
+/**
+ * An `incomplete` marker records what a snapshot has permanently lost. Every role can read the counts. The
+ * names of lost etcd keys are encrypted for the owner, as in chunks, because writer and maintenance keys must
+ * not reveal them.
+ */
+
+const count = z.number().int().nonnegative();
+
+const schema = z.object({
+  /** Digests of the chunks that are lost. */
+  objects: z.array(z.string().regex(/^[0-9a-f]{64}$/)),
+  /** The number of lost rows of the `key` bucket, or of lost blocks in an opaque snapshot. */
+  rows: count,
+  /** The snapshot's original number of rows or blocks. */
+  ofRows: count,
+  /** Whether all other buckets are lost, such as those of users and leases. */
+  buckets: z.boolean(),
+  /** The names of lost attachments. */
+  files: z.array(z.string()),
+  /** The number of affected etcd keys whose names could be determined. */
+  keys: count,
+  /** The first of those names, encrypted for the owner. */
+  names: z.object({ epoch: count, key: z.string(), sealed: z.string() }).optional(),
+});
+
+export type Loss = Readonly<Omit<z.infer<typeof schema>, 'names'>> & {
+  readonly names?: z.infer<typeof schema>['names'] | undefined;
+};
+
+/** These limits keep the marker small. A thousand real key names take about 60 kB. */
+const MAX_NAMES = 1000;
+const MAX_NAME_BYTES = 256 * 1024;
+const MAX_OBJECTS = 8000;
+
+/** Returns undefined if the marker does not have the expected fields. */
+export function parseLoss(marker: Marker): Loss | undefined {
+  return schema.safeParse(marker).data;
+}
+
+/** @returns undefined if the snapshot has no readable `incomplete` marker */
+export async function readLoss(cluster: Cluster, snapshot: string): Promise<Loss | undefined> {
+  const marker = await ignoreObjectError(readMarker(cluster, 'incomplete', snapshot));
+  return marker && parseLoss(marker);
+}
+
+/**
+ * Writes or replaces the `incomplete` marker of a snapshot.
+ *
+ * @param names the distinct names of the affected etcd keys
+ * @throws `key.needs-keeper`; StorageError
+ */
+export async function putIncompleteMarker(
+  cluster: Cluster,
+  snapshot: string,
+  loss: Omit<Loss, 'keys' | 'names'>,
+  names: readonly Uint8Array[],
+  now: Date,
+): Promise<void> {
+  const fields = {
+    ...loss,
+    objects: loss.objects.slice(0, MAX_OBJECTS),
+    keys: names.length,
+    ...(names.length > 0 && { names: encryptKeyNames(cluster, snapshot, names) }),
+  };
+  await replaceMarker(cluster, 'incomplete', snapshot, fields, now);
+}
+
+export function withoutChunks(map: SnapshotMap, lost: ReadonlySet<string>): SnapshotMap {
+  return {
+    ...map,
+    rowChunks: map.rowChunks.filter(({ digest }) => !lost.has(digest)),
+    bucketChunks: map.bucketChunks.filter(({ digest }) => !lost.has(digest)),
+  };
+}
+
+/**
+ * Computes what a snapshot has lost.
+ *
+ * @param map the snapshot's map, with replacement objects applied
+ * @param gone the digests of lost chunks that have no replacement
+ * @param leftOf how many of the snapshot's rows a remaining chunk still has. Default: the count in the map
+ * @returns undefined if the snapshot is complete
+ */
+export function measureLoss(
+  { rows, attachments }: SnapshotSummary,
+  map: SnapshotMap,
+  gone: ReadonlySet<string>,
+  countRemaining: (chunk: RowChunk) => number = countLiveRows,
+): Omit<Loss, 'keys' | 'names'> | undefined {
+  const left = withoutChunks(map, gone).rowChunks.reduce((sum, chunk) => sum + countRemaining(chunk), 0);
+  const objects = [
+    ...map.rowChunks.map(({ digest }) => digest),
+    ...map.bucketChunks.map(({ digest }) => digest),
+    ...attachments.flatMap(({ chunks }) => chunks),
+  ].filter((digest) => gone.has(digest));
+  const files = attachments.filter(({ chunks }) => chunks.some((digest) => gone.has(digest)));
+  if (objects.length === 0 && left === rows.total) return undefined;
+  return {
+    objects: [...new Set(objects)].sort(),
+    rows: rows.total - left,
+    ofRows: rows.total,
+    buckets: map.bucketChunks.some(({ digest }) => gone.has(digest)),
+    files: files.map(({ name }) => name),
+  };
+}
+
+/** Describes a loss, such as `12 of 5000 rows and the attached file "a.yaml"`. */
+export function describeLoss({
+  rows,
+  ofRows,
+  buckets,
+  files,
+}: Omit<Loss, 'objects' | 'keys' | 'names'>): string {
+  const parts = [
+    ...(rows === 0 ? [] : [`${rows} of ${ofRows} rows`]),
+    ...(buckets ? ['all buckets but `key`, such as those of users and leases'] : []),
+    ...files.map((name) => `the attached file ${JSON.stringify(name)}`),
+  ];
+  return joinWithAnd(parts);
+}
+
+/**
+ * Decrypts the names of lost etcd keys that the marker recorded.
+ * @throws `key.needs-owner`, `seal.does-not-open`
+ */
+export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names }: Loss): Uint8Array[] {
+  if (names === undefined) return [];
+  const { epoch } = names;
+  const context = lostKeysContext(ring.store, id, snapshot, epoch);
+  const opener = createSectionDecrypter(
+    ring.dataPrivateKey(epoch),
+    Buffer.from(names.key, 'base64'),
+    context,
+    1,
+  );
+  const what = `the list of lost keys of snapshot ${snapshot}`;
+  const reader = new ByteReader(decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), what), what);
+  return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
+}
+
+function encryptKeyNames(
+  { ring, id }: Cluster,
+  snapshot: string,
+  names: readonly Uint8Array[],
+): Loss['names'] {
+  const { epoch } = ring;
+  let bytes = 0;
+  const first = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
+  const out = new ByteWriter(bytes + first.length * 2 + 8).varint(first.length);
+  for (const name of first) out.lengthPrefixed(name);
+  const { enc, sealed } = encryptSections(
+    ring.dataPublicKey(epoch),
+    lostKeysContext(ring.store, id, snapshot, epoch),
+    [{ plain: compressWithSize([out.finish()]) }],
+  );
+  return {
+    epoch,
+    key: Buffer.from(enc).toString('base64'),
+    sealed: Buffer.from(sealed[0]!).toString('base64'),
+  };
+}
+
+function lostKeysContext(store: string, cluster: string, id: string, epoch: number): ObjectContext {
+  return { format: FORMAT_VERSION, store, cluster, kind: 'lost-keys', id, epoch };
+}

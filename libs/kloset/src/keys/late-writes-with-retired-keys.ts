@@ -1,0 +1,88 @@
+import { timeOfId } from '../format/object-names.ts';
+import { type KeyRing } from './key-ring.ts';
+
+/** How long after a key rotation the writes of operations that were already running are accepted. */
+const GRACE_MS = 60 * 60_000;
+/**
+ * How long a backup that began before a rotation may still commit. Half of the grace period leaves time for
+ * its record to arrive.
+ */
+export const COMMIT_GRACE_MS = GRACE_MS / 2;
+
+/**
+ * Classifies a record that arrived after its key epoch had ended:
+ * - `after`: its own timestamp is also after the end, so a retired key was used to create it.
+ * - `backdated`: its timestamp is before the end. It is either forged or a legitimate copy of an old
+ *   snapshot.
+ */
+export type LateArrival = 'after' | 'backdated';
+
+/**
+ * Whether an object was written after its key epoch had ended, allowing for a grace period.
+ *
+ * @param arrived when it was written, by the store's clock
+ * @param graceMs Default: one hour
+ */
+export function arrivedAfterEpochEnd(
+  { epochs }: Pick<KeyRing, 'epochs'>,
+  epoch: number,
+  arrived: Date,
+  graceMs = GRACE_MS,
+): boolean {
+  const next = epochs.find((each) => each.epoch > epoch);
+  return next !== undefined && arrived.getTime() > Date.parse(next.created) + graceMs;
+}
+
+/**
+ * @param epoch the key epoch of the record
+ * @param arrived when it was written, by the store's clock
+ * @returns undefined if the record arrived in time
+ */
+export function detectLateArrival(
+  ring: Pick<KeyRing, 'epochs'>,
+  epoch: number,
+  id: string,
+  arrived: Date | undefined,
+): LateArrival | undefined {
+  if (arrived === undefined || !arrivedAfterEpochEnd(ring, epoch, arrived)) return undefined;
+  return arrivedAfterEpochEnd(ring, epoch, timeOfId(id)) ? 'after' : 'backdated';
+}
+
+interface TimelySnapshots {
+  readonly ids: readonly string[];
+  /** Whether a snapshot with this kind of arrival may compete for being the latest. */
+  readonly counts: (late: LateArrival | undefined) => boolean;
+  /** A warning for the user, if newer snapshots were excluded. */
+  readonly doubt: string | undefined;
+}
+
+/**
+ * Drops the trailing snapshots that were written with retired keys. If all of them were, as in a new copy of
+ * an old store, it keeps those whose timestamps precede the rotation.
+ *
+ * @param ids sorted
+ */
+export async function dropLateSnapshots(
+  ids: readonly string[],
+  classify: (id: string) => Promise<LateArrival | undefined>,
+): Promise<TimelySnapshots> {
+  let backdated = 0;
+  for (let end = ids.length; end > 0; end--) {
+    const late = await classify(ids[end - 1]!);
+    if (late === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
+    if (late === 'backdated') backdated ||= end;
+  }
+  return limitEligibleSnapshots(ids, backdated, (each) => each !== 'after');
+}
+
+function limitEligibleSnapshots(
+  ids: readonly string[],
+  end: number,
+  counts: TimelySnapshots['counts'],
+): TimelySnapshots {
+  const doubt =
+    end === ids.length || end === 0
+      ? undefined
+      : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[end - 1]!}`;
+  return { ids: ids.slice(0, end), counts, doubt };
+}

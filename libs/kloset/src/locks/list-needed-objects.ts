@@ -1,0 +1,165 @@
+import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
+import {
+  chunkName,
+  clusterPrefix,
+  EPOCHS_PREFIX,
+  KEYS_PREFIX,
+  parseObjectName,
+  STORE_FILE,
+  tableName,
+} from '../format/object-names.ts';
+import { epochOfKeyFile } from '../keys/key-file.ts';
+import { listClusterIds } from '../cluster/cluster-config.ts';
+import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
+import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replacements.ts';
+import { type NeededObject } from '../format/snapshot-map.ts';
+import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import { MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { type Store } from '../store/store.ts';
+
+/** An object that at least one snapshot needs for a restore. */
+export interface NeededName {
+  readonly name: string;
+  /** For a deleted object, this describes its newest version. Undefined if no version exists. */
+  readonly info: ObjectInfo | undefined;
+  /**
+   * Whether the object was deleted, or written after the first snapshot that needs it. Both suggest
+   * tampering, because objects are written once, before their snapshot. Undefined if the times give no
+   * evidence.
+   */
+  readonly isDoubtful: boolean | undefined;
+}
+
+/** Returns the ids of a cluster's forgotten snapshots. */
+export type ReadForgottenIds = (cluster: string) => Promise<ReadonlySet<string>>;
+
+/** Called for a record without any readable version, whose needed objects are therefore unknown. */
+type OnUnreadable = (record: string) => void;
+
+/**
+ * Yields each object that the store's snapshots need, once: first the root files, then each cluster's
+ * objects. It needs no key, because records list their objects unencrypted. All versions of an overwritten or
+ * deleted record count, or an attacker could make the locks of its objects expire.
+ *
+ * @param cluster the folder id of the only cluster to examine
+ * @param forgottenIn returns the snapshots to skip. The default skips none, because markers cannot be
+ * verified without a key
+ */
+export async function* listNeededObjects(
+  store: Pick<Store, 'storage'>,
+  cluster: string | undefined,
+  onUnreadable: OnUnreadable,
+  forgottenIn: ReadForgottenIds = () => Promise.resolve(new Set()),
+  signal?: AbortSignal,
+): AsyncGenerator<NeededName> {
+  const { storage } = store;
+  const storeFile = await storage.stat(STORE_FILE, { signal });
+  yield { name: STORE_FILE, info: storeFile, isDoubtful: undefined };
+  let hasEpochs = false;
+  for await (const info of storage.list(KEYS_PREFIX, { signal })) {
+    if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
+    hasEpochs ||= epochOfKeyFile(info.name.slice(KEYS_PREFIX.length)) !== undefined;
+  }
+  // Without the announcements, a revoked owner could pass forged keys to the other owners.
+  for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
+    if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
+  }
+  for (const id of cluster === undefined ? await listClusterIds(store) : [cluster]) {
+    yield* listNeededInCluster(storage, id, onUnreadable, await forgottenIn(id), signal);
+  }
+}
+
+async function* listNeededInCluster(
+  storage: Storage,
+  id: string,
+  onUnreadable: OnUnreadable,
+  forgotten: ReadonlySet<string>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<NeededName> {
+  const prefix = clusterPrefix(id);
+  const byName = new Map<string, NeededName>();
+  for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
+    byName.set(info.name, { name: info.name, info, isDoubtful: undefined });
+  }
+  for (const info of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
+    byName.set(info.name, { name: info.name, info, isDoubtful: true });
+  }
+  const records: NeededName[] = [];
+  let copy: NeededName | undefined;
+  for (const each of byName.values()) {
+    const { kind, id: snapshot } = parseObjectName(each.name);
+    if (kind === 'config' || kind === 'replaced') yield each;
+    else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(each);
+    // Only the newest copy of the root files needs a lock.
+    else if (kind === 'roots' && !(copy !== undefined && copy.info!.modified > each.info!.modified))
+      copy = each;
+  }
+  if (copy !== undefined) yield copy;
+  // The markers are not verified. That is safe, because they can only cause more objects to be locked.
+  const replacements = await readUnverifiedReplacements(
+    { store: { storage, id: '', created: '' }, id },
+    signal,
+  );
+  const seen = new Set<string>();
+  // Go oldest first, so that each object's time is compared with the first record that needs it.
+  for (const record of records.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
+    signal?.throwIfAborted();
+    yield record;
+    const needs = await readNeedsOfAllVersions(storage, record.name, signal);
+    if (needs === undefined) {
+      onUnreadable(record.name);
+      continue;
+    }
+    const first = new Set(needs.map(({ digest }) => digest));
+    for (const { kind, digest } of applyReplacementsToNeeds(needs, replacements).needs) {
+      const name = (kind === 'chunk' ? chunkName : tableName)(id, digest);
+      if (seen.has(name)) continue;
+      seen.add(name);
+      const found = byName.get(name);
+      // A replacement object is legitimately newer than the record.
+      const isLate =
+        first.has(digest) && found?.info !== undefined && found.info.modified > record.info!.modified;
+      yield { name, info: found?.info, isDoubtful: found?.isDoubtful ?? isLate };
+    }
+  }
+}
+
+/** Only this many of the oldest and newest versions are read, because an attacker can write thousands. */
+const MAX_VERSIONS = 16;
+
+/**
+ * Returns the objects that any version of a record needs. Without a key, the genuine version cannot be
+ * identified.
+ *
+ * @returns undefined if no version can be read
+ */
+export async function readNeedsOfAllVersions(
+  storage: Storage,
+  record: string,
+  signal: AbortSignal | undefined,
+): Promise<NeededObject[] | undefined> {
+  const readings = [
+    () => getObject({ storage }, record, MAX_RECORD_BYTES, signal),
+    ...(await olderVersions(storage, record, signal)).map(
+      (version) => () => storage.versions!.get(record, version, { maxBytes: MAX_RECORD_BYTES, signal }),
+    ),
+  ];
+  let needs: NeededObject[] | undefined;
+  for (const read of readings) {
+    const found = await ignoreObjectError(read().then((bytes) => parseSnapshotRecord(bytes, record).needs));
+    if (found !== undefined) needs = [...(needs ?? []), ...found];
+  }
+  return needs;
+}
+
+async function olderVersions(
+  { versions }: Storage,
+  record: string,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const all = (versions && (await ignoreObjectError(versions.list(record, { signal })))) ?? [];
+  const older = all.filter(({ isCurrent }) => !isCurrent).map(({ version }) => version);
+  if (older.length <= MAX_VERSIONS) return older;
+  return [...older.slice(-MAX_VERSIONS / 2), ...older.slice(0, MAX_VERSIONS / 2)];
+}

@@ -1,0 +1,287 @@
+import { describeError } from '@etcd-kloset/errors';
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import {
+  isStorageError,
+  type LockReport,
+  type LockState,
+  type ObjectLock,
+  type Storage,
+} from '@etcd-kloset/storage';
+import { KlosetStoreError } from '../errors.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
+import { clusterById, listCluster } from '../cluster/cluster-folder.ts';
+import { readForgottenIds } from '../snapshots/snapshots.ts';
+import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
+import { type Store } from '../store/store.ts';
+
+/** The requests are small, and a store has tens of thousands of objects. */
+const REQUEST_CONCURRENCY = 8;
+
+/** Further objects are only counted. */
+const MAX_NAMED = 20;
+
+interface LockOptions {
+  /** The folder id of the only cluster to examine. Default: all clusters. */
+  readonly cluster?: string | undefined;
+  /** With a key, forgotten snapshots are skipped. Without one, all snapshots count. */
+  readonly ring?: KeyRing | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly progress?: ((done: { readonly objects: number; readonly bytes: number }) => void) | undefined;
+  readonly now?: (() => Date) | undefined;
+}
+
+/** A count of objects, with the names of the first few. */
+export interface CountedNames {
+  count: number;
+  readonly names: string[];
+}
+
+/** The object lock status of everything that a store's snapshots need. */
+export interface LockSurvey {
+  objects: number;
+  bytes: number;
+  /** The number of objects that are locked now, with or without an end date. */
+  locked: number;
+  readonly unlocked: CountedNames;
+  /** Objects with a lock mode that this version does not know. They count as locked. */
+  readonly unknown: CountedNames;
+  /** Needed objects that do not exist. */
+  readonly missing: CountedNames;
+  /**
+   * Objects that were deleted or overwritten after the first snapshot that needs them. `check` gives details.
+   */
+  readonly doubtful: CountedNames;
+  /** Records without any readable version, whose needed objects are therefore unknown. */
+  readonly unreadable: CountedNames;
+  /** The earliest and the latest lock expiry. Undefined if no lock has an end date. */
+  soonest: Date | undefined;
+  latest: Date | undefined;
+}
+
+/** @throws KlosetStoreError `store.no-locks`, StorageError */
+export async function surveyLocks(
+  store: Pick<Store, 'storage'>,
+  options: LockOptions = {},
+): Promise<LockSurvey> {
+  const survey = newSurvey();
+  await visitLocks(store, options, survey, () => Promise.resolve());
+  return survey;
+}
+
+/** An existing object and its lock. */
+interface LockedObject {
+  readonly needed: NeededName;
+  readonly state: LockState | undefined;
+}
+
+/** Reads the lock of every needed object, adds it to the survey, and passes it to `then`. */
+async function visitLocks(
+  { storage }: Pick<Store, 'storage'>,
+  { cluster, ring, signal, progress, now = () => new Date() }: LockOptions,
+  survey: LockSurvey,
+  then: (seen: LockedObject) => Promise<void>,
+): Promise<void> {
+  const lock = requireLockSupport(storage);
+  const recordUnreadable = (record: string): void => {
+    countAndListName(survey.unreadable, record);
+  };
+  const forgotten = ring && forgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
+  await forEachConcurrently(
+    listNeededObjects({ storage }, cluster, recordUnreadable, forgotten, signal),
+    { atOnce: REQUEST_CONCURRENCY },
+    async (needed) => {
+      const { name, info } = needed;
+      if (info === undefined) {
+        countAndListName(survey.missing, name);
+        return;
+      }
+      const state = await lock.getLock(name, { signal });
+      addToSurvey(survey, needed, info.size, state, now());
+      await then({ needed, state });
+      progress?.({ objects: survey.objects, bytes: survey.bytes });
+    },
+  );
+}
+
+function forgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
+  return async (id) => {
+    const cluster = clusterById(store, ring, id);
+    return readForgottenIds(cluster, await listCluster(cluster));
+  };
+}
+
+function addToSurvey(
+  survey: LockSurvey,
+  { name, isDoubtful }: NeededName,
+  bytes: number,
+  state: LockState | undefined,
+  now: Date,
+): void {
+  survey.objects++;
+  survey.bytes += bytes;
+  if (isDoubtful === true) countAndListName(survey.doubtful, name);
+  if (state?.mode === 'unknown') countAndListName(survey.unknown, name);
+  if (isLocked(state, now)) survey.locked++;
+  else countAndListName(survey.unlocked, name);
+  const until = state?.until;
+  if (until === undefined) return;
+  if (survey.soonest === undefined || until < survey.soonest) survey.soonest = until;
+  if (survey.latest === undefined || until > survey.latest) survey.latest = until;
+}
+
+function newSurvey(): LockSurvey {
+  const emptyNameList = (): CountedNames => ({ count: 0, names: [] });
+  return {
+    objects: 0,
+    bytes: 0,
+    locked: 0,
+    unlocked: emptyNameList(),
+    unknown: emptyNameList(),
+    missing: emptyNameList(),
+    doubtful: emptyNameList(),
+    unreadable: emptyNameList(),
+    soonest: undefined,
+    latest: undefined,
+  };
+}
+
+function countAndListName(named: CountedNames, name: string): void {
+  named.count++;
+  if (named.names.length < MAX_NAMED) named.names.push(name);
+}
+
+export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock {
+  if (lock !== undefined) return lock;
+  throw new KlosetStoreError('store.no-locks', `objects cannot be locked in the store ${url}`, {
+    advice:
+      'Only S3 and Azure support object locks. Other storages make objects read-only, which protects only against accidents.',
+  });
+}
+
+/** Returns the message of an error that affects only one object, and rethrows any other error. */
+function describeObjectError(error: unknown): string {
+  if (isStorageError(error) && !error.retryable && error.code !== 'storage.bad-credentials') {
+    return describeError(error);
+  }
+  throw error;
+}
+
+function isLocked(state: LockState | undefined, now: Date): boolean {
+  return state !== undefined && (state.until === undefined || state.until > now);
+}
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+interface ExtendOptions extends LockOptions {
+  /** The lock period for every needed object, in days from now. */
+  readonly days: number;
+}
+
+export interface ExtendedLocks {
+  /** The lock status before the extension. */
+  readonly before: LockSurvey;
+  /** The time that locks were extended to. */
+  readonly until: Date;
+  readonly extended: number;
+  /** The number of objects that were left unchanged, because more than half of the period remains. */
+  readonly enough: number;
+  readonly failed: CountedNames;
+  /** The error message of the first failure. */
+  readonly reason: string | undefined;
+}
+
+/**
+ * Extends the lock of every needed object that has less than half of the period left. It is idempotent and
+ * safe to interrupt, and it continues after a failure on one object.
+ *
+ * An object that may have been overwritten is always extended, in all of its versions. Its visible lock
+ * belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
+ *
+ * @throws KlosetStoreError `store.no-locks`; StorageError if the storage is unavailable
+ */
+export async function extendLocks(
+  { storage }: Pick<Store, 'storage'>,
+  options: ExtendOptions,
+): Promise<ExtendedLocks> {
+  const { days, signal, now = () => new Date() } = options;
+  const lock = requireLockSupport(storage);
+  const before = newSurvey();
+  const failed: CountedNames = { count: 0, names: [] };
+  let reason: string | undefined;
+  let extended = 0;
+  let enough = 0;
+  const began = now().getTime();
+  // Servers store whole seconds, and some reject fractions.
+  const until = new Date(Math.ceil((began + days * DAY_MS) / 1000) * 1000);
+  const halfLife = new Date(began + (days * DAY_MS) / 2);
+
+  await visitLocks({ storage }, options, before, async (seen) => {
+    if (!(await needsExtension(storage, seen, halfLife, signal))) {
+      enough++;
+      return;
+    }
+    try {
+      await lock.extend(seen.needed.name, until, { signal });
+      extended++;
+    } catch (error) {
+      const failure = describeObjectError(error);
+      reason ??= failure;
+      countAndListName(failed, seen.needed.name);
+    }
+  });
+  return { before, until, extended, enough, failed, reason };
+}
+
+async function needsExtension(
+  storage: Storage,
+  { needed: { name, isDoubtful }, state }: LockedObject,
+  halfLife: Date,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  // After an event hold, the server starts its own retention period. Setting a date would replace that.
+  const isHeld = state?.mode === 'event-hold' || state?.mode === 'unknown';
+  if (!isHeld && (state?.until === undefined || state.until < halfLife)) return true;
+  return isDoubtful ?? (await hasOlderVersion(storage, name, signal));
+}
+
+async function hasOlderVersion(
+  { versions }: Storage,
+  name: string,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  try {
+    return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
+  } catch (error) {
+    describeObjectError(error);
+    // Without permission to list versions, we can lock only the current one.
+    return false;
+  }
+}
+
+/**
+ * Tests whether the storage enforces object locks. Returns undefined for a storage that has none.
+ * @throws StorageError
+ */
+export async function testLockEnforcement(
+  { lock }: Pick<Storage, 'lock'>,
+  signal?: AbortSignal,
+): Promise<LockReport | undefined> {
+  return lock?.verify({ signal });
+}
+
+/**
+ * Rejects a location whose URL requests locks that the server does not enforce, because the user would rely
+ * on them.
+ * @throws KlosetStoreError `store.not-locked`
+ */
+export function requireRequestedLocksEnforced({ lock, url }: Storage, report: LockReport | undefined): void {
+  if (lock?.wanted === undefined || report?.enforced !== false) return;
+  throw new KlosetStoreError(
+    'store.not-locked',
+    `the store URL requests object locks, but ${url.replace(/\?.*/, '')} does not enforce them: ${report.reason ?? 'a locked object could be deleted'}`,
+    {
+      advice:
+        'Use a bucket with Object Lock (most servers can enable it only when the bucket is created) or an Azure container with version-level immutability, or remove lock= from the URL.',
+    },
+  );
+}

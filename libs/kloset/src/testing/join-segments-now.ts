@@ -1,0 +1,13 @@
+import { changeLogObjectName } from '../format/object-names.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { listSegmentObjects } from '../change-log/segment-objects.ts';
+import { joinOldSegments } from '../prune/join-segments.ts';
+
+/** Joins a cluster's change-log segments and deletes the single ones, as prunes would hours later. */
+export async function joinSegmentsNow(cluster: Cluster): Promise<void> {
+  const later = new Date(Date.now() + 3 * 3_600_000);
+  const join = async () => joinOldSegments(cluster, await listSegmentObjects(cluster), later, undefined);
+  await join();
+  for (const { segments } of await join())
+    for (const { id } of segments) await cluster.store.storage.delete(changeLogObjectName(cluster.id, id));
+}

@@ -1,0 +1,52 @@
+import { pipeline } from 'node:stream';
+import { extract, type Header } from 'tar-stream';
+import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
+import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
+import { NotOneSnapshot, type Parts, peek, withPackedErrors, toReadable } from './decompress.ts';
+import { type ArchiveEntry } from './find-database-in-zip.ts';
+
+/**
+ * Reads a tar archive in one pass, so that it can come from a pipe. This function reads up to the first database.
+ * The entry's `parts` read that database and then the rest of the archive. All other files go to `others`.
+ *
+ * @throws PackedError, NotOneSnapshot
+ */
+export async function findDatabaseInTar(archive: Parts, others: ArchiveFiles): Promise<ArchiveEntry> {
+  const extractor = extract();
+  // An error of either stream reaches whichever entry is being read.
+  pipeline(toReadable(archive), extractor as never, () => undefined);
+  const entries = withPackedErrors(extractor);
+  const names: string[] = [];
+
+  async function nextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
+    for (let step = await entries.next(); step.done !== true; step = await entries.next()) {
+      const { header } = step.value;
+      const { head, parts } = await peek(withPackedErrors(step.value as AsyncIterable<Buffer>), HEAD_BYTES);
+      if (header.type === 'directory') continue;
+      if (names.push(header.name) > MAX_ENTRIES)
+        throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
+      if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
+      if (header.type === 'file') await others.add(header.name, header.size, parts);
+      else others.recordSkippedFile(header.name, 'not a regular file');
+      // The next entry comes only when this one has been read to its end.
+      while ((await parts.next()).done !== true);
+    }
+    return undefined;
+  }
+
+  const found = await nextDatabase();
+  if (found === undefined)
+    throw new NotOneSnapshot(`none of the files in it is a database: ${formatNames(names)}`);
+  const { name, mtime, size } = found.header;
+  return {
+    name,
+    kept: mtime,
+    size,
+    async *parts() {
+      yield* found.parts;
+      const second = await nextDatabase();
+      if (second !== undefined)
+        throw new NotOneSnapshot(`there are several databases in it: ${name}, ${second.header.name}`);
+    },
+  };
+}

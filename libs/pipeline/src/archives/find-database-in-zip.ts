@@ -1,0 +1,110 @@
+import { type FileHandle } from 'node:fs/promises';
+import { crc32 } from 'node:zlib';
+import { type Entry, type ZipFile } from 'yauzl';
+import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
+import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
+import { collectHead, NotOneSnapshot, PackedError, withPackedErrors } from './decompress.ts';
+
+/** The database in an archive. */
+export interface ArchiveEntry {
+  readonly name: string;
+  /** Its modification time. */
+  readonly kept: Date;
+  readonly size: number;
+  /** @throws PackedError */
+  readonly parts: () => AsyncGenerator<Uint8Array, void, undefined>;
+}
+
+/**
+ * Finds the single database in a zip archive by its content. k3s archives contain nothing else, and RKE adds
+ * its cluster state. All other files go to `others`.
+ *
+ * @throws PackedError, NotOneSnapshot
+ */
+export async function findDatabaseInZip(handle: FileHandle, others: ArchiveFiles): Promise<ArchiveEntry> {
+  // Load yauzl lazily, because no service needs it.
+  const { default: yauzl } = await import('yauzl');
+  const { zip, entries } = await translateZipErrors(async () => {
+    // Skip yauzl's validation of names. `ArchiveFiles` checks a name before it is used as a path.
+    const opened = await yauzl.fromFdPromise(handle.fd, { autoClose: false, decodeStrings: false });
+    return { zip: opened, entries: await listZipEntries(opened) };
+  });
+  const found: Entry[] = [];
+  for (const entry of entries) {
+    if (inspectDatabaseHead(await collectHead(readZipEntry(zip, entry), HEAD_BYTES)).is !== 'something-else')
+      found.push(entry);
+  }
+  const [entry, ...more] = found;
+  if (entry === undefined || more.length > 0) {
+    const names = (entry === undefined ? entries : found).map(entryName);
+    throw new NotOneSnapshot(
+      entry === undefined
+        ? `none of the files in it is a database: ${formatNames(names)}`
+        : `there are ${found.length} databases in it: ${formatNames(names)}`,
+    );
+  }
+  for (const other of entries)
+    if (other !== entry) await others.add(entryName(other), other.uncompressedSize, readZipEntry(zip, other));
+  return {
+    name: entryName(entry),
+    // A zip time without a zone is in the creator's local time, which is normally UTC on a server.
+    kept: entry.getLastModDate({ timezone: 'UTC' }),
+    size: entry.uncompressedSize,
+    parts: () => readZipEntry(zip, entry),
+  };
+}
+
+async function listZipEntries(zip: ZipFile): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  for await (const entry of zip.eachEntry()) {
+    if (entryName(entry).endsWith('/')) continue;
+    if (entries.length === MAX_ENTRIES)
+      throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
+    entries.push(entry);
+  }
+  return entries;
+}
+
+async function* readZipEntry(zip: ZipFile, entry: Entry): AsyncGenerator<Uint8Array, void, undefined> {
+  const stream = await translateZipErrors(async () => {
+    if (!entry.canDecodeFileData())
+      throw new Error(`${entryName(entry)} is encrypted or uses an unsupported compression method`);
+    return zip.openReadStreamPromise(entry);
+  });
+  let sum = 0;
+  for await (const part of withPackedErrors(stream as AsyncIterable<Buffer>)) {
+    sum = crc32(part, sum);
+    yield part;
+  }
+  if (sum !== entry.crc32) {
+    throw new PackedError(
+      `its compressed or archived data is invalid (${entryName(entry)} fails its CRC-32 check)`,
+      {
+        isCutOff: false,
+      },
+    );
+  }
+}
+
+/**
+ * Translates yauzl's errors. The central directory is at the end of a zip file, so a file without it is
+ * truncated.
+ */
+async function translateZipErrors<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    if (cause instanceof NotOneSnapshot || (cause as NodeJS.ErrnoException).syscall !== undefined)
+      throw cause;
+    const { message } = cause as Error;
+    const isCutOff = message.startsWith('End of central directory record signature not found');
+    throw new PackedError(isCutOff ? 'the directory at the end of the archive is missing' : message, {
+      isCutOff,
+      cause,
+    });
+  }
+}
+
+function entryName({ fileNameRaw }: Entry): string {
+  return fileNameRaw.toString('utf8');
+}

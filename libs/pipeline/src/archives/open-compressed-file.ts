@@ -1,0 +1,231 @@
+import { type FileHandle, open } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { type AttachmentFile } from '../attachments/validate-attachments.ts';
+import { PipelineError } from '../errors.ts';
+import { ArchiveFiles } from './archive-attachments.ts';
+import { HEAD_BYTES } from './database-head.ts';
+import {
+  collectHead,
+  NotOneSnapshot,
+  PackedError,
+  type Packing,
+  detectPackingByMagic,
+  type Parts,
+  peek,
+  readParts,
+  decompressParts,
+} from './decompress.ts';
+import { findDatabaseInZip } from './find-database-in-zip.ts';
+
+const TAR_HEAD_BYTES = 512;
+const TAR_MAGIC_AT = 257;
+
+/**
+ * An input file that may be compressed or archived, with the metadata that is known before it is unpacked.
+ */
+export interface PackedFile {
+  readonly file: string;
+  readonly packing: Packing;
+  /** The name of the database inside the archive. */
+  readonly entry?: string | undefined;
+  /** The modification time that the archive or the gzip header records, if any. */
+  readonly kept?: Date | undefined;
+  /** Undefined for a pipe or standard input. */
+  readonly modified: Date | undefined;
+  /** The other files of an archive. They are complete once `parts` has been read to its end. */
+  readonly others: ArchiveFiles;
+  /** The unpacked size, if it is known in advance. */
+  readonly size: number | undefined;
+  /**
+   * Yields the unpacked content, and can be called only once. Each part is valid until the next one is
+   * requested.
+   *
+   * @throws PipelineError `import.cut-off`, `import.damaged`
+   */
+  parts(): AsyncGenerator<Uint8Array, void, undefined>;
+  close(): Promise<void>;
+}
+
+/**
+ * Opens a file and detects its compression or archive format from its content.
+ *
+ * @param options.input is read instead of the file, and `file` is then only its name in messages
+ * @param options.attached the snapshot's other attachments, which count towards the size limit for an
+ * archive's files
+ * @throws PipelineError `import.bad-file`, `import.cut-off`, `import.damaged`
+ */
+export async function openPackedFile(
+  file: string,
+  {
+    input,
+    attached = [],
+  }: { readonly input?: Readable | undefined; readonly attached?: readonly AttachmentFile[] } = {},
+): Promise<PackedFile> {
+  const source = input === undefined ? await openFile(file) : wrapStream(input);
+  try {
+    const { regular, close } = source;
+    const others = new ArchiveFiles(attached);
+    const common = { file, modified: regular?.modified, others, close };
+    const { head, parts: raw } = await peek(source.parts, HEAD_BYTES);
+    if (head.length === 0) throw badFileError(`${file} is empty`);
+    const packing = await detectPacking(head);
+    if (packing === 'zip') {
+      if (regular === undefined) throw zipFromPipeError(file);
+      const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, others);
+      return { ...common, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
+    }
+    const plain = await peek(decompressParts(raw, packing), TAR_HEAD_BYTES);
+    if (plain.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
+      const { findDatabaseInTar: findInTar } = await import('./find-database-in-tar.ts');
+      const { name, parts, ...entry } = await findInTar(plain.parts, others);
+      return {
+        ...common,
+        ...entry,
+        packing: 'tar',
+        entry: name,
+        parts: () => withImportErrors(file, parts()),
+      };
+    }
+    return {
+      ...common,
+      packing,
+      kept: packing === 'gzip' ? readGzipTime(head) : undefined,
+      size: packing === 'none' ? regular?.size : undefined,
+      parts: () => withImportErrors(file, plain.parts),
+    };
+  } catch (error) {
+    await source.close();
+    throw toImportError(file, error);
+  }
+}
+
+interface Source {
+  readonly parts: Parts;
+  /** Absent for a pipe or standard input. */
+  readonly regular?: { readonly handle: FileHandle; readonly size: number; readonly modified: Date };
+  readonly close: () => Promise<void>;
+}
+
+async function openFile(file: string): Promise<Source> {
+  const handle = await open(file, 'r').catch((cause: unknown) => {
+    throw badFileError(`${file} cannot be opened`, cause);
+  });
+  const source = { parts: readParts(handle), close: () => handle.close() };
+  try {
+    const stat = await handle.stat();
+    if (stat.isFIFO()) return source;
+    if (!stat.isFile()) throw badFileError(`${file} is neither a file nor a pipe`);
+    return { ...source, regular: { handle, size: stat.size, modified: stat.mtime } };
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}
+
+function wrapStream(input: Readable): Source {
+  return {
+    parts: input[Symbol.asyncIterator]() as Parts,
+    close: () => Promise.resolve(void input.destroy()),
+  };
+}
+
+/** Some text files start like a zlib stream, so zlib is assumed only if decompression can begin. */
+async function detectPacking(head: Buffer): Promise<Exclude<Packing, 'tar'>> {
+  const packing = detectPackingByMagic(head);
+  if (packing !== 'zlib') return packing;
+  try {
+    await collectHead(decompressParts(wrapStream(Readable.from([head])).parts, packing), 1);
+    return packing;
+  } catch (error) {
+    if (!(error instanceof PackedError)) throw error;
+    return error.isCutOff ? packing : 'none';
+  }
+}
+
+/** RFC 1952 stores the Unix time at offset 4, or 0 if there is none. */
+function readGzipTime(head: Buffer): Date | undefined {
+  const seconds = head.length < 8 ? 0 : head.readUInt32LE(4);
+  return seconds === 0 ? undefined : new Date(seconds * 1000);
+}
+
+function zipFromPipeError(file: string): PipelineError {
+  return new PipelineError('import.bad-file', `${file} is a zip archive, which cannot be read from a pipe`, {
+    advice: 'Save the archive as a file, and import that file.',
+  });
+}
+
+async function* withImportErrors(
+  file: string,
+  parts: AsyncGenerator<Uint8Array, void, undefined>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    yield* parts;
+  } catch (error) {
+    throw toImportError(file, error);
+  }
+}
+
+function toImportError(file: string, error: unknown): unknown {
+  if (error instanceof NotOneSnapshot) {
+    return new PipelineError('import.bad-file', `${file} is an archive, and ${error.message}`, {
+      advice: 'Extract the snapshot that you want, and import that file.',
+    });
+  }
+  if (!(error instanceof PackedError)) return error;
+  return error.isCutOff
+    ? truncatedFileError(file, error.message, error)
+    : corruptFileError(file, error.message, error);
+}
+
+export function badFileError(message: string, cause?: unknown): PipelineError {
+  return new PipelineError('import.bad-file', message, {
+    advice: 'Specify the path of a snapshot file.',
+    cause,
+  });
+}
+
+/** Signatures of formats that are mistaken for snapshots, in hex, and the command that unpacks each. */
+const OTHER_FORMATS: readonly (readonly [signature: string, is: string, unpack: string])[] = [
+  [toHex('age-encryption.org/'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
+  [toHex('-----BEGIN AGE'), 'encrypted with age', 'age --decrypt --identity KEY FILE'],
+  [toHex('-----BEGIN PGP MESSAGE'), 'encrypted with GnuPG', 'gpg --decrypt FILE'],
+  [toHex('Salted__'), 'encrypted with OpenSSL', 'openssl enc -d -CIPHER -in FILE'],
+  ['fd377a585a00', 'compressed with xz', 'xz -dc FILE'],
+  [toHex('BZh'), 'compressed with bzip2', 'bzip2 -dc FILE'],
+  ['04224d18', 'compressed with LZ4', 'lz4 -dc FILE'],
+];
+
+function toHex(text: string): string {
+  return Buffer.from(text).toString('hex');
+}
+
+/** The error for content that is not an etcd database. It names the format when the first bytes show it. */
+export function notADatabaseError(file: string, head: Uint8Array, reason: string): PipelineError {
+  const start = Buffer.from(head.subarray(0, 32)).toString('hex');
+  if (start.startsWith(toHex('SQLite format 3'))) {
+    return new PipelineError('import.bad-file', `${file} is an SQLite database, not an etcd snapshot`, {
+      advice:
+        'k3s uses SQLite unless it is started with --cluster-init. Only snapshots of etcd can be imported.',
+    });
+  }
+  const [, is, unpack] = OTHER_FORMATS.find(([signature]) => start.startsWith(signature)) ?? [];
+  if (is === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
+  return new PipelineError('import.bad-file', `${file} is ${is}, which import cannot read`, {
+    advice: `Pipe it in: ${unpack!} | etcd-kloset import - --time TIME`,
+  });
+}
+
+export function truncatedFileError(file: string, reason: string, cause?: unknown): PipelineError {
+  return new PipelineError('import.cut-off', `${file} is truncated: ${reason}`, {
+    advice:
+      'If the file is still being written, wait until it is complete. Otherwise use another copy: a partial database cannot be restored.',
+    cause,
+  });
+}
+
+export function corruptFileError(file: string, reason: string, cause?: unknown): PipelineError {
+  return new PipelineError('import.damaged', `${file} is corrupt: ${reason}`, {
+    advice: 'Use another copy of the file. etcd could not start from this one.',
+    cause,
+  });
+}

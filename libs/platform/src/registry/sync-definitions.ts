@@ -1,0 +1,160 @@
+import { describeError } from '@etcd-kloset/errors';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { isJobsError } from '@etcd-kloset/jobs/internal';
+import {
+  type Cluster,
+  clusterById,
+  clusterByName,
+  listClusterIds,
+  KlosetStoreError,
+  readDefinition,
+} from '@etcd-kloset/kloset';
+import { type OpenedStore } from '../stores/store-pool.ts';
+import { type RegistryProblem } from './registry-types.ts';
+import { type CachedEntry, encodeEntry, type RegistryCache, type RegistryEntry } from './registry-cache.ts';
+import { type KnownDefinitions } from './verified-definitions.ts';
+import { readLabels, withoutPayload } from './definition-envelope.ts';
+
+/** Requests to a store at a time. */
+const AT_A_TIME = 8;
+
+/**
+ * Synchronizes Redis and this process's memory with the definitions in a store. A definition that another
+ * process writes meanwhile is kept: it has a higher version, or is read again.
+ */
+export async function syncDefinitionsFromStore(
+  opened: OpenedStore,
+  copy: RegistryCache,
+  known: KnownDefinitions,
+  warn: (sentence: string) => void,
+): Promise<readonly RegistryProblem[]> {
+  const store = opened.config.name;
+  const copied = await readCachedEntries(store, copy, warn);
+  const remembered = new Map(known.listForStore(store).map((entry) => [entry.name, entry]));
+  const { entries, problems } = await readStoreDefinitions(opened);
+  const found = new Map(entries.map((entry) => [entry.name, entry]));
+
+  // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
+  const doubtful = new Set(
+    [...remembered.values(), ...(copied?.values() ?? [])].flatMap(({ name, version }) =>
+      version > (found.get(name)?.version ?? -1) ? [name] : [],
+    ),
+  );
+  for (const name of doubtful) {
+    const { entry } = await rereadClusterEntry(opened, name);
+    if (entry === undefined) found.delete(name);
+    else found.set(name, entry);
+  }
+
+  for (const name of new Set([...found.keys(), ...remembered.keys()])) {
+    const now = known.get(store, name);
+    if (now !== remembered.get(name)) continue;
+    const entry = found.get(name);
+    if (entry === undefined) known.delete(store, name);
+    else known.set(entry);
+  }
+  if (copied !== undefined) {
+    try {
+      await updateRedisCache(copy, copied, found);
+      await copy.markRead(store);
+    } catch (error) {
+      warnAboutRedis(error, store, warn);
+    }
+  }
+  return problems;
+}
+
+async function updateRedisCache(
+  copy: RegistryCache,
+  copied: ReadonlyMap<string, CachedEntry>,
+  found: ReadonlyMap<string, RegistryEntry>,
+): Promise<void> {
+  for (const entry of found.values()) {
+    const old = copied.get(entry.name);
+    if (old?.raw === encodeEntry(entry)) continue;
+    if (old !== undefined && old.version > entry.version) await copy.exchange(old, entry);
+    else await copy.put(entry);
+  }
+  for (const old of copied.values()) if (!found.has(old.name)) await copy.exchange(old, undefined);
+}
+
+/** The store's entries in Redis, or undefined if Redis is unavailable. */
+async function readCachedEntries(
+  store: string,
+  copy: RegistryCache,
+  warn: (sentence: string) => void,
+): Promise<Map<string, CachedEntry> | undefined> {
+  try {
+    const { entries } = await copy.all([]);
+    return new Map(entries.filter((entry) => entry.store === store).map((entry) => [entry.name, entry]));
+  } catch (error) {
+    warnAboutRedis(error, store, warn);
+    return undefined;
+  }
+}
+
+function warnAboutRedis(error: unknown, store: string, warn: (sentence: string) => void): void {
+  if (!isJobsError(error)) throw error;
+  warn(`Could not update Redis with the definitions in the store ${store}. ${describeError(error)}`);
+}
+
+async function rereadClusterEntry(
+  { config, store, ring }: OpenedStore,
+  name: string,
+): ReturnType<typeof readClusterEntry> {
+  // A single-cluster key cannot read other clusters.
+  if (ring.clusterOnly !== undefined && ring.clusterOnly.name !== name) return {};
+  return readClusterEntry(config.name, clusterByName(store, ring, name));
+}
+
+/** All definitions in a store that its key can read. */
+async function readStoreDefinitions({
+  config,
+  store,
+  ring,
+}: OpenedStore): Promise<{ entries: RegistryEntry[]; problems: RegistryProblem[] }> {
+  const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
+  const read = await mapConcurrently(ids, AT_A_TIME, (id) =>
+    readClusterEntry(config.name, clusterById(store, ring, id)),
+  );
+  return {
+    entries: read.flatMap(({ entry }) => entry ?? []),
+    problems: read.flatMap(({ problem }) => problem ?? []),
+  };
+}
+
+/** Reads one cluster's definition. The result is empty if the store has none. */
+export async function readClusterEntry(
+  store: string,
+  cluster: Cluster,
+): Promise<{ entry?: RegistryEntry; problem?: RegistryProblem }> {
+  const unreadableProblem = (name: string | undefined, why: string): RegistryProblem => ({
+    kind: 'unreadable',
+    store,
+    cluster: name,
+    message: `The store ${store} has a definition of ${name === undefined ? `the cluster with the folder ${cluster.id}` : JSON.stringify(name)} that cannot be read: ${why}`,
+  });
+  try {
+    const found = await readDefinition(cluster);
+    if (found === undefined) return {};
+    const { name, number, definition, removed, unreadable: newer } = found;
+    const problem =
+      newer.length === 0
+        ? undefined
+        : unreadableProblem(
+            name,
+            `configuration ${newer.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
+          );
+    // A CLI backup stores only the cluster's name, without a definition.
+    if (!removed && definition === undefined) return { problem };
+    const last = removed ? await readDefinition(cluster, number) : undefined;
+    const labels = last === undefined ? {} : { labels: readLabels(last.definition) };
+    return {
+      entry: { store, name, version: number, sealed: withoutPayload(definition), ...labels },
+      problem,
+    };
+  } catch (error) {
+    if (!(error instanceof KlosetStoreError)) throw error;
+    return { problem: unreadableProblem(undefined, describeError(error)) };
+  }
+}

@@ -1,0 +1,138 @@
+import {
+  assertRedisPolicy,
+  isJobsError,
+  JobsError,
+  keys,
+  orRedisError,
+  type RedisHandle,
+} from '@etcd-kloset/jobs/internal';
+import { KlosetError } from '@etcd-kloset/errors';
+import { type Configuration } from '../config/configuration.ts';
+import { createSecretPathRedactor, type FileNames } from '../auth/redact-secret-paths.ts';
+import { type Boot } from './boot.ts';
+import { type HealthCheck } from '../health/health-registry.ts';
+import { type StorePool } from '../stores/store-pool.ts';
+
+/** Longer than the store pool's own health timeout. */
+const STORE_TIMEOUT_MS = 8000;
+const STORE_FRESH_MS = 15_000;
+const REDIS_FRESH_MS = 1000;
+
+/**
+ * Registers the readiness checks of every service. Stores are critical only if `ops.requiredStores` names
+ * them. Otherwise one unavailable store would take all replicas out of service for all stores.
+ */
+export function registerReadinessChecks(
+  boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'stop'>,
+): void {
+  const { config, health, redis, stores, stop } = boot;
+  health.readiness(
+    'process',
+    () =>
+      stop.asked.aborted
+        ? Promise.reject(new Error('The service is shutting down.'))
+        : Promise.resolve(undefined),
+    { critical: true, freshMs: 0 },
+  );
+  health.readiness('redis', redisCheck(redis, config.redis.allowNoPersistence), {
+    critical: true,
+    freshMs: REDIS_FRESH_MS,
+  });
+  const fileNames = createSecretPathRedactor(config);
+  for (const name of listUsedStores(boot)) {
+    health.readiness(`store ${name}`, storeCheck(stores, name, fileNames), {
+      critical: config.ops.requiredStores.includes(name),
+      timeoutMs: STORE_TIMEOUT_MS,
+      freshMs: STORE_FRESH_MS,
+    });
+  }
+}
+
+/** The stores that a service talks to. */
+function listUsedStores({
+  service,
+  config,
+  stores,
+}: Pick<Boot, 'service' | 'config' | 'stores'>): readonly string[] {
+  const { snapshot, storage, keeper, drill } = config.workers;
+  const filterServedStores = (only: readonly string[] | undefined): readonly string[] =>
+    stores.names.filter((name) => only?.includes(name) ?? true);
+  switch (service) {
+    case 'api':
+    case 'embedded':
+    case 'follower':
+      return stores.names;
+    case 'snapshot-worker':
+      return filterServedStores(snapshot.stores);
+    case 'chunk-worker':
+      return [];
+    case 'drill-worker':
+      return filterServedStores(drill.stores);
+    case 'store-keeper':
+      return withReplicationTargets(config, filterServedStores(keeper.stores));
+    case 'storage-writer':
+      return withReplicationSources(
+        config,
+        filterServedStores(storage.stores).filter((name) => storage.kinds?.includes(stores.config(name).kind) ?? true),
+      );
+  }
+}
+
+/** Adds the replication targets, which retention must list before it removes a snapshot. */
+function withReplicationTargets({ stores }: Pick<Configuration, 'stores'>, sources: readonly string[]): string[] {
+  return [...new Set(sources.flatMap((name) => [name, ...stores[name]!.replicateTo]))];
+}
+
+/** Adds the stores that replicate to these targets. */
+function withReplicationSources({ stores }: Pick<Configuration, 'stores'>, targets: readonly string[]): string[] {
+  const sources = Object.values(stores).filter(({ replicateTo }) =>
+    replicateTo.some((target) => targets.includes(target)),
+  );
+  return [...new Set([...targets, ...sources.map(({ name }) => name)])];
+}
+
+/** Checks that Redis answers, accepts writes, and is configured not to lose jobs. */
+function redisCheck(redis: RedisHandle, allowNoPersistence: boolean): HealthCheck {
+  return async () => {
+    // A command would wait for Redis to come back.
+    if (redis.client.status !== 'ready') {
+      throw new JobsError('redis.unreachable', 'Redis does not answer.', { retryable: true });
+    }
+    const from = performance.now();
+    await orRedisError(redis.client.exists(keys.registry(redis.prefix)));
+    const ms = Math.round(performance.now() - from);
+    try {
+      await assertRedisPolicy(redis.client, { allowNoPersistence });
+    } catch (error) {
+      // After a failover this connection points to a replica. Reconnecting finds the new primary.
+      if (isJobsError(error) && error.code === 'redis.read-only') redis.client.disconnect(true);
+      throw error;
+    }
+    await probeRedisWrite(redis);
+    return { ms };
+  };
+}
+
+/** @throws JobsError `redis.full` if Redis is out of memory or cannot write to its disk */
+export async function probeRedisWrite({ client, prefix }: RedisHandle): Promise<void> {
+  await orRedisError(client.set(keys.writeProbe(prefix), '1', 'PX', 1000));
+}
+
+/**
+ * Checks that a store answers. @param fileNames hides secret paths, because the health routes need no API key
+ */
+export function storeCheck(
+  stores: Pick<StorePool, 'health'>,
+  name: string,
+  fileNames: Pick<FileNames, 'hide'>,
+): HealthCheck {
+  return async () => {
+    const { healthy, ms, kind, error } = await stores.health(name);
+    if (healthy) return { kind, ms: Math.round(ms) };
+    throw new KlosetError(
+      error?.code ?? 'store.unhealthy',
+      fileNames.hide(error?.message ?? `${name} does not answer.`),
+      error,
+    );
+  };
+}

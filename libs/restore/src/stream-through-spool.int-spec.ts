@@ -1,0 +1,35 @@
+import { randomBytes } from 'node:crypto';
+import { mountSmallDisk, type SmallDisk } from '@etcd-kloset/testing';
+import { streamThroughSpool } from './stream-through-spool.ts';
+
+const probe = mountSmallDisk(1);
+probe?.remove();
+const describeDisk = probe === undefined ? describe.skip : describe;
+const skipped = probe === undefined ? ' [skipped: mounting needs root]' : '';
+
+describeDisk(`spooling a snapshot to a disk that is too small${skipped}`, () => {
+  let disk: SmallDisk;
+  beforeEach(() => (disk = mountSmallDisk(1)!));
+  afterEach(() => disk.remove());
+
+  it('delivers all parts unchanged, and does not report the stream as spooled', async () => {
+    const all = Array.from({ length: 40 }, () => randomBytes(100_000));
+    async function* source(): AsyncGenerator<Uint8Array> {
+      for (const part of all) yield await Promise.resolve(part);
+    }
+    let spooled = 0;
+    const parts = streamThroughSpool(
+      { size: 4_000_000, parts: source() },
+      {
+        folder: disk.folder,
+        wanted: AbortSignal.abort(),
+        reserve: () => () => undefined,
+        onSpooled: () => spooled++,
+      },
+    );
+    const taken: Uint8Array[] = [];
+    for await (const part of parts) taken.push(part);
+    expect(Buffer.concat(taken).equals(Buffer.concat(all))).toBe(true);
+    expect(spooled).toBe(0);
+  });
+});
