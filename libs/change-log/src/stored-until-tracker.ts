@@ -18,7 +18,7 @@ export class StoredTimes {
   #stored: number | undefined;
   /** Observations of the cluster's revision that are not stored yet, oldest first. */
   #observed: StoredUntil[] = [];
-  /** Counts the calls of `begin`, so that the result of an earlier call can be ignored. */
+  /** Counts the calls of `restartAt`, so that the result of an earlier call can be ignored. */
   #beginning = 0;
 
   constructor(report: ((until: StoredUntil) => void) | undefined) {

@@ -95,7 +95,7 @@ export class RowLog {
   }
 
   /**
-   * Creates a read-only log from the result of `share`, in another thread. The thread that opened the spill
+   * Creates a read-only log from the result of `toShared`, in another thread. The thread that opened the spill
    * file still owns it and must outlive this log. Node closes a thread's files when the thread ends, so
    * closing the descriptor here as well could close an unrelated file that has reused its number.
    */

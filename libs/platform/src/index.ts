@@ -1,5 +1,5 @@
 /**
- * The infrastructure that all services share. `createBoot` turns the configuration into a `Boot`: stores, the
+ * The infrastructure that all services share. `createServiceInfrastructure` turns the configuration into a `Boot`: stores, the
  * cluster registry, Redis, logs, metrics, traces and health checks.
  */
 

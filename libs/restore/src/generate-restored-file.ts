@@ -252,15 +252,15 @@ class DigestedParts {
   /** Returns a buffer for the next part. */
   readonly nextBuffer = (): Uint8Array => new Uint8Array(this.#free.pop() ?? new ArrayBuffer(BATCH_BYTES));
 
-  /** Adds the next part, which must be in a buffer from `memory`. */
+  /** Adds the next part, which must be in a buffer from `nextBuffer`. */
   readonly add = (bytes: Uint8Array): void => {
     const digesting = this.#digest.update(bytes as Uint8Array<ArrayBuffer>);
-    // A failure is thrown later, when `give` awaits this promise.
+    // A failure is thrown later, when `drain` awaits this promise.
     digesting.catch(() => undefined);
     this.#digesting.push(digesting);
   };
 
-  /** Whether the caller should drain parts with `give` before it adds more. */
+  /** Whether the caller should drain parts with `drain` before it adds more. */
   get isFull(): boolean {
     return this.#digesting.length > this.#digest.lag;
   }

@@ -58,7 +58,7 @@ export class SessionsService {
     }
   }
 
-  /** Signs the browser in. @param signOutUrl returned by `end` */
+  /** Signs the browser in. @param signOutUrl returned by `endSession` */
   async startSession(
     holder: Holder,
     response: Response,

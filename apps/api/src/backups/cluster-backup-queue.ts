@@ -21,7 +21,7 @@ import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
 
 type QueuedJob = Job<BackupJob, unknown>;
 
-/** A job that waits for an earlier backup is delayed for longer than any backup takes. `advance` starts it sooner. */
+/** A job that waits for an earlier backup is delayed for longer than any backup takes. `startNextIfReady` starts it sooner. */
 const HOLD_MS = 24 * 3_600_000;
 /** The lock expires after this time if its holder dies. */
 const LOCK_MS = 3000;
@@ -92,7 +92,7 @@ export class ClusterBackupQueue {
   }
 
   /**
-   * Starts a waiting backup if no unfinished backup precedes it. This covers the jobs that `advance` misses: it
+   * Starts a waiting backup if no unfinished backup precedes it. This covers the jobs that `startNextIfReady` misses: it
    * follows the `after` links back from the last job, and that chain breaks when a job is removed by hand.
    */
   async releaseIfFirst(job: QueuedJob): Promise<void> {

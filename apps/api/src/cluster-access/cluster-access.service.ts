@@ -55,10 +55,10 @@ export class ClusterAccessService {
   }
 
   /**
-   * Like `require`, but read from the store instead of the Redis cache. Use it before sending the cluster's
+   * Like `requireCluster`, but read from the store instead of the Redis cache. Use it before sending the cluster's
    * password or rewriting its definition.
    *
-   * @throws what `require` throws; StorageError, KlosetStoreError
+   * @throws what `requireCluster` throws; StorageError, KlosetStoreError
    */
   async requireFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
     // Check access first, so that an unauthorized caller causes no store request.
@@ -71,7 +71,7 @@ export class ClusterAccessService {
   }
 
   /**
-   * Like `require`, but falls back to the last known definition while Redis is unavailable. For read-only
+   * Like `requireCluster`, but falls back to the last known definition while Redis is unavailable. For read-only
    * routes.
    */
   async requireCached(principal: Principal, name: string): Promise<RegisteredCluster> {

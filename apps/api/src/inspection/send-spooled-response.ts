@@ -43,7 +43,7 @@ export async function sendSpooledResponse(
 }
 
 /**
- * Like `spooledParts`, but reserves disk space part by part. When the space runs out, the spool is sent to
+ * Like `streamThroughSpool`, but reserves disk space part by part. When the space runs out, the spool is sent to
  * the client and spooling starts again.
  */
 async function* spoolIncrementally(

@@ -48,7 +48,7 @@ export class IndexRefreshService {
   }
 
   /**
-   * Like `addReported`, and also rescans the given cluster for snapshots from other programs, at most once a minute.
+   * Like `indexReportedSnapshots`, and also rescans the given cluster for snapshots from other programs, at most once a minute.
    */
   async refresh({ store, cluster }: Where): Promise<void> {
     await waitForAllWithTimeout(

@@ -27,7 +27,7 @@ interface AcceptedChunk {
 }
 
 /**
- * Receives the chunks of one backup attempt. It either stores them itself (`localSink`) or hands them to
+ * Receives the chunks of one backup attempt. It either stores them itself (`createLocalSink`) or hands them to
  * other workers.
  */
 export interface ChunkSink {

@@ -284,7 +284,7 @@ function cut(batch: RowBatch): CutChunk[] {
   return last === undefined ? chunks : [...chunks, last];
 }
 
-/** Asserts that every column of the chunks matches the rows of `batchOf`. */
+/** Asserts that every column of the chunks matches the rows of `sampleBatch`. */
 function expectRows(chunks: readonly CutChunk[], lengthOf: (n: number) => number): void {
   let n = 0;
   for (const { rows, locations, bytes } of chunks) {

@@ -19,7 +19,7 @@ import { MAX_CLOCK_SKEW_MS, requireSaneClock } from '@etcd-kloset/pipeline';
 
 export interface CommitInput {
   readonly cluster: Cluster;
-  /** Its `bytes.added` excludes the record, which `commit` adds. */
+  /** Its `bytes.added` excludes the record, which `commitSnapshotRecord` adds. */
   readonly summary: SnapshotSummary;
   readonly map: SnapshotMap;
   /** The sizes of the chunks that only attachments use, by digest. */
@@ -64,7 +64,7 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
 }
 
 /**
- * Confirms, as `commit` does, that a snapshot whose record already exists has all its objects.
+ * Confirms, as `commitSnapshotRecord` does, that a snapshot whose record already exists has all its objects.
  *
  * @returns undefined if there is no record
  * @throws KlosetStoreError `store.incomplete`, and errors from reading the record

@@ -82,7 +82,7 @@ export async function importFile(options: ImportOptions): Promise<SnapshotSummar
 
 /**
  * Like {@link importFile}, but also returns how the file was packed and where its time came from.
- * @param findPresent returns the id of a stored snapshot that has this SHA-256 and these attachments; the
+ * @param findAlreadyImported returns the id of a stored snapshot that has this SHA-256 and these attachments; the
  * file is then skipped
  * @throws PipelineError `import.bad-file`, `import.cut-off`, `import.damaged`, `import.too-large`,
  * `import.no-time`, `backup.no-trailer`, `backup.digest-mismatch`, `backup.spool-full`

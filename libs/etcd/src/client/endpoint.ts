@@ -72,7 +72,7 @@ export class Endpoint {
     return method.decode(extractSingleMessage(answer.bytes));
   }
 
-  /** Starts a streaming call. The caller reads the response and passes its status to {@link describe}. */
+  /** Starts a streaming call. The caller reads the response and passes its status to {@link toEtcdError}. */
   async startStreamingCall(path: string, request: Buffer, options: CallOptions): Promise<Call> {
     const { signal } = this.#settings;
     const connection = await this.#acquireConnection();

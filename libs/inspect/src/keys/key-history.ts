@@ -108,7 +108,7 @@ export async function readKeyHistory(
   return { events: events.all, opaque, read };
 }
 
-/** Lists all chunks that `keyHistory` may read. */
+/** Lists all chunks that `readKeyHistory` may read. */
 export async function listChunksForHistory(snapshots: Snapshots): Promise<WantedChunks> {
   const chunks = new Map<string, number>();
   for await (const { map } of readSnapshotRecords(snapshots))

@@ -36,7 +36,7 @@ export interface KeyRing {
   clusterIdOf(name: string): string;
   /** 32 bytes, for `sealMetadata`. Every role has it. @throws `key.wrong-cluster` */
   metadataKey(cluster: string | undefined, epoch: number): Uint8Array;
-  /** 32 bytes, for `rowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
+  /** 32 bytes, for `createRowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
   idKey(cluster: string | undefined, epoch: number): Uint8Array;
   /** 1,216 bytes, for `sealTo`. @throws `key.needs-writer` */
   dataPublicKey(epoch: number): Uint8Array;

@@ -73,7 +73,7 @@ const MAX_UNPACKED_BYTES = 64 * 1024 * 1024;
 /**
  * Compresses the parts and prefixes their uncompressed size (u32, little-endian).
  *
- * @throws `object.malformed` if the input is too large for `unpack`
+ * @throws `object.malformed` if the input is too large for `decompressWithSize`
  */
 export function compressWithSize(parts: readonly Uint8Array[]): Uint8Array {
   const plain = parts.length === 1 ? parts[0]! : Buffer.concat(parts);

@@ -91,7 +91,7 @@ interface DeletionList {
   readonly isSigned: boolean;
 }
 
-/** The contents of a cluster's deletion lists, as of the last call to `read`. */
+/** The contents of a cluster's deletion lists, as of the last call to `refresh`. */
 export class DeletionLists {
   readonly #cluster: Cluster;
   readonly #warn: (sentence: string) => void;

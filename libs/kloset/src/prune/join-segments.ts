@@ -28,7 +28,7 @@ interface Covered {
 /**
  * Joins the segments of each hour into one object, once the newest of them is an hour old.
  *
- * Invariants (testing/joining-model.ts checks them in every order of events):
+ * Invariants (testing/segment-joining-model.ts checks them in every order of events):
  * - A single segment is deleted only if a validly signed joined object lists its id. Segments that arrive
  *   late are joined separately.
  * - That joined object must be at least an hour old, and the caller must first verify all of it with {@link

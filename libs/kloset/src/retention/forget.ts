@@ -35,7 +35,7 @@ import {
  *   snapshots, snapshots that still have to be replicated, and the base snapshots of the change log.
  * - Unreadable snapshots and snapshots written with retired keys are kept, and they do not count towards any
  *   rule.
- * - Snapshots that an attacker adds with a writer key cannot displace real ones (see choose-kept.ts).
+ * - Snapshots that an attacker adds with a writer key cannot displace real ones (see choose-snapshots-to-keep.ts).
  * - If the history looks like an attack or an unnoticed disaster, nothing is forgotten until an operator
  *   accepts it (see anomalies.ts).
  * - Rules that would keep nothing are rejected.
@@ -76,7 +76,7 @@ export interface ForgetPlan {
   /** The current state, to pass to {@link acceptHistory}. Undefined if there are no snapshots. */
   readonly current: AcceptedHistory | undefined;
   /**
-   * Whether `forget` should store `current`, because nothing was accepted yet or backups have become less
+   * Whether `applyForgetPlan` should store `current`, because nothing was accepted yet or backups have become less
    * frequent.
    */
   readonly shouldAcceptCurrent: boolean;

@@ -56,7 +56,7 @@ interface Prefix {
 
 /**
  * Classifies streamed rows as Kubernetes rows or others. Default prefixes are known in advance. Other
- * prefixes are discovered from values, possibly after some of their rows have passed: see `isUndecided`.
+ * prefixes are discovered from values, possibly after some of their rows have passed: see `needsReclassification`.
  */
 export class KubernetesRows {
   /** Indexed by the number that `classify` returns. */

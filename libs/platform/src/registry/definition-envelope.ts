@@ -33,7 +33,7 @@ const envelopeSchema = z.object({
 });
 
 /**
- * With `full`, the outer envelope holds only a fallback for older releases (see `buildFallback`), and `full` holds the
+ * With `full`, the outer envelope holds only a fallback for older releases (see `buildDefinitionForOlderReleases`), and `full` holds the
  * definition. Each of the two has its own proofs.
  */
 const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });

@@ -99,7 +99,7 @@ function notAFolderError(url: string, cause?: unknown): StorageError {
 
 /**
  * Background removal of temporary files, which on a remote disk would cost each put a round trip. `close`
- * waits for it. Failures are ignored, because `removeLeftovers` removes the files later.
+ * waits for it. Failures are ignored, because `removeStaleTemporaryFiles` removes the files later.
  */
 interface BackgroundCleanup {
   add(work: Promise<unknown>): void;

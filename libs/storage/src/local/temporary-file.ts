@@ -70,7 +70,7 @@ export async function withTemporaryFile<T>(
   try {
     return await work(temporary);
   } catch (error) {
-    // Report the original error. If the cleanup fails, `removeLeftovers` removes the file later.
+    // Report the original error. If the cleanup fails, `removeStaleTemporaryFiles` removes the file later.
     await Promise.allSettled([discardTemporaryFile(tree, temporary)]);
     throw error;
   }

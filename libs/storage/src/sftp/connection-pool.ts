@@ -67,7 +67,7 @@ export function createConnectionPool(connect: () => Promise<SftpConnection>): Co
     async close() {
       closed = true;
       for (const connection of connections) connection.close();
-      // A pending connection closes itself in `keep`. Wait for that, or it would keep the process alive.
+      // A pending connection closes itself in `addConnection`. Wait for that, or it would keep the process alive.
       await connecting?.catch(() => undefined);
     },
   };
