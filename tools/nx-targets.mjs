@@ -59,7 +59,8 @@ function defineWorkspaceTargets() {
 
 function defineBuild(root, workspaceRoot) {
   const app = path.posix.basename(root);
-  if (root === 'apps/cli') return cachedTarget('node apps/cli/build.ts', [], ['{projectRoot}/dist/*.{js,map,txt}']);
+  if (root === 'apps/cli')
+    return cachedTarget('node apps/cli/build.ts', [], ['{projectRoot}/dist/*.{js,map,txt}']);
   if (root.startsWith('apps/') && existsSync(path.join(workspaceRoot, root, 'src/main.ts'))) {
     const inputs = ['api', 'embedded'].includes(app) ? ['serviceBundler', 'console'] : ['serviceBundler'];
     return cachedTarget(`node tools/build-services.ts ${app}`, inputs, ['{projectRoot}/dist']);

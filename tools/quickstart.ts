@@ -76,7 +76,9 @@ try {
 
   printHeading('5. Restore to the revision just before the mistake');
   // The advice after the first paragraph is about the members of a real cluster.
-  console.log(runKloset(`restore latest --revision ${revision} --output snapshot.db --quiet`).split('\n\n')[0]);
+  console.log(
+    runKloset(`restore latest --revision ${revision} --output snapshot.db --quiet`).split('\n\n')[0],
+  );
 
   printHeading('6. Start a new etcd from the restored file, and compare');
   console.log(

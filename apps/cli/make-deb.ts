@@ -64,10 +64,17 @@ export function makeDeb(
   }
   const runProgram = (...words: string[]): string =>
     execFileSync(process.execPath, [path.join(program, 'etcd-kloset.js'), ...words], { encoding: 'utf8' });
-  for (const [shell, name] of Object.entries(COMPLETIONS)) writePackageFile(name, runProgram('completion', shell));
-  writePackageFile('usr/share/man/man1/etcd-kloset.1.gz', gzipSync(formatManualPage(runProgram('--help')), { level: 9 }));
+  for (const [shell, name] of Object.entries(COMPLETIONS))
+    writePackageFile(name, runProgram('completion', shell));
+  writePackageFile(
+    'usr/share/man/man1/etcd-kloset.1.gz',
+    gzipSync(formatManualPage(runProgram('--help')), { level: 9 }),
+  );
   writePackageFile('usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
-  writePackageFile('usr/share/doc/etcd-kloset/changelog.gz', gzipSync(formatChangelog(version), { level: 9 }));
+  writePackageFile(
+    'usr/share/doc/etcd-kloset/changelog.gz',
+    gzipSync(formatChangelog(version), { level: 9 }),
+  );
 
   cpSync(path.join(import.meta.dirname, 'debian'), control, { recursive: true });
   for (const script of readdirSync(control)) chmodSync(path.join(control, script), 0o755);

@@ -29,7 +29,10 @@ export class BackupClock {
     const types = ['backup.committed', 'backup.failed'] as const;
     for await (const { event } of readEvents(redis, { from: '0', types, signal: this.#stop.signal })) {
       if ('result' in event.data) {
-        this.#getCommitPromise(event.data.backup).resolve({ at: performance.now(), result: event.data.result });
+        this.#getCommitPromise(event.data.backup).resolve({
+          at: performance.now(),
+          result: event.data.result,
+        });
       } else if ('error' in event.data && 'backup' in event.data) {
         this.#getCommitPromise(event.data.backup).reject(new Error(event.data.error.message));
       }

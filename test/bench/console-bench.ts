@@ -119,7 +119,10 @@ async function bench(): Promise<void> {
     };
     // On first contact with a store, the API reads all records to compute sizes, which competes for the CPU.
     if (!(await storeHas('sizes', address, token)))
-      printMeasurement('first view while the API computes store sizes, in seconds', (await measureViewSeconds(''))[0]);
+      printMeasurement(
+        'first view while the API computes store sizes, in seconds',
+        (await measureViewSeconds(''))[0],
+      );
     while (!(await storeHas('sizes', address, token))) await sleep(500);
     for (const [what, view, bar] of [
       ['first view', '', 1],

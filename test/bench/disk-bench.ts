@@ -35,12 +35,20 @@ try {
 async function bench(): Promise<void> {
   const client = await cluster.client();
   await fillRandom(client, MEGABYTES * 1e6);
-  console.log(`database ${formatMegabytes((await client.status()).dbSize)}, one disk for etcd and the spool file`);
+  console.log(
+    `database ${formatMegabytes((await client.status()).dbSize)}, one disk for etcd and the spool file`,
+  );
   const identity = path.join(folder, 'identity');
   const ratios: { usual: number; saving: number }[] = [];
   for (let run = 0; run < RUNS; run++) {
     const store = path.join(elsewhere, `store-${run}`);
-    await runAndMeasure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', `${identity}-${run}`]);
+    await runAndMeasure(process.execPath, [
+      PROGRAM,
+      'init',
+      store,
+      '--generate-identity',
+      `${identity}-${run}`,
+    ]);
     const writing = new AbortController();
     const writes = writeSteadily(writing.signal);
     const usual = await measureFsyncDuring(() => sleep(QUIET_MS));
@@ -57,7 +65,12 @@ async function bench(): Promise<void> {
     const busy = await measureFsyncDuring(async () => {
       const where = ['--store', store, '--cluster', 'bench', '--endpoints', cluster.endpoints.join(',')];
       const how = ['--identity-file', `${identity}-${run}`, '--spool-dir', folder, '--quiet'];
-      ({ ms: took, peakRss: peak } = await runAndMeasure(process.execPath, [PROGRAM, 'backup', ...where, ...how]));
+      ({ ms: took, peakRss: peak } = await runAndMeasure(process.execPath, [
+        PROGRAM,
+        'backup',
+        ...where,
+        ...how,
+      ]));
     });
     writing.abort();
     await writes;
@@ -67,7 +80,11 @@ async function bench(): Promise<void> {
     );
     rmSync(store, { recursive: true });
   }
-  printMeasurement('WAL fsync during a backup / without a backup', median(ratios.map((each) => each.usual)), 2);
+  printMeasurement(
+    'WAL fsync during a backup / without a backup',
+    median(ratios.map((each) => each.usual)),
+    2,
+  );
   printMeasurement(
     'WAL fsync during a backup / during etcdctl snapshot save',
     median(ratios.map((each) => each.saving)),

@@ -62,8 +62,21 @@ async function bench(): Promise<void> {
   // As recommended for production, the backup host has only a writer key.
   const init = async (store: string): Promise<void> => {
     const owner = ['--store', store, '--identity-file', identityFilePath(store)];
-    await runAndMeasure(process.execPath, [PROGRAM, 'init', store, '--generate-identity', identityFilePath(store)]);
-    await runAndMeasure(process.execPath, [PROGRAM, 'keys', 'writer', ...owner, '--output', `${store}.writer`]);
+    await runAndMeasure(process.execPath, [
+      PROGRAM,
+      'init',
+      store,
+      '--generate-identity',
+      identityFilePath(store),
+    ]);
+    await runAndMeasure(process.execPath, [
+      PROGRAM,
+      'keys',
+      'writer',
+      ...owner,
+      '--output',
+      `${store}.writer`,
+    ]);
   };
   const backup = async (store: string): Promise<MeasuredRun & { document: BackupDocument }> => {
     const run = await runAndMeasure(process.execPath, [
@@ -90,7 +103,11 @@ async function bench(): Promise<void> {
     );
   }
   printMeasurement('ours / etcdctl snapshot save', median(firsts.map((f) => f.ours / f.save)), 1.5);
-  printMeasurement('ours / (etcdctl snapshot save + restic)', median(firsts.map((f) => f.ours / f.saveAndRestic)), 0.5);
+  printMeasurement(
+    'ours / (etcdctl snapshot save + restic)',
+    median(firsts.map((f) => f.ours / f.saveAndRestic)),
+    0.5,
+  );
 
   console.log('\n## Hourly backups');
   const hours: { save: number; ours: number; added: number; peak: number; defragmented: boolean }[] = [];
@@ -162,7 +179,11 @@ async function bench(): Promise<void> {
   }
   rmSync(output);
   printMeasurement('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1.2);
-  printMeasurement('with a passphrase / restic dump', median(restores.map((r) => r.passphrase / r.restic)), 1.6);
+  printMeasurement(
+    'with a passphrase / restic dump',
+    median(restores.map((r) => r.passphrase / r.restic)),
+    1.6,
+  );
 
   console.log('\n## Peak memory');
   const peak = Math.max(

@@ -33,7 +33,9 @@ async function followManyClusters(): Promise<void> {
   const system = await TestSystem.start({
     ...{ redisServer, stores: ['main'] },
     redisOptions: { args: ['--appendfsync', 'everysec'] },
-    configuration: { clusters: Object.fromEntries(names.map((name, index) => [name, clusterDefinition(index)])) },
+    configuration: {
+      clusters: Object.fromEntries(names.map((name, index) => [name, clusterDefinition(index)])),
+    },
   });
   const writing = new AbortController();
   try {

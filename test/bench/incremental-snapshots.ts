@@ -30,7 +30,9 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
     const state = await fillKube(client, { targetBytes: MEGABYTES * 1e6 });
     await churnKubeHour(client, state);
     const { dbSize } = await client.status();
-    console.log(`\n## Hourly incremental snapshots of a database of ${formatMegabytes(dbSize)} in etcd ${version}`);
+    console.log(
+      `\n## Hourly incremental snapshots of a database of ${formatMegabytes(dbSize)} in etcd ${version}`,
+    );
     const save = (): Cost => {
       const file = path.join(at.folder, 'saved.db');
       rmSync(file, { force: true });

@@ -52,7 +52,8 @@ async function bench(): Promise<void> {
   const passphrase = path.join(folder, 'passphrase');
   writeFileSync(passphrase, 'a passphrase of a bench\n', { mode: 0o600 });
   const { store, ring } = await newStore(storage, { passphrase: 'a passphrase of a bench', workFactor: 4 });
-  for (let cluster = 0; cluster < CLUSTERS; cluster++) writeSyntheticCluster(store, ring, place, `cluster-${cluster}`);
+  for (let cluster = 0; cluster < CLUSTERS; cluster++)
+    writeSyntheticCluster(store, ring, place, `cluster-${cluster}`);
   console.log(`${SNAPSHOTS} snapshots of ${CLUSTERS} clusters, on this machine's disk`);
 
   const keys = ['--store', place, '--passphrase-file', passphrase];
@@ -93,7 +94,12 @@ async function bench(): Promise<void> {
 }
 
 /** Writes a cluster's objects directly to disk, because the storage layer would fsync each file. */
-function writeSyntheticCluster(store: Store, ring: Parameters<typeof clusterByName>[1], place: string, name: string): void {
+function writeSyntheticCluster(
+  store: Store,
+  ring: Parameters<typeof clusterByName>[1],
+  place: string,
+  name: string,
+): void {
   const { id: cluster } = clusterByName(store, ring, name);
   const put = (object: string, parts: readonly Uint8Array[]): void => {
     const file = path.join(place, object);

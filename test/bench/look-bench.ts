@@ -49,7 +49,11 @@ async function measureManyKeys(): Promise<void> {
     ['get', ['get', 'latest', '/registry/pods/default/pod-000000077'], undefined],
   ] as const) {
     const { ms, peakRss } = await run(...words, ...owner, ...cluster);
-    printMeasurement(`${what}, ${formatSeconds(ms)}, ${formatMegabytes(peakRss)} of memory; in seconds`, ms / 1000, bar);
+    printMeasurement(
+      `${what}, ${formatSeconds(ms)}, ${formatMegabytes(peakRss)} of memory; in seconds`,
+      ms / 1000,
+      bar,
+    );
   }
 }
 

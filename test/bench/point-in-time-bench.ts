@@ -26,7 +26,9 @@ try {
   await churnKubeHour(client, state);
   const { endpoints } = etcd;
   await backupCluster({ store: at.store, ring: at.owner, cluster: CLUSTER, connection: { endpoints } });
-  console.log(`\n## Point-in-time restores of a database of ${formatMegabytes((await client.status()).dbSize)}`);
+  console.log(
+    `\n## Point-in-time restores of a database of ${formatMegabytes((await client.status()).dbSize)}`,
+  );
   const hours = numberOption('hours', 24);
   for (let hour = 1; hour <= hours; hour++) {
     const isMeasured = hour === 1 || hour === hours;
@@ -82,6 +84,10 @@ async function compareRestores(hour: number): Promise<void> {
     console.log(
       `  to ${where}: the snapshot in ${formatSeconds(snapshot)}, the restore point in ${formatSeconds(point)}`,
     );
-    printMeasurement(`a restore point in hour ${hour} / its snapshot`, point / snapshot, hour === 1 ? 1.5 : undefined);
+    printMeasurement(
+      `a restore point in hour ${hour} / its snapshot`,
+      point / snapshot,
+      hour === 1 ? 1.5 : undefined,
+    );
   }
 }

@@ -106,7 +106,8 @@ async function backUpCluster(targetBytes: number): Promise<number> {
 async function measureRecoveries(name: string, restore: Restore): Promise<number> {
   const recoveries: Recovery[] = [];
   for (let run = 0; run < RUNS; run++) recoveries.push(await recover(restore));
-  const medianPhase = (part: keyof Recovery): string => formatSeconds(median(recoveries.map((each) => each[part])));
+  const medianPhase = (part: keyof Recovery): string =>
+    formatSeconds(median(recoveries.map((each) => each[part])));
   console.log(
     `  ${name}: ${medianPhase('total')} until Kubernetes serves (restore ${medianPhase('restore')}, etcd ${medianPhase('etcd')}, kube-apiserver ${medianPhase('apiserver')})`,
   );

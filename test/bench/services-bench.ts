@@ -65,7 +65,9 @@ try {
   await fillKube(await small.client(), { targetBytes: 1024 * 1024 });
   await system.run('api');
   await system.runAll(WORKERS);
-  console.log(`database ${formatMegabytes((await client.status()).dbSize)}, ${availableParallelism()} processors`);
+  console.log(
+    `database ${formatMegabytes((await client.status()).dbSize)}, ${availableParallelism()} processors`,
+  );
 
   console.log(
     `\n## First backup, one worker of each kind (${ROUNDS} times, alternating with the command line)`,
@@ -105,12 +107,17 @@ try {
   const throughput: number[] = [];
   for (let workers = 1; workers <= 4; workers++) {
     if (workers > 1) await system.runAll(WORKERS);
-    const clusters = numberedNames('middle', 4 * TOGETHER).slice((workers - 1) * TOGETHER, workers * TOGETHER);
+    const clusters = numberedNames('middle', 4 * TOGETHER).slice(
+      (workers - 1) * TOGETHER,
+      workers * TOGETHER,
+    );
     const start = performance.now();
     const done = await backUpAllThroughApi(clusters);
     const bytes = done.reduce((sum, { result }) => sum + result.bytes.stream, 0);
     throughput.push(bytes / ((performance.now() - start) / 1000));
-    console.log(`  ${workers} of each kind: ${formatMegabytes(throughput.at(-1)!)} read from etcd per second`);
+    console.log(
+      `  ${workers} of each kind: ${formatMegabytes(throughput.at(-1)!)} read from etcd per second`,
+    );
   }
 
   console.log('\n## Small clusters at once, with four workers of each kind');

@@ -13,7 +13,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { EtcdCluster, fillKube, requireEtcd, requireRclone } from '@etcd-kloset/testing';
 import { runAndMeasure, median } from './measured-run.ts';
-import { localBackend, startMotoBackend, type RemotePlaces, startSftpBackend, startVersityBackend } from './remote-places.ts';
+import {
+  localBackend,
+  startMotoBackend,
+  type RemotePlaces,
+  startSftpBackend,
+  startVersityBackend,
+} from './remote-places.ts';
 import { formatMegabytes, numberOption, printMeasurement, formatSeconds } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 400);

@@ -112,7 +112,11 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
 
   async function look(): Promise<void> {
     const began = Date.now();
-    expect(system.services.filter(({ exitedUnexpectedly: endedByItself }) => endedByItself).map(({ name }) => name)).toEqual([]);
+    expect(
+      system.services
+        .filter(({ exitedUnexpectedly: endedByItself }) => endedByItself)
+        .map(({ name }) => name),
+    ).toEqual([]);
     await withDeadline('all processes are healthy again', HEALTHY_WITHIN_MS, system.whenHealthy());
     await expectAllRequestsFinish(system.api, ledger);
     const ended = Date.now();

@@ -91,11 +91,17 @@ class Life {
       const standIns = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {
-        const { needs, replaced } = applyReplacementsToNeeds(await this.#two.readNeededObjects(at, id), standIns);
+        const { needs, replaced } = applyReplacementsToNeeds(
+          await this.#two.readNeededObjects(at, id),
+          standIns,
+        );
         for (const { digest } of [...needs, ...replaced]) needed.add(digest);
       }
       const idle = [...chunks.keys(), ...tables.keys()].filter((digest) => !needed.has(digest));
-      assertInvariant(idle.length === 0, `${idle.length} unreferenced objects remain in ${'AB'[at]!}: ${idle[0]}`);
+      assertInvariant(
+        idle.length === 0,
+        `${idle.length} unreferenced objects remain in ${'AB'[at]!}: ${idle[0]}`,
+      );
     }
   }
 

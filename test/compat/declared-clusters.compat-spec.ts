@@ -213,7 +213,8 @@ await describeWith(
       await startController();
     }
 
-    const resourcePath = (kind: string, namespace: string): string => `${GROUP}/namespaces/${namespace}/${kind}`;
+    const resourcePath = (kind: string, namespace: string): string =>
+      `${GROUP}/namespaces/${namespace}/${kind}`;
 
     async function addSecret(namespace: string, { client } = kube): Promise<void> {
       const { cert, key } = tenant.clientCertificate!;

@@ -124,7 +124,14 @@ async function backUpAndDamageCluster(tools: EtcdTools, program: string, setting
 
     const objects = await allObjects(client);
     await runJson(['init', storePath(folder), '--generate-identity', identityPath(folder)]);
-    const backup = ['backup', ...ownerArguments(folder), '--cluster', 'kube', '--endpoints', cluster.endpoints[0]!];
+    const backup = [
+      'backup',
+      ...ownerArguments(folder),
+      '--cluster',
+      'kube',
+      '--endpoints',
+      cluster.endpoints[0]!,
+    ];
     await runJson([...backup, '--require-proof']);
 
     await client.change(`${CONFIG_MAPS}/web`, { data: { greeting: 'wrong' } });

@@ -37,7 +37,11 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     runCommand(['recover', ...words, '--yes', '--host-root', host.root], host.environment);
   /** Interrupts a recovery when the step begins. Returns false if the recovery ended before that step. */
   const isCutOffAt = (step: number, ...words: string[]): Promise<boolean> =>
-    runUntilOutput(`step ${step} of `, ['recover', ...words, '--yes', '--host-root', host.root], host.environment);
+    runUntilOutput(
+      `step ${step} of `,
+      ['recover', ...words, '--yes', '--host-root', host.root],
+      host.environment,
+    );
 
   beforeAll(async () => {
     reaper = startReaper(folder);

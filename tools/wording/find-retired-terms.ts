@@ -45,7 +45,10 @@ function extractPassages(file: string, source: string): Passage[] {
   if (file.endsWith('.md')) return [{ start: 0, text: blankOutMatches(source, CODE_BLOCK) }];
   // YAML, JSON and Helm templates: everything except template expressions, keys and one-word values.
   return [
-    { start: 0, text: blankOutMatches(source, /\{\{[\s\S]*?\}\}|(?<=^[\s#-]*|[{,] )\w+:(?: \w+$)?|^\s*- \w+$/gm) },
+    {
+      start: 0,
+      text: blankOutMatches(source, /\{\{[\s\S]*?\}\}|(?<=^[\s#-]*|[{,] )\w+:(?: \w+$)?|^\s*- \w+$/gm),
+    },
   ];
 }
 

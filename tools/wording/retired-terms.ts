@@ -15,7 +15,10 @@ function defineRetiredTerm(phrase: string, instead: string): RetiredTerm {
 
 /** The replacements are defined in docs/reference/glossary.md. */
 export const RETIRED_TERMS: readonly RetiredTerm[] = [
-  defineRetiredTerm('(?:bring|brings|bringing|brought|take|taken) (?:(?:it|them|(?:a|the|its) \\w+) )?back', 'restore'),
+  defineRetiredTerm(
+    '(?:bring|brings|bringing|brought|take|taken) (?:(?:it|them|(?:a|the|its) \\w+) )?back',
+    'restore',
+  ),
   defineRetiredTerm('can come back', 'is healthy, can be restored'),
   defineRetiredTerm('(?:is|are|all) in order', 'healthy'),
   defineRetiredTerm('(?:what|that) (?:was|is) followed', 'the change log'),
@@ -31,7 +34,10 @@ export const RETIRED_TERMS: readonly RetiredTerm[] = [
   defineRetiredTerm('sound', 'intact'),
   defineRetiredTerm('rotten', 'corrupt'),
   defineRetiredTerm('(?:un)?seal(?:s|ed|ing)?', 'encrypt, decrypt'),
-  defineRetiredTerm('(?<!proof:? )(?:un)?proven', 'verified, unverified; put the released value in quotes or backticks'),
+  defineRetiredTerm(
+    '(?<!proof:? )(?:un)?proven',
+    'verified, unverified; put the released value in quotes or backticks',
+  ),
   defineRetiredTerm('room', 'disk space, memory'),
   defineRetiredTerm('(?:is|are|was|were|be) told|tells? of', 'reported, logged, emitted'),
   defineRetiredTerm('look(?:s|ed)? through', 'scan'),

@@ -1,5 +1,11 @@
 import { type AddressInfo } from 'node:net';
-import { type Boot, createNestLogger, PlatformError, createTracingMiddleware, type FileNames } from '@etcd-kloset/platform';
+import {
+  type Boot,
+  createNestLogger,
+  PlatformError,
+  createTracingMiddleware,
+  type FileNames,
+} from '@etcd-kloset/platform';
 import { type DynamicModule, type INestApplicationContext } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ExpressAdapter, type NestExpressApplication } from '@nestjs/platform-express';

@@ -201,7 +201,11 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       asked({ key: DB, showSecrets: 'true' }, 'secrets-reader'),
     );
     expect(body).toMatchObject({ masked: false, object: { data: { password: PASSWORD } } });
-    expect((await reported()).at(-1)).toMatchObject({ requestedBy: 'secrets-reader', keys: [DB], masked: false });
+    expect((await reported()).at(-1)).toMatchObject({
+      requestedBy: 'secrets-reader',
+      keys: [DB],
+      masked: false,
+    });
   });
 
   it('include every version of a key', async () => {
@@ -414,7 +418,9 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     expect(files.get(`keys-without-slash/${LONG}.value`)).toBe('long');
     expect([...files.values()].join('')).not.toContain(PASSWORD);
     expect(files.get('NOTES.txt')).toMatch(/^Omitted 1 values that may contain secrets/);
-    expect((await reported()).at(-1)).toMatchObject({ keys: expect.arrayContaining([WEB, 'plain']) as string[] });
+    expect((await reported()).at(-1)).toMatchObject({
+      keys: expect.arrayContaining([WEB, 'plain']) as string[],
+    });
 
     const widgets = await exported('?namespace=shop&prefix=/registry/example.com/', 'reader');
     expect([...widgets.keys()].sort()).toEqual([

@@ -9,7 +9,12 @@ import {
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
-import { type SealContext, type SealResult, encryptChunkAndQueuePut, createSharedThreadPool } from './seal-chunk.ts';
+import {
+  type SealContext,
+  type SealResult,
+  encryptChunkAndQueuePut,
+  createSharedThreadPool,
+} from './seal-chunk.ts';
 
 /** Processes the `chunks` queue. */
 @Injectable()

@@ -41,7 +41,10 @@ async function runCli(words: readonly string[], environment: Record<string, stri
     });
   const { signal } = new AbortController();
   const host = { stdout: into('stdout'), stderr: into('stderr'), signal };
-  const code = await runCommandLine(words, { ...host, environment: { XDG_STATE_HOME: at('state'), ...environment } });
+  const code = await runCommandLine(words, {
+    ...host,
+    environment: { XDG_STATE_HOME: at('state'), ...environment },
+  });
   return { code, ...said };
 }
 

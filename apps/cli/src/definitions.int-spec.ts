@@ -8,7 +8,11 @@ import {
   readDefinition,
   writeDefinition,
 } from '@etcd-kloset/kloset';
-import { buildSignedEnvelope, parseSigningKey, listUnsignedDefinitions } from '@etcd-kloset/platform/definitions';
+import {
+  buildSignedEnvelope,
+  parseSigningKey,
+  listUnsignedDefinitions,
+} from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
 import { createPublicKey } from 'node:crypto';
 import { buildProgram, type Program } from './testing/program.ts';

@@ -294,7 +294,14 @@ describe('the keys of a store', () => {
         ]);
         expect(made.epoch).toBe(4);
       }
-      const shutOut = await program.run(['keys', 'writer', ...rotated(), ...keyFor('cat'), '-o', file('cat')]);
+      const shutOut = await program.run([
+        'keys',
+        'writer',
+        ...rotated(),
+        ...keyFor('cat'),
+        '-o',
+        file('cat'),
+      ]);
       expect(shutOut.code).toBe(1);
     });
   });

@@ -78,7 +78,9 @@ await describeWith(requireEtcd(), '--time', () => {
       output,
     ]);
     expect(reported.code).toBe(0);
-    expect(reported.stderr).toMatch(/the cluster was at revision 7, written .*; the next write was stored by /);
+    expect(reported.stderr).toMatch(
+      /the cluster was at revision 7, written .*; the next write was stored by /,
+    );
   });
 
   it('uses the first snapshot after the time, or names the previous one if none covers it', async () => {

@@ -50,7 +50,11 @@ export async function queueNextDrill(
 }
 
 /** Whether a drill is running, or recently ended without a report: it could not be done, or the cluster had no snapshot. */
-async function isRunningOrRecentlyTried(queue: JobQueue<DrillsQueue>, folder: string, now: number): Promise<boolean> {
+async function isRunningOrRecentlyTried(
+  queue: JobQueue<DrillsQueue>,
+  folder: string,
+  now: number,
+): Promise<boolean> {
   const found = await jobWithState(queue, folder);
   if (found === undefined) return false;
   const { job, state } = found;
@@ -67,7 +71,12 @@ async function readLastDrillReport(
   const reports: string[] = [];
   for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
     reports.push(parseObjectName(name).id);
-  const { drill } = await readNewestReports(clusterById(store, ring, folder), reports, ['drill'], isDrillReport);
+  const { drill } = await readNewestReports(
+    clusterById(store, ring, folder),
+    reports,
+    ['drill'],
+    isDrillReport,
+  );
   if (drill === undefined || !isDrillReport(drill)) return undefined;
   const { snapshot, passed, time: at, recoveryMs, code, message } = drill;
   const error = code === undefined || message === undefined ? {} : { error: { code, message } };

@@ -41,7 +41,8 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
   let demo: Demo | undefined;
   try {
     if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(state, printToStderr);
-    const loadConfiguration = (): Promise<Configured> => buildConfiguration({ config: demo?.config, ...options }, state, env);
+    const loadConfiguration = (): Promise<Configured> =>
+      buildConfiguration({ config: demo?.config, ...options }, state, env);
     const configured = await loadConfiguration();
     await withRedis(configured, state, env, (redis) => {
       const reload = async (): Promise<Configuration> => {

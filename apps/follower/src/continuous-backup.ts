@@ -97,7 +97,9 @@ export function startContinuousBackup(
       await unlessAborted(reported, signal);
       const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
       // The request may have joined a backup that had already read the cluster.
-      return summary.revision >= revision ? summary : await requestBackupAndWait(boot, name, withClusterInStore, signal);
+      return summary.revision >= revision
+        ? summary
+        : await requestBackupAndWait(boot, name, withClusterInStore, signal);
     } catch (error) {
       if (!signal.aborted) failed = { at: Date.now(), error };
       throw error;

@@ -29,6 +29,7 @@ export function createSegmentReplicator(
     }
   };
   return (cluster, id) => {
-    for (const to of config.stores[store]?.replicateTo ?? []) if (!busy.has(to)) void copySegmentToTarget(to, cluster, id);
+    for (const to of config.stores[store]?.replicateTo ?? [])
+      if (!busy.has(to)) void copySegmentToTarget(to, cluster, id);
   };
 }

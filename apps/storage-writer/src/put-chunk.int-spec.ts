@@ -32,7 +32,10 @@ await describeWith(requireRedis(), 'an encrypted chunk', (program) => {
     expect(await put(job)).toEqual({ outcome: 'stored' });
     // Simulate a worker that died after the write but before recording it.
     const again = await bench.stageEncryptedChunk();
-    await bench.storage.put(bench.chunkObjectName(again), (await bench.staging.getSealed(again.chunk, again.digest))!);
+    await bench.storage.put(
+      bench.chunkObjectName(again),
+      (await bench.staging.getSealed(again.chunk, again.digest))!,
+    );
     expect(await put(again)).toEqual({ outcome: 'stored' });
     expect(await bench.telemetry.metricsText()).toMatch(
       new RegExp(`kloset_stored_bytes_total ${2 * job.size}\\b`),

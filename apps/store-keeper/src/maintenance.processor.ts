@@ -141,7 +141,8 @@ async function recordFailure(
   if (job === undefined || error === undefined) return;
   const { store, task } = job.data;
   log.warn('A maintenance task failed.', { store, task, error });
-  const isScheduledTask = (each: string): each is StoreTask => (STORE_TASKS as readonly string[]).includes(each);
+  const isScheduledTask = (each: string): each is StoreTask =>
+    (STORE_TASKS as readonly string[]).includes(each);
   if (!isScheduledTask(task)) return;
   const [startedAt, finishedAt] = [job.processedOn ?? job.timestamp, job.finishedOn!].map((ms) =>
     new Date(ms).toISOString(),

@@ -139,7 +139,8 @@ async function applyRetention(
       if (planned === undefined) return undefined;
     }
     const { plan } = planned;
-    if (plan.stopped !== undefined) return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
+    if (plan.stopped !== undefined)
+      return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
     const snapshots = await applyForgetPlan(plan, new Date(), signal);
     await recordForgottenSnapshots(redis, store, cluster.id, snapshots);
     return { name, snapshots, stopped: undefined };
@@ -216,7 +217,8 @@ async function emitPruneEvents(
   const known = new Set(before.map(stopReasonKey));
   for (const each of stopped) {
     const { cluster, error } = each;
-    if (!known.has(stopReasonKey(each))) await emitEvent(redis, 'retention.stopped', { cluster, store, error });
+    if (!known.has(stopReasonKey(each)))
+      await emitEvent(redis, 'retention.stopped', { cluster, store, error });
   }
   const still = new Set(stopped.map(({ cluster }) => cluster));
   for (const cluster of new Set(before.map((each) => each.cluster)))

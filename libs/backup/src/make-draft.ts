@@ -164,6 +164,8 @@ async function chooseParent(
   const warn = createWarnCallback(options);
   const latest = await (options.parent ?? readParent(cluster, warn));
   const own: OwnParent =
-    judgedBefore === true ? latest : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
+    judgedBefore === true
+      ? latest
+      : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
   return { ...selectReusableParts(own, encoding, warn), read: own };
 }

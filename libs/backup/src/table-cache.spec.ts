@@ -1,6 +1,12 @@
 import { openStore } from '@etcd-kloset/kloset';
 import { countingStorage } from '@etcd-kloset/storage';
-import { buildBboltFile, makeTestStore, OTHER_BUCKETS, encodeRow, ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import {
+  buildBboltFile,
+  makeTestStore,
+  OTHER_BUCKETS,
+  encodeRow,
+  ScratchFolder,
+} from '@etcd-kloset/pipeline/testing';
 import { FULL_TABLE_ROWS } from './4-store/store-tables.ts';
 import { importFile } from './import/import-file.ts';
 

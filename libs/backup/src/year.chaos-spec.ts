@@ -17,7 +17,13 @@ import { withTestClock, newStore, type TestClock } from '@etcd-kloset/kloset/tes
 import { StatusHash } from '@etcd-kloset/mvcc';
 import { countingStorage, openStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { restoreToFile } from '@etcd-kloset/restore';
-import { encodeRow, sampleSummary, ScratchFolder, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import {
+  encodeRow,
+  sampleSummary,
+  ScratchFolder,
+  type TestStore,
+  type Write,
+} from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { selectReusableParts, readParent } from './4-store/parent-snapshot.ts';
 import { commitSnapshotRecord } from './5-commit/commit.ts';

@@ -54,6 +54,8 @@ export async function readChangeLogReports(
   return extractChangeLogReports([check, drill]);
 }
 
-export function extractChangeLogReports(reports: readonly (Marker | undefined)[]): readonly ChangeLogReport[] {
+export function extractChangeLogReports(
+  reports: readonly (Marker | undefined)[],
+): readonly ChangeLogReport[] {
   return reports.flatMap((report) => (report?.['changeLog'] as ChangeLogReport | undefined) ?? []);
 }

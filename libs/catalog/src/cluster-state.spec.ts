@@ -61,7 +61,14 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
   ];
   for (const object of needs) await storage.put(objectName(object), Buffer.alloc(object.size));
   const summary: SnapshotSummary = {
-    ...{ format: 1, id: newTimestampedId(time), cluster: 'prod', time: time.toISOString(), source: 'file', proof },
+    ...{
+      format: 1,
+      id: newTimestampedId(time),
+      cluster: 'prod',
+      time: time.toISOString(),
+      source: 'file',
+      proof,
+    },
     ...{
       etcd: { clusterId: 'cdf818194e3a8c32', members: [], alarms: [] },
       encoding: 'rows',

@@ -229,7 +229,11 @@ function* findWarnings(
       lastFailure.advice ?? 'Retry the backup.',
     );
   else if (isDue === true)
-    yield createProblem('backup.due', 'The next verified backup is late, so the RPO is at risk.', 'Take a backup.');
+    yield createProblem(
+      'backup.due',
+      'The next verified backup is late, so the RPO is at risk.',
+      'Take a backup.',
+    );
   if (latest?.proof === 'unproven' && verified !== undefined)
     yield createProblem(
       'backup.unverified',

@@ -65,7 +65,8 @@ export async function* listPrefixChanges(
   for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
     const isContinued = previous !== undefined && changeLog.isSameTimeline(previous, summary);
-    const end = previous && (yield* listChangeLogChanges(previous, isContinued ? summary.revision : Infinity));
+    const end =
+      previous && (yield* listChangeLogChanges(previous, isContinued ? summary.revision : Infinity));
     const [since, after] = isContinued ? end! : [summary.compactRevision, undefined];
     if (since < summary.revision) {
       const rowChunks = map.rowChunks.filter(({ digest }) => !isContinued || !previousChunks.has(digest));

@@ -44,7 +44,11 @@ export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTi
 }
 
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
-function lastPossibleRevisionAt(segments: readonly SegmentOutline[], certain: number, timeMs: number): number {
+function lastPossibleRevisionAt(
+  segments: readonly SegmentOutline[],
+  certain: number,
+  timeMs: number,
+): number {
   let possible = certain;
   for (
     let segment = findSegment(segments, possible + 1);

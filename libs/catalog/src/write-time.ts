@@ -15,7 +15,8 @@ export function createWriteTimeLookup({
   const decoded = new Map<string, ReturnType<typeof decodeWriteTimes>>();
   let segment: Timeline['segments'][number] | undefined;
   return (revision) => {
-    const containsRevision = ({ after, to }: NonNullable<typeof segment>): boolean => after < revision && revision <= to;
+    const containsRevision = ({ after, to }: NonNullable<typeof segment>): boolean =>
+      after < revision && revision <= to;
     // Callers ask for neighbouring revisions, so the previous segment usually has the next one too.
     if (segment === undefined || !containsRevision(segment)) segment = segments.find(containsRevision);
     if (segment === undefined) {

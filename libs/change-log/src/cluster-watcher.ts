@@ -284,9 +284,13 @@ export class ClusterWatcher {
         chain.unhashedCompaction = oldest;
       }
       // etcd has the hash only once the compaction has finished, so the next check asks again.
-      if (chain.unhashedCompaction !== undefined && (await collectAndRecordHashes(chain.unhashedCompaction, true)))
+      if (
+        chain.unhashedCompaction !== undefined &&
+        (await collectAndRecordHashes(chain.unhashedCompaction, true))
+      )
         chain.unhashedCompaction = undefined;
-      if (performance.now() - chain.hashedAt >= hashIntervalMs) await collectAndRecordHashes(chain.revision, false);
+      if (performance.now() - chain.hashedAt >= hashIntervalMs)
+        await collectAndRecordHashes(chain.revision, false);
     } finally {
       chain.isCollecting = false;
     }

@@ -142,7 +142,8 @@ async function isRolledBack(
   const current = highest > observed.revision ? await observed.readClusterRevision() : undefined;
   if (current !== undefined && current >= observed.revision && current < highest) return true;
 
-  const findObservedRow = (revision: number) => observed.rows && findFirstRowChecksums(observed.rows, revision);
+  const findObservedRow = (revision: number) =>
+    observed.rows && findFirstRowChecksums(observed.rows, revision);
   for (const { to, after, before, last, lastCrc, epoch } of segments
     .toSorted((a, b) => b.to - a.to)
     .slice(0, NEWEST_OBJECTS_READ)) {

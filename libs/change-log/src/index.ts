@@ -1,7 +1,12 @@
 export { resourceKind } from './write-activity-counter.ts';
 export { describeDisagreement } from './compaction-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
-export { detectTimeline, findFirstRowChecksums, type ObservedState, readStoredHistory } from './detect-timeline.ts';
+export {
+  detectTimeline,
+  findFirstRowChecksums,
+  type ObservedState,
+  readStoredHistory,
+} from './detect-timeline.ts';
 export { followCluster } from './follow-cluster.ts';
 export { type FollowOptions } from './follow-options.ts';
 export { collectLeaseTtls } from './lease-ttls.ts';

@@ -105,7 +105,10 @@ async function* decryptSegments(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<DecryptedSegment> {
   const { ring, id } = cluster;
-  const decryptSegment = async (head: SegmentOutline, chunk: Uint8Array | undefined): Promise<DecryptedSegment> => {
+  const decryptSegment = async (
+    head: SegmentOutline,
+    chunk: Uint8Array | undefined,
+  ): Promise<DecryptedSegment> => {
     if (chunk === undefined) return { head, rows: undefined };
     const place = { store: ring.store, cluster: id };
     const opened = openChunk(chunk, (epoch) => ring.dataPrivateKey(epoch), place, chunkName(id, head.digest));
@@ -176,7 +179,9 @@ class ReplayedChunks {
     this.#reached = { revision: to, crc: crcAt(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
     const { columns: _columns, ...described } = section;
-    const [use] = createChunkUses([{ ...described, table: '', section: this.#untabled.length, live: undefined }]);
+    const [use] = createChunkUses([
+      { ...described, table: '', section: this.#untabled.length, live: undefined },
+    ]);
     for (let row = 0; row < columns.count; row++) {
       const revision = columns.main[row]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.

@@ -49,7 +49,9 @@ export async function* events(
   let waitMs = FIRST_RETRY_MS;
   while (!signal.aborted) {
     try {
-      for await (const { id, type, data } of parseEventStream(await openEventStream(client, options, after, signal))) {
+      for await (const { id, type, data } of parseEventStream(
+        await openEventStream(client, options, after, signal),
+      )) {
         waitMs = FIRST_RETRY_MS;
         if (type === 'gap') onGap?.(data);
         else if (type === 'position') after = id;

@@ -14,7 +14,12 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { type KeyEntry, viewFile } from '@etcd-kloset/inspect';
 import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { makeTestStore, RandomWrites, createSeededRandom, type TestStore } from '@etcd-kloset/pipeline/testing';
+import {
+  makeTestStore,
+  RandomWrites,
+  createSeededRandom,
+  type TestStore,
+} from '@etcd-kloset/pipeline/testing';
 import { followCluster } from '@etcd-kloset/change-log';
 import { disableAuthAndReadRows } from './verify-restored-data.ts';
 

@@ -56,7 +56,9 @@ export async function readNewestReports<Type extends string>(
 
 export function isDrillReport(marker: Marker): marker is Marker & DrillReport {
   return (
-    marker['type'] === 'drill' && typeof marker['snapshot'] === 'string' && typeof marker['passed'] === 'boolean'
+    marker['type'] === 'drill' &&
+    typeof marker['snapshot'] === 'string' &&
+    typeof marker['passed'] === 'boolean'
   );
 }
 

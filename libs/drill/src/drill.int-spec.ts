@@ -212,7 +212,12 @@ for (const version of testedEtcdVersions()) {
       it('passes only if a probe confirms the data', async () => {
         // etcd never writes a put and a deletion with the same revision, but it starts on such a database.
         const id = await opaque((last) =>
-          encodeRow({ main: readMainRevision(last, 0), sub: readSubRevision(last, 0), key: 'nobody', value: undefined }),
+          encodeRow({
+            main: readMainRevision(last, 0),
+            sub: readSubRevision(last, 0),
+            key: 'nobody',
+            value: undefined,
+          }),
         );
         const { failure, keys } = await runDrill(id);
         expect({ code: failure?.code, keys }).toEqual({ code: 'drill.not-confirmed', keys: 20 });

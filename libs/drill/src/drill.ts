@@ -101,7 +101,11 @@ export interface DrillResult {
  * `restore.output-full`, and `moment.*` for an unavailable revision; KlosetStoreError `key.*`; StorageError;
  * the signal's reason
  */
-export async function drillSnapshot(cluster: Cluster, id: string, options: DrillOptions): Promise<DrillResult> {
+export async function drillSnapshot(
+  cluster: Cluster,
+  id: string,
+  options: DrillOptions,
+): Promise<DrillResult> {
   const { record = true, now = () => new Date(), signal } = options;
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
@@ -246,7 +250,9 @@ async function runStages(
     await emitRestoreWarnings(snapshot, warn);
     await verifyChangeLogAfter(taken, found, signal);
     if (probe !== undefined)
-      await runTimedStage('probe', () => runProbe(probe, probeEnvironment(running.endpoint, summary), place, signal));
+      await runTimedStage('probe', () =>
+        runProbe(probe, probeEnvironment(running.endpoint, summary), place, signal),
+      );
     if (found.confirmedBy === undefined && probe === undefined) throw notConfirmedError(id);
     found.confirmedBy ??= 'probe';
   } finally {

@@ -47,7 +47,10 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
     },
   });
 
-  async function callWithDeadline<T>(limitMs: number, send: (options: { deadline: number }) => Promise<T>): Promise<T> {
+  async function callWithDeadline<T>(
+    limitMs: number,
+    send: (options: { deadline: number }) => Promise<T>,
+  ): Promise<T> {
     try {
       return await unlessAborted(send({ deadline: Date.now() + limitMs }), signal);
     } catch (cause) {
@@ -61,8 +64,12 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
 
   return {
     async memberNames() {
-      await callWithDeadline(CALL_LIMIT_MS, (options) => etcd.kv.range({ key: ZERO, count_only: true }, options));
-      const { members } = await callWithDeadline(CALL_LIMIT_MS, (options) => etcd.cluster.memberList({}, options));
+      await callWithDeadline(CALL_LIMIT_MS, (options) =>
+        etcd.kv.range({ key: ZERO, count_only: true }, options),
+      );
+      const { members } = await callWithDeadline(CALL_LIMIT_MS, (options) =>
+        etcd.cluster.memberList({}, options),
+      );
       return members.map(({ name }) => name);
     },
     async hashKV(revision) {

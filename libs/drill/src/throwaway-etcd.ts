@@ -81,7 +81,10 @@ interface Running {
   readonly said: () => string;
 }
 
-function spawnEtcd({ program, dataDir, name, databaseBytes, place }: ThrowawayOptions, port: number): Running {
+function spawnEtcd(
+  { program, dataDir, name, databaseBytes, place }: ThrowawayOptions,
+  port: number,
+): Running {
   const endpoint = `http://127.0.0.1:${port}`;
   const nobody = 'http://127.0.0.1:0';
   const child = spawn(

@@ -54,7 +54,14 @@ export function buildInspectCommands(
     ...(key !== undefined && {
       value: formatCommand('get', reference, formatKeyArgument(key), ...within, ...at, ...place),
       manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...within, '--manifest', ...at, ...place)} | kubectl apply -f -`,
-      versions: formatCommand('get', reference, formatKeyArgument(key), ...within, '--all-versions', ...place),
+      versions: formatCommand(
+        'get',
+        reference,
+        formatKeyArgument(key),
+        ...within,
+        '--all-versions',
+        ...place,
+      ),
       history: formatCommand('log', formatKeyArgument(key), ...within, ...place),
     }),
     // `diff` accepts a time only for the earlier side.

@@ -17,7 +17,9 @@ function handleWebhookRequest(body: Buffer, header?: string | string[]): number 
 }
 
 const server = createServer((request, response) => {
-  const status = buffer(request).then((body) => handleWebhookRequest(body, request.headers['x-kloset-signature']));
+  const status = buffer(request).then((body) =>
+    handleWebhookRequest(body, request.headers['x-kloset-signature']),
+  );
   // A 400 is not retried. Answer 500 if your own processing fails, so that the event is sent again.
   void status.catch(() => 400).then((code) => response.writeHead(code).end());
 });

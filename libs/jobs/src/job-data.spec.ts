@@ -12,7 +12,9 @@ describe('job data', () => {
   });
 
   it('is rejected if a known field is invalid or the version differs', () => {
-    expect(() => validateReceivedJobData('backups', { ...sampleBackupJob(), step: 'dance', more: 1 })).toThrow(/step/);
+    expect(() =>
+      validateReceivedJobData('backups', { ...sampleBackupJob(), step: 'dance', more: 1 }),
+    ).toThrow(/step/);
     expect(() => validateReceivedJobData('backups', { ...sampleBackupJob(), version: 2 })).toThrow(/version/);
     expect(() => validateReceivedJobData('backups', undefined)).toThrow(/not valid/);
   });

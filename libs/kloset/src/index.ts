@@ -16,9 +16,21 @@ export {
 export { matchRowsAgainstParent } from './rows/match-rows.ts';
 export { chunksToRewrite, DEFAULT_REWRITE, chooseItemsToMerge } from './rows/choose-chunks-to-rewrite.ts';
 export { computeRowColumns, buildTableSection } from './rows/build-table-section.ts';
-export { type IndexedChunk, type KeyBounds, type KeyRow, iterateRowsByKey, rowsOfKey } from './rows/rows-by-key.ts';
+export {
+  type IndexedChunk,
+  type KeyBounds,
+  type KeyRow,
+  iterateRowsByKey,
+  rowsOfKey,
+} from './rows/rows-by-key.ts';
 export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
-export { compress, decompress, prependPlainBytesToFrame, releaseBuffer, splitPlainBytesFromFrame } from './format/compress.ts';
+export {
+  compress,
+  decompress,
+  prependPlainBytesToFrame,
+  releaseBuffer,
+  splitPlainBytesFromFrame,
+} from './format/compress.ts';
 export {
   chunkName,
   clusterPrefix,
@@ -193,7 +205,13 @@ export {
   openStore,
   type OpenStoreOptions,
 } from './open/open-store.ts';
-export { getObject, listWithinMemoryLimit, putObject, readObject, requireMemoryForNames } from './store/read-object.ts';
+export {
+  getObject,
+  listWithinMemoryLimit,
+  putObject,
+  readObject,
+  requireMemoryForNames,
+} from './store/read-object.ts';
 export { suggestClusters, requireCluster } from './cluster/require-cluster.ts';
 export {
   findSnapshot,
@@ -288,7 +306,11 @@ export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
 export { type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
-export { type Candidate, chooseSnapshotsToKeep, type KeepReason } from './retention/choose-snapshots-to-keep.ts';
+export {
+  type Candidate,
+  chooseSnapshotsToKeep,
+  type KeepReason,
+} from './retention/choose-snapshots-to-keep.ts';
 export {
   acceptHistory,
   applyForgetPlan,

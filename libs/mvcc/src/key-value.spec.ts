@@ -1,5 +1,11 @@
 import fc from 'fast-check';
-import { emptyFields, findUserKey, keyValueSize, parseCanonicalKeyValue, writeKeyValue } from './key-value.ts';
+import {
+  emptyFields,
+  findUserKey,
+  keyValueSize,
+  parseCanonicalKeyValue,
+  writeKeyValue,
+} from './key-value.ts';
 
 const KEY = 0x0a;
 const CREATE_REVISION = 0x10;

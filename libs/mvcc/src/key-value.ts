@@ -41,7 +41,12 @@ export function emptyFields(): KeyValueFields {
  * identical bytes: fields in ascending order, no default values, shortest varints, and no number above 2^53
  * except the lease. Otherwise it returns false, and the caller must store the row verbatim.
  */
-export function parseCanonicalKeyValue(bytes: Uint8Array, start: number, end: number, out: KeyValueFields): boolean {
+export function parseCanonicalKeyValue(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  out: KeyValueFields,
+): boolean {
   resetFields(out, start);
   const at = { position: start, end };
   let lastTag = 0;

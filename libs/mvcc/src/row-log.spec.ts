@@ -194,7 +194,9 @@ describe('the runs of a RowRuns', () => {
         expect(numbers.length).toBe(expected.length);
         expect(numbers.every((n, i) => n === expected[i])).toBe(true);
         expect(readAll(runs).length).toBe(expected.length);
-        expect(readAll(RowRuns.fromShared(log, structuredClone(runs.toShared()))).join()).toBe(numbers.join());
+        expect(readAll(RowRuns.fromShared(log, structuredClone(runs.toShared()))).join()).toBe(
+          numbers.join(),
+        );
       }),
       { numRuns: 5 },
     );

@@ -37,7 +37,9 @@ describe('the status hash', () => {
     const last = Buffer.from('lease');
     const expected = byBytes.addBucket(last).value();
     expect(byCrc.addBucket(last).value()).toBe(expected);
-    expect(new StatusHash().addBucket(name).addRows(loggedRows(store.rows)).addBucket(last).value()).toBe(expected);
+    expect(new StatusHash().addBucket(name).addRows(loggedRows(store.rows)).addBucket(last).value()).toBe(
+      expected,
+    );
     expect(expected).toBe(
       plainCrc32c(Buffer.concat([name, ...store.rows.flatMap(({ key, value }) => [key, value]), last])),
     );

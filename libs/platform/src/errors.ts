@@ -90,7 +90,10 @@ export const WIDER_KEY_NEEDED =
 const MAX_PROBLEMS_SHOWN = 20;
 
 /** All mistakes in one error, in the order of the file. */
-export function invalidConfigurationError(file: string | undefined, problems: readonly Problem[]): PlatformError {
+export function invalidConfigurationError(
+  file: string | undefined,
+  problems: readonly Problem[],
+): PlatformError {
   const sorted = [...problems].sort(
     (a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0),
   );

@@ -47,7 +47,12 @@ export { findRaisedProblem, listResolvedProblems } from './notifications/problem
 export { readWebhookSecrets } from './notifications/webhook-secrets.ts';
 export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/registry-types.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
-export { parseDefinitionKeys, isOrderSigned, newDefinitionKeys, signOrder } from './registry/definition-keys.ts';
+export {
+  parseDefinitionKeys,
+  isOrderSigned,
+  newDefinitionKeys,
+  signOrder,
+} from './registry/definition-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseRequest } from './registry/parse-definition.ts';
 export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';
@@ -74,7 +79,12 @@ export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
 export { activeTraceparent, inSpan, createTracingMiddleware } from './telemetry/spans.ts';
 export { startTelemetry, type Telemetry } from './telemetry/start-telemetry.ts';
-export { type Background, keepRunning, type Rounds, runWithCancellationCheck } from './workers/background-loop.ts';
+export {
+  type Background,
+  keepRunning,
+  type Rounds,
+  runWithCancellationCheck,
+} from './workers/background-loop.ts';
 export { isStoreOutage, outageDeadline, outageError, type StoreOutageCode } from './workers/store-outage.ts';
 export {
   type ArrivedSnapshot,

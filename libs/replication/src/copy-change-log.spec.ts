@@ -84,7 +84,10 @@ describe('copying the change log', () => {
         timeOfId(id),
         timeOfId(id),
       );
-    await copyChangeLog(stores.from, stores.to, { ...which, snapshots: [newTimestampedId(ago(230)), newTimestampedId(ago(200))] });
+    await copyChangeLog(stores.from, stores.to, {
+      ...which,
+      snapshots: [newTimestampedId(ago(230)), newTimestampedId(ago(200))],
+    });
     expect(await idsIn(stores.to)).toEqual(ids.slice(1));
   });
 

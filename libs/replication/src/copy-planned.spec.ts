@@ -53,7 +53,9 @@ describe('copying several snapshots', () => {
     await copyPlannedSnapshots(stores.from, stores.to, await plan(ids().slice(0, 1)));
     const planned = await plan();
     await stores.to.storage.delete(snapshots[0]!.names[0]!);
-    expect(await copyPlannedSnapshots(stores.from, stores.to, planned)).toMatchObject({ copied: ids().slice(1) });
+    expect(await copyPlannedSnapshots(stores.from, stores.to, planned)).toMatchObject({
+      copied: ids().slice(1),
+    });
     expect(await plan()).toMatchObject({ missing: [] });
   });
 

@@ -76,7 +76,15 @@ export async function copyPlannedSnapshots(
         );
         look = spared;
         const { needed: needs, there, since } = spared;
-        const lost = await copyRequiredObjects(source, target, place, needs, lossMarkers, there, reportCopiedBytes);
+        const lost = await copyRequiredObjects(
+          source,
+          target,
+          place,
+          needs,
+          lossMarkers,
+          there,
+          reportCopiedBytes,
+        );
         await copyRecord(target, cluster, snapshot, record, recorded.has(snapshot));
         if (!recorded.has(snapshot)) reportCopiedBytes(record.bytes.length);
         for (const need of needs.needs) if (!lost.has(need)) needed.set(need.digest, need);

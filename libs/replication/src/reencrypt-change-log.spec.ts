@@ -65,7 +65,8 @@ describe('the change log in a store with other keys', () => {
     });
     expect(await reencryptChangeLog(from!.cluster, target, snapshots)).toMatchObject({ objects: 3 });
     expect((await listSegments(target)).map(({ id }) => id)).toEqual(ids.sort());
-    for (const id of ids) expect(await collectRows(to!.cluster, id)).toEqual(await collectRows(from!.cluster, id));
+    for (const id of ids)
+      expect(await collectRows(to!.cluster, id)).toEqual(await collectRows(from!.cluster, id));
     expect(await reencryptChangeLog(from!.cluster, target, snapshots)).toMatchObject({ objects: 0 });
   });
 });

@@ -52,7 +52,8 @@ export async function reencryptChangeLog(
           warn?.(`part of the change log was not copied: ${head.id} is corrupt`);
           return;
         }
-        if (!dryRun) await putSegment(target, head, decryptSegmentRows(source, head, chunk), timeOfId(head.id), head.id);
+        if (!dryRun)
+          await putSegment(target, head, decryptSegmentRows(source, head, chunk), timeOfId(head.id), head.id);
         done.objects++;
         done.bytes += chunk.length;
         if (!dryRun) onCopied?.(chunk.length);

@@ -39,7 +39,10 @@ const isSame = async (digest: string): Promise<boolean> => {
     readAllObjects(stores.from.storage),
     readAllObjects(stores.to.storage),
   ]);
-  return here.get(objectName(digest)) !== undefined && here.get(objectName(digest)) === there.get(objectName(digest));
+  return (
+    here.get(objectName(digest)) !== undefined &&
+    here.get(objectName(digest)) === there.get(objectName(digest))
+  );
 };
 
 async function change(

@@ -110,7 +110,9 @@ export async function findRequiredObjects(
           ),
         )
       : new Set();
-  const wanted = needs.filter((need) => there.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)));
+  const wanted = needs.filter(
+    (need) => there.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)),
+  );
   return {
     ...applyReplacementsToNeeds(wanted, replacements),
     isDispensable: ({ digest }) => isIncomplete || theirs.has(digest),

@@ -184,7 +184,13 @@ function releaseChunk({ index, values }: OpenedChunk): void {
  *
  * @returns false if the row does not match the table
  */
-function writeAndVerifyRow(writer: BoltWriter, rows: DecodedRows, row: number, size: number, crc: number): boolean {
+function writeAndVerifyRow(
+  writer: BoltWriter,
+  rows: DecodedRows,
+  row: number,
+  size: number,
+  crc: number,
+): boolean {
   if (row >= rows.count || rows.size(row) !== size) return false;
   const keySize = rows.keySize(row);
   let isRight = false;
@@ -226,7 +232,14 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
     return yield* emitTrailer(digest);
   }
   const { statusHash, revision } = summary;
-  return { size: summary.stream.bytes + 32, statusHash, revision, leasesMade: 0, guessedLeases: [], parts: generateFileParts };
+  return {
+    size: summary.stream.bytes + 32,
+    statusHash,
+    revision,
+    leasesMade: 0,
+    guessedLeases: [],
+    parts: generateFileParts,
+  };
 }
 
 /** Yields the trailer: the SHA-256 of all preceding bytes. */

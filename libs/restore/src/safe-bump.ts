@@ -34,7 +34,8 @@ export async function findRevisionToExceed(
   { bumpRevision, markCompacted, initialCluster, initialClusterToken }: BumpChoices = {},
   signal?: AbortSignal,
 ): Promise<number> {
-  const isBumped = bumpRevision === undefined ? (markCompacted ?? isKubernetesSnapshot(summary)) : bumpRevision > 0;
+  const isBumped =
+    bumpRevision === undefined ? (markCompacted ?? isKubernetesSnapshot(summary)) : bumpRevision > 0;
   if (!isBumped) return 0;
   const members = initialCluster === undefined ? undefined : parseInitialCluster(initialCluster);
   const exceptEtcdCluster =

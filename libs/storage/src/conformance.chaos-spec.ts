@@ -25,11 +25,15 @@ import { withRetry } from './storage-wrappers.ts';
 const kills = 10;
 let places = 0;
 
-defineConformanceSuite('a folder on this machine', async () => ({ ...(await createLocalTestFolder(DISK_TMPDIR)), kills }), {
-  durableFolders: true,
-  exclusivePut: true,
-  readOnlyObjects: true,
-});
+defineConformanceSuite(
+  'a folder on this machine',
+  async () => ({ ...(await createLocalTestFolder(DISK_TMPDIR)), kills }),
+  {
+    durableFolders: true,
+    exclusivePut: true,
+    readOnlyObjects: true,
+  },
+);
 
 await describeWith(requireSshd(), 'on OpenSSH', (program) => {
   let server: SshServer;

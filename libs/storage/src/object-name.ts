@@ -26,7 +26,10 @@ export function isNameSegment(text: string): boolean {
 export function assertObjectName(name: string): void {
   const fault = findNameProblem(name);
   if (fault !== undefined) {
-    throw new StorageError('storage.bad-name', `${quoteForMessage(name)} cannot be the name of an object: ${fault}.`);
+    throw new StorageError(
+      'storage.bad-name',
+      `${quoteForMessage(name)} cannot be the name of an object: ${fault}.`,
+    );
   }
 }
 

@@ -41,7 +41,9 @@ export async function expectAllRequestsFinish(api: Replicas, ledger: Ledger): Pr
   await eventually('every backup has a final event', ENDS_WITHIN_MS, () =>
     describeItems(
       [...ledger.outcomes].map(([id, outcome]) =>
-        outcome.state === 'lost' || ledger.withFinalEvent.has(outcome.backup) ? undefined : `${id} (${outcome.state})`,
+        outcome.state === 'lost' || ledger.withFinalEvent.has(outcome.backup)
+          ? undefined
+          : `${id} (${outcome.state})`,
       ),
     ),
   );

@@ -108,6 +108,9 @@ export class Ledger {
   }
 }
 
-function isEventOfType<Type extends CloudEvent['type']>(event: CloudEvent, type: Type): event is CloudEvent<Type> {
+function isEventOfType<Type extends CloudEvent['type']>(
+  event: CloudEvent,
+  type: Type,
+): event is CloudEvent<Type> {
   return event.type === type;
 }

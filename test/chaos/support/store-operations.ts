@@ -21,7 +21,14 @@ import {
 import { backupCluster } from '@etcd-kloset/backup';
 import { copyKeyFiles, copyPlannedSnapshots, planCopy } from '@etcd-kloset/replication';
 import { type Random } from '../../e2e/support/random.ts';
-import { assertInvariant, neededObjectName, type Operation, otherStoreIndex, type Place, type TwoStores } from './two-stores.ts';
+import {
+  assertInvariant,
+  neededObjectName,
+  type Operation,
+  otherStoreIndex,
+  type Place,
+  type TwoStores,
+} from './two-stores.ts';
 
 /** More rounds than any repair has needed so far. */
 const MOST_ROUNDS = 10;
@@ -35,7 +42,10 @@ export function backupOperation(two: TwoStores, endpoints: readonly string[]): O
         ...{ store, ring: two.ring, cluster: 'prod', connection: { endpoints } },
         now: () => two.clock.now,
       });
-      assertInvariant(revision === two.revision, `the backup has revision ${revision} instead of ${two.revision}`);
+      assertInvariant(
+        revision === two.revision,
+        `the backup has revision ${revision} instead of ${two.revision}`,
+      );
       side.snapshots.set(id, { isForgotten: false, isPinned: false });
       two.log.push(`  ${id}`);
       if (isAlone && side.isNoted) side.whole.add(id);
@@ -160,7 +170,10 @@ export function checkOperation(two: TwoStores, at: Place): Operation {
         now: () => two.clock.now,
       });
       const [problem] = problems;
-      assertInvariant(!isAlone || !side.isMended || problem === undefined, `${problem?.object}: ${problem?.message}`);
+      assertInvariant(
+        !isAlone || !side.isMended || problem === undefined,
+        `${problem?.object}: ${problem?.message}`,
+      );
       if (isAlone) side.isNoted = true;
     },
   };
@@ -173,7 +186,10 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
     ...{ what: 'repair', text: `repair ${'AB'[at]!}${isFromOther ? ` --from ${'AB'[other]!}` : ''}`, at },
     run: async (stores, isAlone) => {
       const side = two.sides[at];
-      const sound = [await two.createIntactCheck(at), ...(isFromOther ? [await two.createIntactCheck(other)] : [])];
+      const sound = [
+        await two.createIntactCheck(at),
+        ...(isFromOther ? [await two.createIntactCheck(other)] : []),
+      ];
       const from = isFromOther ? stores[other] : undefined;
       const now = () => two.clock.now;
       let left = 0;
@@ -211,7 +227,12 @@ export function rotateKeysOperation(two: TwoStores): Operation {
 }
 
 /** Deletes, corrupts or truncates an object that a snapshot needs. */
-export async function damageRandomObject(two: TwoStores, chance: Random, at: Place, id: string): Promise<Operation> {
+export async function damageRandomObject(
+  two: TwoStores,
+  chance: Random,
+  at: Place,
+  id: string,
+): Promise<Operation> {
   const side = two.sides[at];
   const cluster = two.cluster(side.store);
   const { map } = await readSnapshot(cluster, id);

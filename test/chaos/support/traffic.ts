@@ -61,7 +61,9 @@ export class Traffic {
     const { random, clusters } = this.#options;
     while (!signal.aborted) {
       const cluster = random.pick(clusters());
-      const id = random.chance(0.5) ? await this.#requestThroughApi(cluster) : await this.#requestThroughQueue(cluster);
+      const id = random.chance(0.5)
+        ? await this.#requestThroughApi(cluster)
+        : await this.#requestThroughQueue(cluster);
       if (random.chance(0.05)) {
         await pause(random.between(0, 3000), signal);
         await this.#cancel(id);
@@ -118,7 +120,9 @@ export class Traffic {
   }
 
   async #cancel(id: string): Promise<void> {
-    await requestWithFailover(this.#options.api, 'POST', `/v1/jobs/${id}/cancel`, { signal: this.#gaveUp.signal });
+    await requestWithFailover(this.#options.api, 'POST', `/v1/jobs/${id}/cancel`, {
+      signal: this.#gaveUp.signal,
+    });
   }
 
   /** Keeps writing new rows, ignoring members that are unavailable. */

@@ -131,7 +131,9 @@ export class TwoStores {
   /** Records the cluster's content at a new revision. */
   recordContent(revision: number, keys: readonly KeyValue[]): void {
     this.revision = revision;
-    const lines = keys.map((kv) => formatContentLine(kv.key, kv.createRevision, kv.modRevision, kv.version, kv.value));
+    const lines = keys.map((kv) =>
+      formatContentLine(kv.key, kv.createRevision, kv.modRevision, kv.version, kv.value),
+    );
     this.#held.set(revision, lines.join('\n'));
   }
 
@@ -174,7 +176,10 @@ export class TwoStores {
       const { snapshots, markers } = await listCluster(this.cluster(side.store));
       for (const id of snapshots) {
         if (side.snapshots.has(id)) continue;
-        assertInvariant(ranOperation('backup', 'copy'), `${id} appeared without a backup or copy in ${'AB'[at]!}`);
+        assertInvariant(
+          ranOperation('backup', 'copy'),
+          `${id} appeared without a backup or copy in ${'AB'[at]!}`,
+        );
         const isPinned = side.latePins.has(id) && markers.pinned.includes(id);
         side.snapshots.set(id, { isForgotten: markers.forgotten.includes(id), isPinned });
       }
@@ -195,7 +200,10 @@ export class TwoStores {
           known.isForgotten || !isForgotten || ranOperation('forget'),
           `${where} was forgotten without a forget operation`,
         );
-        assertInvariant(known.isPinned === isPinned || ranOperation('pin'), `${where} is ${isPinned ? '' : 'not '}pinned`);
+        assertInvariant(
+          known.isPinned === isPinned || ranOperation('pin'),
+          `${where} is ${isPinned ? '' : 'not '}pinned`,
+        );
         Object.assign(known, { isForgotten, isPinned });
         const needs = await this.readNeededObjects(at, id);
         if (ranOperation('copy')) {
@@ -244,7 +252,10 @@ export class TwoStores {
   }
 }
 
-export function neededObjectName(cluster: string, { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>): string {
+export function neededObjectName(
+  cluster: string,
+  { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>,
+): string {
   return (kind === 'chunk' ? chunkName : tableName)(cluster, digest);
 }
 

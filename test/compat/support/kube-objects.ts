@@ -37,7 +37,10 @@ export const BUILT_IN: readonly Creation[] = [
     },
   ],
   [DEPLOYMENTS, { metadata, spec: { replicas: 3, selector: { matchLabels: labels }, template } }],
-  [groupResourcePath('batch/v1', 'cronjobs'), { metadata, spec: { schedule: '17 * * * *', jobTemplate: sampleJob() } }],
+  [
+    groupResourcePath('batch/v1', 'cronjobs'),
+    { metadata, spec: { schedule: '17 * * * *', jobTemplate: sampleJob() } },
+  ],
   [
     groupResourcePath('coordination.k8s.io/v1', 'leases'),
     { metadata, spec: { holderIdentity: 'web-1', leaseDurationSeconds: 15 } },

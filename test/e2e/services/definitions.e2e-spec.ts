@@ -147,7 +147,8 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
       await writeDefinition(
         cluster,
         CLUSTER,
-        (number) => buildSignedEnvelope(cluster.ring, CLUSTER, linked, { secretsFolder: 'red' }, { key, number }),
+        (number) =>
+          buildSignedEnvelope(cluster.ring, CLUSTER, linked, { secretsFolder: 'red' }, { key, number }),
         new Date(),
       );
     });

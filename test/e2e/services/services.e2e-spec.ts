@@ -262,7 +262,8 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
       if (event.type !== 'backup.committed') continue;
       // Request immediately. The committed job may still be active, and the request must not join it.
       if (event.subject === GREEDY) more ??= backupThroughApi(system, GREEDY);
-      if (reported.filter(({ type }) => type === 'backup.committed').length === FLEET.length + 1) stop.abort();
+      if (reported.filter(({ type }) => type === 'backup.committed').length === FLEET.length + 1)
+        stop.abort();
     }
     await more;
 

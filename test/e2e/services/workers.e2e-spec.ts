@@ -25,7 +25,10 @@ import {
 import { runJson } from '../support/command.ts';
 import { putMismatchingSegment } from '../support/damage.ts';
 import { fillRandom } from '../support/services/fill-random.ts';
-import { openFakeStorageWriter, type FakeStorageWriterOptions } from '../support/services/fake-storage-writer.ts';
+import {
+  openFakeStorageWriter,
+  type FakeStorageWriterOptions,
+} from '../support/services/fake-storage-writer.ts';
 import { QueuedBackup } from '../support/services/queued-backup.ts';
 import { type ServiceProcess } from '../support/services/service-process.ts';
 import { storeArguments } from '../support/services/test-store.ts';

@@ -70,7 +70,9 @@ export async function runUntilOutput(
     met.itsEnd = true;
     throw new Error('cut off');
   };
-  const here = mayBeHere ? runInProcess(built, args, commandEnvironment(env), undefined, onStderr) : undefined;
+  const here = mayBeHere
+    ? runInProcess(built, args, commandEnvironment(env), undefined, onStderr)
+    : undefined;
   if (here !== undefined) {
     const { code, stderr } = await here;
     if (!met.itsEnd && code !== 0) throw new Error(stderr);

@@ -61,7 +61,8 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
   return {
     name: provider.name ?? new URL(issuer).host,
     async begin(back) {
-      const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } = await importOpenIdClient();
+      const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } =
+        await importOpenIdClient();
       const [state, nonce, verifier] = [randomState(), randomNonce(), randomPKCECodeVerifier()];
       const url = buildAuthorizationUrl(await discoverProvider(provider), {
         redirect_uri: callback,
@@ -140,7 +141,8 @@ async function callTokenEndpoint<Result>(
 /** Reads the provider's metadata. People sign in rarely, so it is not cached. */
 async function discoverProvider(provider: Provider, method?: Method): Promise<Configuration> {
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- it is so marked to be seen
-  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, discovery, None } = await importOpenIdClient();
+  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, discovery, None } =
+    await importOpenIdClient();
   const { issuer, clientId } = provider;
   const secret = readClientSecret(provider);
   const authenticateWithSecret: ClientAuth = (server, ...rest) => {
@@ -151,10 +153,16 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
   // The configuration allows an http: issuer only on loopback.
   const execute = issuer.startsWith('http:') ? [allowInsecureRequests] : [];
   try {
-    return await discovery(new URL(issuer), clientId, {}, secret === undefined ? None() : authenticateWithSecret, {
-      timeout: ANSWER_SECONDS,
-      execute,
-    });
+    return await discovery(
+      new URL(issuer),
+      clientId,
+      {},
+      secret === undefined ? None() : authenticateWithSecret,
+      {
+        timeout: ANSWER_SECONDS,
+        execute,
+      },
+    );
   } catch (cause) {
     throw providerUnavailableError(provider, cause);
   }

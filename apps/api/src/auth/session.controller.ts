@@ -64,7 +64,11 @@ export class SessionController {
   ): Promise<Answer<undefined>> {
     const back = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
     const { url, begun } = await this.#requireOpenId().begin(back);
-    response.cookie(BEGUN, begun, { ...this.#publicCookieOptions(request), sameSite: 'lax', maxAge: SIGN_IN_MS });
+    response.cookie(BEGUN, begun, {
+      ...this.#publicCookieOptions(request),
+      sameSite: 'lax',
+      maxAge: SIGN_IN_MS,
+    });
     return seeOtherRedirect(url);
   }
 

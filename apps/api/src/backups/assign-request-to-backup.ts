@@ -44,10 +44,10 @@ export async function assignRequestToBackup(
   if (decided?.state === 'accepted') return decided;
 
   const { name, store } = cluster;
-  const { backup, joined } = await new ClusterBackupQueue(redis, queue, { store, cluster: name }).enqueueOrJoin(
-    request,
-    delayMs,
-  );
+  const { backup, joined } = await new ClusterBackupQueue(redis, queue, {
+    store,
+    cluster: name,
+  }).enqueueOrJoin(request, delayMs);
   await writeRequestState(redis, {
     state: 'accepted',
     request: request.request,

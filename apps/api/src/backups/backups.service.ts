@@ -14,7 +14,13 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type AcceptedBackup, requestBackup } from './assign-request-to-backup.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
-import { type FoundJob, verifyResultsAgainstIndex, findJob, noSuchJobError, describeJob } from './job-view.ts';
+import {
+  type FoundJob,
+  verifyResultsAgainstIndex,
+  findJob,
+  noSuchJobError,
+  describeJob,
+} from './job-view.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
@@ -104,7 +110,9 @@ export class BackupsService {
     filter: Parameters<typeof listJobs>[2],
     query: { readonly limit: number; readonly cursor?: string | undefined },
   ): Promise<Page<JobView>> {
-    const page = await this.redisMonitor.runIfAvailable(() => listJobs(this.redis, this.queues, filter, query));
+    const page = await this.redisMonitor.runIfAvailable(() =>
+      listJobs(this.redis, this.queues, filter, query),
+    );
     return {
       ...page,
       items: await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, page.items),

@@ -71,7 +71,8 @@ async function readProgress(
   state: JobState,
 ): Promise<JobView['progress']> {
   const { data: reported } = backupProgressSchema.safeParse(progress);
-  if (reported === undefined || attempt === undefined || step !== 'commit' || isFinished(state)) return reported;
+  if (reported === undefined || attempt === undefined || step !== 'commit' || isFinished(state))
+    return reported;
   const { chunks, bytes } = await countStoredChunks(redis, { backup, attempt });
   return {
     ...reported,

@@ -33,7 +33,9 @@ export class ClusterAccessService {
   /** All clusters, sorted by name. */
   async listAll(): Promise<readonly RegisteredCluster[]> {
     try {
-      this.#cacheClusters(await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())));
+      this.#cacheClusters(
+        await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())),
+      );
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#wasRead) throw error;
     }
@@ -136,7 +138,9 @@ export class ClusterAccessService {
 
   /** Reads a cluster from the registry, and remembers its labels in case it is removed soon afterwards. */
   async #find(name: string): Promise<RegisteredCluster | undefined> {
-    const cluster = await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.get(name)));
+    const cluster = await this.#redisMonitor.runIfAvailable(() =>
+      withRedisTimeout(this.#boot.registry.get(name)),
+    );
     if (cluster !== undefined) this.#labels.set(name, cluster.labels);
     return cluster;
   }

@@ -94,7 +94,11 @@ function firstLine(error: KlosetError): string {
 
 /** Without a quorum, or without an answer from each voter, a backup is stored but cannot be fully verified. */
 function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined {
-  const toWarning = (failure: Failure): Diagnosis => ({ severity: 'warning', ...failure, field: 'endpoints' });
+  const toWarning = (failure: Failure): Diagnosis => ({
+    severity: 'warning',
+    ...failure,
+    field: 'endpoints',
+  });
   if (quorum === false) {
     return toWarning({
       code: 'etcd.no-leader',

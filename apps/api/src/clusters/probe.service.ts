@@ -30,7 +30,8 @@ export class ProbeService {
   async probe(caller: Principal, clusterName: string): Promise<ProbeView> {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     // The store is asked, not Redis, because the definition decides where the password is sent.
-    const connect = async () => loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
+    const connect = async () =>
+      loadRegisteredConnection(this.boot, await this.clusterAccess.requireFromStore(caller, name));
     return probeAndDiagnose(() =>
       withTimeout(connect(), STORE_TIMEOUT_MS, () => storeHangsError(store, STORE_TIMEOUT_MS)),
     );
@@ -43,7 +44,9 @@ export class ProbeService {
   ): Promise<ProbeView> {
     const { credentialsFrom, ...request } = body;
     const saved =
-      credentialsFrom === undefined ? undefined : await this.clusterAccess.requireFromStore(caller, credentialsFrom);
+      credentialsFrom === undefined
+        ? undefined
+        : await this.clusterAccess.requireFromStore(caller, credentialsFrom);
     return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, saved));
   }
 }
@@ -52,7 +55,10 @@ type Dependencies = Pick<Boot, 'config' | 'registry'>;
 type Connection = ReturnType<typeof resolveConnection>;
 
 /** The connection settings that a backup of a registered cluster would use. */
-async function loadRegisteredConnection({ config, registry }: Dependencies, cluster: RegisteredCluster): Connection {
+async function loadRegisteredConnection(
+  { config, registry }: Dependencies,
+  cluster: RegisteredCluster,
+): Connection {
   const { credentials } = await registry.readSecrets(cluster);
   const connection = await resolveConnection(cluster, config.secrets.folder, { credentials });
   // A backup does not start without them. Those of the configuration file exist only on the snapshot worker.

@@ -49,7 +49,9 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
     operationId,
     tags: [tag],
     summary,
-    description: [route.description, describeRequiredRole(route)].filter((text) => text !== undefined).join('\n\n'),
+    description: [route.description, describeRequiredRole(route)]
+      .filter((text) => text !== undefined)
+      .join('\n\n'),
     ...(role === 'public' ? { security: [] } : {}),
     requestParams: {
       ...(route.params === undefined ? {} : { path: route.params }),

@@ -94,7 +94,11 @@ function listReplicationStores(
   return [...new Set(replications.flatMap(({ from, to }) => [from, to]))];
 }
 
-function trackStoreRecovery(storeIndex: Pick<StoreIndexService, 'get'>, away: Set<string>, store: string): boolean {
+function trackStoreRecovery(
+  storeIndex: Pick<StoreIndexService, 'get'>,
+  away: Set<string>,
+  store: string,
+): boolean {
   if (storeIndex.get(store)?.error === undefined) return away.delete(store);
   away.add(store);
   return false;
@@ -140,7 +144,8 @@ async function queueMissingCopies(
   const states = await mapConcurrently(unseen, ASKED_AT_ONCE, async (snapshot) => {
     signal.throwIfAborted();
     // An unscanned target may already have the snapshot.
-    if (isTargetKnown) await addCopy(queue, toCopyJob(replication, snapshot), createSettledCopyCheck(source, target));
+    if (isTargetKnown)
+      await addCopy(queue, toCopyJob(replication, snapshot), createSettledCopyCheck(source, target));
     const state = await readCopyState(queue, target, snapshot);
     if (state.state === 'failed') await emitCopyFailed(redis, replication, snapshot, state);
     return state;

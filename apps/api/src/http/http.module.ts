@@ -11,7 +11,11 @@ const BODY_TIMEOUT_MS = 20_000;
 @Global()
 @Module({
   providers: [
-    { provide: FILE_NAMES, useFactory: ({ config }: Boot) => createSecretPathRedactor(config), inject: [BOOT] },
+    {
+      provide: FILE_NAMES,
+      useFactory: ({ config }: Boot) => createSecretPathRedactor(config),
+      inject: [BOOT],
+    },
     {
       provide: BODY_LIMITS,
       useFactory: ({ config }: Boot) => ({ bytes: config.api.bodyLimit, ms: BODY_TIMEOUT_MS }),

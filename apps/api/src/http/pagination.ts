@@ -24,7 +24,8 @@ export function paginate<Item>(
   { descending = false } = {},
 ): Page<Item> {
   const after = decodeCursor(cursor, z.string().max(600));
-  const isAfterCursor = (key: string): boolean => after === undefined || (descending ? key < after : key > after);
+  const isAfterCursor = (key: string): boolean =>
+    after === undefined || (descending ? key < after : key > after);
   const rest = sorted.filter((item) => isAfterCursor(keyOf(item)));
   const items = rest.slice(0, limit);
   const last = items.at(-1);

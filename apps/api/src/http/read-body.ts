@@ -72,7 +72,8 @@ function parseJsonBody(bytes: Buffer): unknown {
   } catch {
     throw malformedBodyError('The body is not UTF-8.');
   }
-  if (jsonDepth(text) > MAX_DEPTH) throw malformedBodyError(`The body is nested deeper than ${MAX_DEPTH} levels.`);
+  if (jsonDepth(text) > MAX_DEPTH)
+    throw malformedBodyError(`The body is nested deeper than ${MAX_DEPTH} levels.`);
   const value = parseJson(text);
   if (findDuplicateKey(text) !== undefined)
     throw malformedBodyError('The body contains an object with a duplicate key.');

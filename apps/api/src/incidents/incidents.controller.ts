@@ -25,7 +25,9 @@ export class IncidentsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<routes.RestorePointView>> {
-    return ok(await this.incidents.resolveRestorePoint(caller, params.cluster, query, abortOnClose(response)));
+    return ok(
+      await this.incidents.resolveRestorePoint(caller, params.cluster, query, abortOnClose(response)),
+    );
   }
 
   /** The response is sent directly, because the filter that hides secret file names must not change etcd keys. */

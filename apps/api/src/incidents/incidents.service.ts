@@ -97,7 +97,10 @@ export class IncidentsService {
     const { items, truncated, newestWriteAt } = await listDeletedKeys(
       await this.restorePoints.readCatalog({ cluster, store }),
       {
-        ...{ since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS), until: resolveNowKeyword(query.until) },
+        ...{
+          since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS),
+          until: resolveNowKeyword(query.until),
+        },
         ...{ routine: query.routine, limit: MAX_DELETED },
         // The key of a Node has `minions` in it, so the resource name is searched too.
         matches: (key, prefixes) =>

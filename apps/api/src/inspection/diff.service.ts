@@ -102,11 +102,16 @@ export class DiffService {
             if (value === undefined) return null;
             const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
             const read = decodeValue(entry, value.bytes, opener, prefixes);
-            return valueDocument(noise || as === 'object' ? read : withoutNoisyFields(read), { as, showSecrets });
+            return valueDocument(noise || as === 'object' ? read : withoutNoisyFields(read), {
+              as,
+              showSecrets,
+            });
           };
           const inside = place?.namespace ?? null;
           const said = { change, ...bytesField('key', key), group, resource, namespace: inside, name };
-          const values: JsonObject = keysOnly ? {} : { before: toValueDocument(was), after: toValueDocument(after) };
+          const values: JsonObject = keysOnly
+            ? {}
+            : { before: toValueDocument(was), after: toValueDocument(after) };
           return { ...said, ...values, lookAfter: lookAfter ?? null };
         };
         let text = '';

@@ -68,7 +68,9 @@ export class ExportService {
           const isSelected = (key: string): boolean => isInKeyRange({ prefix: below, isWanted }, key);
           await requireOneKubernetesCluster(view, { prefix: below, isWanted });
           const before =
-            namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace);
+            namespace === undefined
+              ? undefined
+              : await findRevisionBeforeDeletion(view, isSelected, namespace);
           if (before !== undefined)
             notes.add(
               `Objects of the namespace were deleted. Use revision=${before.revision} to export them.`,

@@ -142,7 +142,9 @@ export class KeysService {
       const isVisible = isVisibleTo(caller, latin1(bytes));
       const [oldest] = summaries;
       const isThere = isVisible && oldest !== undefined;
-      const { events } = isThere ? await readKeyHistory({ cluster, summaries, signal }, bytes) : { events: [] };
+      const { events } = isThere
+        ? await readKeyHistory({ cluster, summaries, signal }, bytes)
+        : { events: [] };
       if (events.length === 0)
         throw noSuchKeyError(formatKey(latin1(bytes)), `any snapshot of ${found.cluster}`);
       const items = events.slice(-MOST_MOMENTS).reverse().map(toHistoryItem);

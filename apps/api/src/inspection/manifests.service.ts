@@ -135,7 +135,9 @@ export class ManifestsService {
     const omissions = describeOmissions(leftOut, owned);
     // The paths of an export sort in the order in which the objects can be applied.
     files.sort((a, b) => (a.path < b.path ? -1 : 1));
-    const documents = files.map(({ remarks, bytes }) => formatYamlComments(remarks) + Buffer.from(bytes).toString());
+    const documents = files.map(
+      ({ remarks, bytes }) => formatYamlComments(remarks) + Buffer.from(bytes).toString(),
+    );
     const yaml = [formatYamlComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
     return { yaml, revision, included, leftOut, omissions };
   }

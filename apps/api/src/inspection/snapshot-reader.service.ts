@@ -90,7 +90,12 @@ export class SnapshotReaderService {
     const read = async (look: OpenedView): Promise<Result> => {
       const { view, held, found } = look;
       const versions = await findKeyVersions(view, which, held.defined);
-      const entry = findVersionAtRevision(versions, held.snapshot.summary, revision ?? view.revision, view.revision);
+      const entry = findVersionAtRevision(
+        versions,
+        held.snapshot.summary,
+        revision ?? view.revision,
+        view.revision,
+      );
       const opener = await held.opener();
       const { free } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;

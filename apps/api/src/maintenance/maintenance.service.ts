@@ -35,7 +35,9 @@ export class MaintenanceService {
   /** Queues a prune or a check ahead of its schedule. */
   async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.keeping, store);
-    await this.redisMonitor.runIfAvailable(() => addUniqueJob(queue, task, { version: 1, store, task, requestedBy }));
+    await this.redisMonitor.runIfAvailable(() =>
+      addUniqueJob(queue, task, { version: 1, store, task, requestedBy }),
+    );
     return this.readStatus(store);
   }
 

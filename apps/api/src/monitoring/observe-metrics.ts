@@ -180,10 +180,12 @@ export function observeMetrics(
       })),
     ),
     metrics.stagingBytes.observe(async () =>
-      Object.entries((await redisMonitor.runIfAvailable(() => staging.usage())).byStore).map(([store, value]) => ({
-        value,
-        labels: { store },
-      })),
+      Object.entries((await redisMonitor.runIfAvailable(() => staging.usage())).byStore).map(
+        ([store, value]) => ({
+          value,
+          labels: { store },
+        }),
+      ),
     ),
     metrics.stagingLimit.observe(() => [{ value: staging.limits.totalBytes, labels: {} }]),
   ];
@@ -198,8 +200,13 @@ function observeMaintenance(
   names: readonly string[],
   runs: RunHistoryService,
 ): (() => void)[] {
-  type GaugeSamples = readonly { readonly value: number; readonly labels: { cluster: string; store: string } }[];
-  const collectStoreSamples = async (tell: (its: LastRuns, store: string) => GaugeSamples): Promise<GaugeSamples> =>
+  type GaugeSamples = readonly {
+    readonly value: number;
+    readonly labels: { cluster: string; store: string };
+  }[];
+  const collectStoreSamples = async (
+    tell: (its: LastRuns, store: string) => GaugeSamples,
+  ): Promise<GaugeSamples> =>
     (
       await Promise.all(
         names.map(async (store) => {

@@ -39,7 +39,8 @@ export class StoreScanTasks extends BackgroundService {
         onConfigured: () => definitions.wake(),
       }),
       this.eventHub.listen(({ event: { type, data } }) => {
-        if (type === 'snapshots.forgotten') this.storeIndex.removeSnapshots(data as EventData<'snapshots.forgotten'>);
+        if (type === 'snapshots.forgotten')
+          this.storeIndex.removeSnapshots(data as EventData<'snapshots.forgotten'>);
       }),
     ];
   }

@@ -34,7 +34,9 @@ await describeWith(requireRedis(), 'a cluster with continuous backup', (program)
       followSeconds: followSeconds ?? undefined,
     } as RegisteredCluster;
     const before = await redis.client.xlen(keys.events(redis.prefix));
-    await Promise.all([0, 1].map(() => emitContinuousBackupLag(redis, readLastRuns, [cluster], minute(count))));
+    await Promise.all(
+      [0, 1].map(() => emitContinuousBackupLag(redis, readLastRuns, [cluster], minute(count))),
+    );
     const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
     return events.slice(before).map(([, fields]) => JSON.parse(fields[5]!) as CloudEvent);
   }

@@ -34,7 +34,11 @@ export function lastDueTime(schedule: Times, until: Date): Date {
  * Yields the due times in order, forwards or backwards from `from`. Local times are represented as if they
  * were UTC.
  */
-function* iterateDueTimes({ cron, timeZone }: Times, from: number, step: 1 | -1): Generator<number, undefined> {
+function* iterateDueTimes(
+  { cron, timeZone }: Times,
+  from: number,
+  step: 1 | -1,
+): Generator<number, undefined> {
   const rule = parseCronRule(cron);
   const today = Math.floor((from + utcOffsetAt(from, timeZone)) / DAY_MS) * DAY_MS;
   let ahead: number[] = [];
@@ -75,7 +79,9 @@ function localTimeToInstants(
   goesOn: boolean,
 ): number[] {
   if (before === after) return [clock - before];
-  const moments = [clock - before, clock - after].filter((time) => time + utcOffsetAt(time, timeZone) === clock);
+  const moments = [clock - before, clock - after].filter(
+    (time) => time + utcOffsetAt(time, timeZone) === clock,
+  );
   if (moments.length === 0) return [clock - before];
   return goesOn ? moments : moments.slice(0, 1);
 }
@@ -133,11 +139,14 @@ function createDayMatcher(
   return (day) => {
     if (!months.includes(day.getUTCMonth() + 1)) return false;
     const date = day.getUTCDate();
-    const isInLastDaysOfMonth = (days: number): boolean => new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
+    const isInLastDaysOfMonth = (days: number): boolean =>
+      new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
     const isDate = dates.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
     const isWeekday = weekdays.some((each) => {
       if (Number.parseInt(String(each), 10) % 7 !== day.getUTCDay()) return false;
-      return typeof each === 'number' ? nthDay <= 0 || Math.ceil(date / 7) === nthDay : isInLastDaysOfMonth(7);
+      return typeof each === 'number'
+        ? nthDay <= 0 || Math.ceil(date / 7) === nthDay
+        : isInLastDaysOfMonth(7);
     });
     return mustBeBoth ? isDate && isWeekday : isDate || isWeekday;
   };

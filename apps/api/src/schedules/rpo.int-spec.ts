@@ -17,7 +17,11 @@ await describeWith(requireRedis(), 'the RPO of a cluster', (program) => {
 
   it('is reported as missed, but not during the first period of a cluster that reuses a name', async () => {
     const [time, now] = ['2025-11-26T00:00:00.000Z', new Date()];
-    const held = { cluster: 'b', ids: [idFor(time)], newest: new Map([[idFor(time), sampleView(time, 'b')]]) };
+    const held = {
+      cluster: 'b',
+      ids: [idFor(time)],
+      newest: new Map([[idFor(time), sampleView(time, 'b')]]),
+    };
     const contents = new Map([['folder', held]]);
     const state = { name: 'main', contents, scannedAt: now, incomplete: new Map() } as unknown as StoreState;
     const cluster = { name: 'b', store: 'main', objectiveSeconds: 3600 } as RegisteredCluster;
@@ -42,7 +46,9 @@ await describeWith(requireRedis(), 'the RPO of a cluster', (program) => {
     } as RegisteredCluster;
     const toldAfter = async (hour: number, ...backups: readonly number[]): Promise<string[]> => {
       const newest = new Map(
-        backups.map((at) => hours(at).toISOString()).map((time) => [idFor(time), sampleView(time, 'nightly')]),
+        backups
+          .map((at) => hours(at).toISOString())
+          .map((time) => [idFor(time), sampleView(time, 'nightly')]),
       );
       const contents = new Map([['folder', { cluster: 'nightly', ids: [...newest.keys()], newest }]]);
       const state = { name: 'main', contents, scannedAt: began, incomplete: new Map() };

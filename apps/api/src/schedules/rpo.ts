@@ -55,7 +55,8 @@ export async function emitRpoEvents(
       const recovered = { ...data, wasOverdue: before === 'overdue' };
       await emitOnce(redis, 'cluster.recovered', recovered, buildEventOptions('recovered'));
     }
-    if (phase === 'met' && before !== undefined) await orRedisError(client.hdel(reportedClustersKey(prefix), name));
+    if (phase === 'met' && before !== undefined)
+      await orRedisError(client.hdel(reportedClustersKey(prefix), name));
     else if (phase !== 'met' && phase !== before && before !== 'overdue')
       await orRedisError(client.hset(reportedClustersKey(prefix), name, phase));
   }

@@ -120,7 +120,9 @@ export class DownloadService {
         'Content-Length': String(opened.size),
         'Content-Disposition': `attachment; filename="${file}"`,
         'X-Kloset-Status-Hash': opened.statusHash.toString(16),
-        'X-Kloset-Restore-Command': encodeHeaderValue(await restoreCommand(opened, file, bumpRevision, signal)),
+        'X-Kloset-Restore-Command': encodeHeaderValue(
+          await restoreCommand(opened, file, bumpRevision, signal),
+        ),
       });
       if (request.method === 'HEAD') response.end();
       else {

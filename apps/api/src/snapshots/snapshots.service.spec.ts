@@ -1,6 +1,11 @@
 import { newTimestampedId, timeOfId } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
-import { listSortKey, mergeNewestFirst, type IndexedCluster, type ListedSnapshot } from './snapshots.service.ts';
+import {
+  listSortKey,
+  mergeNewestFirst,
+  type IndexedCluster,
+  type ListedSnapshot,
+} from './snapshots.service.ts';
 
 /** Few distinct times, so that several stores have snapshots of the same time. */
 const time = fc.integer({ min: 0, max: 20 }).map((minute) => new Date(minute * 60_000));

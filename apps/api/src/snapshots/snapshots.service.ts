@@ -203,7 +203,10 @@ export function listSortKey({ id, part: { store, held } }: ListedSnapshot): stri
 /**
  * Lazily merges the clusters' snapshots within the bounds, newest first and without replicated duplicates.
  */
-export function* mergeNewestFirst(parts: readonly IndexedCluster[], between: Between): Generator<ListedSnapshot> {
+export function* mergeNewestFirst(
+  parts: readonly IndexedCluster[],
+  between: Between,
+): Generator<ListedSnapshot> {
   const fronts = parts.map((part) => ({ part, ...findIdRange(part, between), key: '' }));
   const advanceCursor = (front: (typeof fronts)[number]): void => {
     const id = front.to > front.from ? front.part.held.ids[--front.to]! : undefined;

@@ -54,7 +54,10 @@ export class IdentityProvider {
         return [302, {}, `${query.get('redirect_uri')!}?${result}&state=${query.get('state')!}`];
       }
       case '/token':
-        return this.#handleTokenRequest(new URLSearchParams(await text(request)), request.headers.authorization);
+        return this.#handleTokenRequest(
+          new URLSearchParams(await text(request)),
+          request.headers.authorization,
+        );
       case '/userinfo':
         return profile.userinfo === undefined ? [401, {}] : [200, { sub: 'ada', ...profile.userinfo }];
       case '/keys':

@@ -29,8 +29,10 @@ export function listTestValues(schema: ParameterSchema): Values {
   const { type, enum: words, items, maxItems, minimum, maximum, minLength, maxLength, pattern } = schema;
   const toQueryValues = (...values: readonly (string | number)[]): string[][] =>
     values.map((value) => [String(value)]);
-  if (schema.const !== undefined) return { good: toQueryValues(schema.const), bad: toQueryValues(`${schema.const}x`) };
-  if (words !== undefined) return { good: toQueryValues(words[0]!, words.at(-1)!), bad: toQueryValues('no-such-word') };
+  if (schema.const !== undefined)
+    return { good: toQueryValues(schema.const), bad: toQueryValues(`${schema.const}x`) };
+  if (words !== undefined)
+    return { good: toQueryValues(words[0]!, words.at(-1)!), bad: toQueryValues('no-such-word') };
   if (type === 'boolean') return { good: toQueryValues('true', 'false'), bad: toQueryValues('maybe', '') };
   if (type === 'integer' || type === 'number') {
     const [least, most] = [minimum ?? -7, maximum ?? 7];

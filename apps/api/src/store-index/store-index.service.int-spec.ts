@@ -264,7 +264,10 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const indexRefresh = new IndexRefreshService(redis, redisMonitor, storeIndex);
     await indexRefresh.indexReportedSnapshots({ cluster: 'b' });
     expect(known(storeIndex).snapshots).toBe(1);
-    await Promise.all([indexRefresh.indexReportedSnapshots({}), indexRefresh.indexReportedSnapshots({ store: 'main' })]);
+    await Promise.all([
+      indexRefresh.indexReportedSnapshots({}),
+      indexRefresh.indexReportedSnapshots({ store: 'main' }),
+    ]);
     expect(known(storeIndex)).toMatchObject({ newest: { id: snapshot }, snapshots: 2 });
     // No worker reported this snapshot.
     expect(known(storeIndex, 'b').snapshots).toBe(0);

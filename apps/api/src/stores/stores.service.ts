@@ -24,7 +24,10 @@ export class StoresService {
     if (caller.clusters !== undefined) await this.clusterAccess.listAll();
     const getStoreName = (state: StoreState): string => state.name;
     const page = paginate([...this.storeIndex.all()].sort(compareByKey(getStoreName)), getStoreName, query);
-    return { ...page, items: await Promise.all(page.items.map((state) => this.#describeStore(caller, state))) };
+    return {
+      ...page,
+      items: await Promise.all(page.items.map((state) => this.#describeStore(caller, state))),
+    };
   }
 
   async read(caller: Principal, name: string): Promise<StoreView> {

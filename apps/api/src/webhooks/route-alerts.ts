@@ -57,7 +57,10 @@ export class OpenProblems {
    *
    * @returns the keys that the delivery still resolves, or undefined if it must not be sent
    */
-  async recheckBeforeDelivery({ event, resolves }: WebhookJob, isRetry: boolean): Promise<string[] | undefined> {
+  async recheckBeforeDelivery(
+    { event, resolves }: WebhookJob,
+    isRetry: boolean,
+  ): Promise<string[] | undefined> {
     if (resolves !== undefined) {
       const open = await this.#listOpenProblems(resolves.map(({ key }) => key));
       const current = resolves.filter(({ key, by }) => !open.some((now) => now.key === key && now.by !== by));

@@ -146,7 +146,10 @@ function createDeliveryProcessor(
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
     if (isFailing && isStale(job)) throw expiredError(webhook);
-    const resolved = await new OpenProblems(redis, webhook).recheckBeforeDelivery(job.data, job.attemptsStarted > 1);
+    const resolved = await new OpenProblems(redis, webhook).recheckBeforeDelivery(
+      job.data,
+      job.attemptsStarted > 1,
+    );
     if (resolved === undefined) return 'obsolete';
     const channel = new NotificationChannel(webhook, config);
     try {

@@ -34,7 +34,9 @@ export class WebhooksController {
   }
 
   @Operation(routes.retryDeadLetter)
-  async retryDeadLetter(@Input() { params }: InputOf<typeof routes.retryDeadLetter>): Promise<Answer<undefined>> {
+  async retryDeadLetter(
+    @Input() { params }: InputOf<typeof routes.retryDeadLetter>,
+  ): Promise<Answer<undefined>> {
     await this.webhooks.retryDeadLetter(params.letter);
     return accepted(undefined);
   }

@@ -42,7 +42,11 @@ export class WebhooksService {
 
   async list(query: PageRequest): Promise<Page<WebhookView>> {
     const getWebhookName = ({ name }: WebhookConfig): string => name;
-    const page = paginate(this.boot.config.webhooks.toSorted(compareByKey(getWebhookName)), getWebhookName, query);
+    const page = paginate(
+      this.boot.config.webhooks.toSorted(compareByKey(getWebhookName)),
+      getWebhookName,
+      query,
+    );
     const items = await this.redisMonitor.runIfAvailable(() =>
       Promise.all(page.items.map((webhook) => describeWebhook(this.redis, this.queues, webhook))),
     );

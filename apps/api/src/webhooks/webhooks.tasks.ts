@@ -39,7 +39,9 @@ export class WebhookTasks extends BackgroundService {
   }
 
   async #readFailingGauge(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
-    const { error } = await this.redisMonitor.runIfAvailable(() => new DeliveryLog(this.redis).status(webhook));
+    const { error } = await this.redisMonitor.runIfAvailable(() =>
+      new DeliveryLog(this.redis).status(webhook),
+    );
     return { value: Number(error !== undefined), labels: { webhook } };
   }
 

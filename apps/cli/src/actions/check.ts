@@ -21,7 +21,12 @@ import { formatBytes, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey, openGivenKeyIfAny } from '../store/given-keys.ts';
-import { serverCapabilitiesDocument, type ServerDocument, formatServerCapabilities, withStorage } from '../store/with-storage.ts';
+import {
+  serverCapabilitiesDocument,
+  type ServerDocument,
+  formatServerCapabilities,
+  withStorage,
+} from '../store/with-storage.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
 import { showLastChecks } from './check-last.ts';
@@ -171,7 +176,8 @@ async function openKeyIfPossible(
   const use = { given: options, sourceOf, environment, report, signal };
   // The check itself reports objects that were read from older versions.
   const opening = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
-  const openWithoutWarnings = (): Promise<Store> => openStore(storage, { ...opening, onRecovered: () => undefined });
+  const openWithoutWarnings = (): Promise<Store> =>
+    openStore(storage, { ...opening, onRecovered: () => undefined });
   if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', use);
   try {
     const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', use);

@@ -116,7 +116,8 @@ async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string
 }
 
 function formatCopyResult({ snapshots, followed, objects, bytes, keys }: CopyOutcome, to: string): string {
-  const filterByState = (wanted: SnapshotOutcome['state']) => snapshots.filter(({ state }) => state === wanted);
+  const filterByState = (wanted: SnapshotOutcome['state']) =>
+    snapshots.filter(({ state }) => state === wanted);
   const amount =
     objects === undefined || bytes === undefined
       ? ''

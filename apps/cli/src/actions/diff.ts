@@ -61,7 +61,10 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     };
     return before.reading(
       async () => listChunksForEntries((await listChangedEntries()).before),
-      () => after.reading(listAfterSideChunks, () => printDifferences(invocation, before, after, { ...range, opener })),
+      () =>
+        after.reading(listAfterSideChunks, () =>
+          printDifferences(invocation, before, after, { ...range, opener }),
+        ),
     );
   });
 };

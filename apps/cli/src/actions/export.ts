@@ -133,10 +133,14 @@ const PARTIAL_SUCCESS: ExitCode = 5;
  */
 function buildKubectlApplyCommands(folder: string, hasDefinitions: boolean, isLarge: boolean): string[] {
   const large = isLarge ? ['--server-side', '--force-conflicts'] : [];
-  const formatApplyCommand = (from: string): string => shellCommand(['kubectl', 'apply', ...large, '-R', '-f', from]);
+  const formatApplyCommand = (from: string): string =>
+    shellCommand(['kubectl', 'apply', ...large, '-R', '-f', from]);
   return [
     ...(hasDefinitions
-      ? [formatApplyCommand(path.join(folder, '1-cluster')), 'kubectl wait --for condition=Established crd --all']
+      ? [
+          formatApplyCommand(path.join(folder, '1-cluster')),
+          'kubectl wait --for condition=Established crd --all',
+        ]
       : []),
     formatApplyCommand(folder),
   ];

@@ -44,7 +44,11 @@ export const find: Action<typeof findOptions> = async (invocation) => {
             } catch {
               undecrypted++;
             }
-            if (containsSearchText(Buffer.from(opened.buffer, opened.byteOffset, opened.length).toString('latin1')))
+            if (
+              containsSearchText(
+                Buffer.from(opened.buffer, opened.byteOffset, opened.length).toString('latin1'),
+              )
+            )
               hits.set(entry, { entry, where: 'value' });
           }),
       );

@@ -240,7 +240,10 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const { storeId } = options;
-      const store = await openStore(storage, buildStoreOpeningOptions(storage, { storeId, environment, report }));
+      const store = await openStore(
+        storage,
+        buildStoreOpeningOptions(storage, { storeId, environment, report }),
+      );
       requireStoreId(store, storeId);
       const all = await readKeyFiles(storage, signal);
       const files = all.map(inspectKeyFile);

@@ -199,7 +199,9 @@ async function findKeyHistory(
   words: string,
   namespace: string | undefined,
 ): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
-  const prefixes = [...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes))];
+  const prefixes = [
+    ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes)),
+  ];
   const listCandidateKeys = (defined: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
     candidateKeysForName(words, { namespace, prefixes, defined });
   const findFirstHistory = async (keys: readonly Uint8Array[]) => {
@@ -238,7 +240,9 @@ async function readLatestCustomResources({
   summaries,
   signal,
 }: Snapshots): Promise<readonly Resource[]> {
-  const newest = summaries.findLast((summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows');
+  const newest = summaries.findLast(
+    (summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows',
+  );
   if (newest === undefined) return [];
   const { markers } = await listCluster(cluster, signal);
   const view = await viewSnapshot(

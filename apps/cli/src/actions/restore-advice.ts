@@ -159,7 +159,10 @@ export function commandsWithoutEtcdutl(
     '--mount',
     `type=bind,src=${folder},dst=${place},options=rbind:rw`,
   ];
-  const mounts = [...bindMountArguments(parent, '/restore'), ...(walDir ? bindMountArguments(path.dirname(walDir), '/log') : [])];
+  const mounts = [
+    ...bindMountArguments(parent, '/restore'),
+    ...(walDir ? bindMountArguments(path.dirname(walDir), '/log') : []),
+  ];
   return [
     `Or run ${tool} from the etcd image on a control-plane host (see: crictl images | grep etcd)${
       isUpTo35 ? '; it must be 3.5.10 or later' : "; if the image lacks it, use etcd's own release image"
@@ -187,8 +190,9 @@ type BumpInvocation = Pick<Invocation<typeof restoreOptions>, 'sourceOf'> & { re
  * variables are meant for data directories, and must not change the file.
  */
 export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOptions {
-  const readIfOnCommandLine = <Name extends 'bumpRevision' | 'markCompacted'>(name: Name): BumpOptions[Name] | undefined =>
-    sourceOf(name) === 'command line' ? options[name] : undefined;
+  const readIfOnCommandLine = <Name extends 'bumpRevision' | 'markCompacted'>(
+    name: Name,
+  ): BumpOptions[Name] | undefined => (sourceOf(name) === 'command line' ? options[name] : undefined);
   return {
     bumpRevision: readIfOnCommandLine('bumpRevision'),
     markCompacted: readIfOnCommandLine('markCompacted'),

@@ -98,7 +98,9 @@ async function printChanges(
         summary.id,
       ]),
     );
-  report.answer(document, () => (changes.length === 0 ? '' : formatRows() + describeLargestDeletion(changes)));
+  report.answer(document, () =>
+    changes.length === 0 ? '' : formatRows() + describeLargestDeletion(changes),
+  );
 }
 
 /** Of several equally large deletions, the newest one is most likely the one that the user is looking for. */

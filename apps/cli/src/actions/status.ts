@@ -52,7 +52,9 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   const causesFailure = ({ code }: HealthProblem): boolean =>
     !code.startsWith('etcd.') && (code !== 'drill.failed' || requireDrill !== undefined);
   const ok =
-    clusters.length > 0 && !hasUnreadable && !clusters.some(({ health }) => health.problems.some(causesFailure));
+    clusters.length > 0 &&
+    !hasUnreadable &&
+    !clusters.some(({ health }) => health.problems.some(causesFailure));
   const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
   report.answer(
     {

@@ -78,7 +78,11 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
       await copyChangeLogFor(plan);
       continue;
     }
-    const { copied, failed } = await copyPlannedSnapshots(from, to, plan, { signal, warn: report.warn, onCopied });
+    const { copied, failed } = await copyPlannedSnapshots(from, to, plan, {
+      signal,
+      warn: report.warn,
+      onCopied,
+    });
     record.all('copied', copied);
     record.failed(failed);
     await copyChangeLogFor(plan);

@@ -132,7 +132,9 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     );
     expect(newest.snapshots.map(({ clusterName }) => clusterName)).toEqual([null, null]);
     const [folderOfProd] = readdirSync(path.join(to, 'clusters'));
-    expect(snapshotStates(await copied(to, 'latest', '--cluster', folderOfProd!))).toEqual([[prod[1], 'copied']]);
+    expect(snapshotStates(await copied(to, 'latest', '--cluster', folderOfProd!))).toEqual([
+      [prod[1], 'copied'],
+    ]);
     expect(snapshotStates(await copied(to, dev[0]!, dev[1]!))).toEqual(
       [
         [dev[0], 'copied'],

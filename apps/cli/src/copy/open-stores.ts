@@ -133,7 +133,8 @@ async function isSameLocation(one: Storage, other: Storage): Promise<boolean> {
   if (one.url === other.url) return true;
   if ([one, other].every(({ url }) => url.startsWith('file:'))) return isSameFolder(one.url, other.url);
   const place = parseBucketLocation(one.url);
-  if (place !== parseBucketLocation(other.url) || !(await haveSameModificationTimes(one, other))) return false;
+  if (place !== parseBucketLocation(other.url) || !(await haveSameModificationTimes(one, other)))
+    return false;
   return place !== undefined || probeAppearsInBoth(one, other);
 }
 

@@ -52,7 +52,10 @@ function fromCommandLine(name: string, option: Option<unknown>, raw: unknown): F
   const read = (text: string): unknown => parseOptionValue(option, text, flagName(name));
   if (option.kind === 'value') return { value: read(raw as string), source };
   const texts = raw as readonly string[];
-  return { value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(read), source };
+  return {
+    value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(read),
+    source,
+  };
 }
 
 function fromEnvironment(name: string, option: Option<unknown>, environment: Environment): Found {

@@ -104,7 +104,11 @@ function renderCommand(
     escapeMarkdown(describeCommand(command)),
     ...(command.arguments.length === 0
       ? []
-      : [command.arguments.map(({ name, about }) => `- ${inlineCode(name)}: ${escapeMarkdown(about)}`).join('\n')]),
+      : [
+          command.arguments
+            .map(({ name, about }) => `- ${inlineCode(name)}: ${escapeMarkdown(about)}`)
+            .join('\n'),
+        ]),
     ...(own.length === 0 ? [] : [optionTable(own)]),
     ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
     codeBlock('sh', formatExamples(command, '')),

@@ -109,7 +109,10 @@ export function createThawingReader(
       if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     }
     const planRetrieval = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
-    const exitCode = await thawIfNeeded({ ...what, storage: cluster.store.storage, plan: planRetrieval }, invocation);
+    const exitCode = await thawIfNeeded(
+      { ...what, storage: cluster.store.storage, plan: planRetrieval },
+      invocation,
+    );
     if (exitCode !== undefined) throw new EarlyExit(exitCode);
     return read();
   };

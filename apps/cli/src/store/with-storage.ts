@@ -46,8 +46,8 @@ export async function withOpeningStorage<T>(
   const ended = new AbortController();
   const whileWanted: RetryPolicy = { ...policy, signal: AbortSignal.any([signal, ended.signal]) };
   // Opening is retried too, because SFTP connects at this point. Other backends send no request yet.
-  const opening = createRetryRunner(whileWanted)('open', {}, () => openStorage(url, { create })).then((opened) =>
-    withRetry(opened, policy),
+  const opening = createRetryRunner(whileWanted)('open', {}, () => openStorage(url, { create })).then(
+    (opened) => withRetry(opened, policy),
   );
   opening.catch(() => undefined);
   try {

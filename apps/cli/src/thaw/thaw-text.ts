@@ -142,7 +142,8 @@ export function formatRetrievalTime(usual: UsualTime | undefined): string {
   if (usual === undefined) return 'unknown';
   const { leastMs, mostMs } = usual;
   const isShort = mostMs < 3_600_000;
-  const toMinutesOrHours = (ms: number): string => formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));
+  const toMinutesOrHours = (ms: number): string =>
+    formatCount(Math.round(ms / (isShort ? 60_000 : 3_600_000)));
   const unit = isShort ? 'minutes' : 'hours';
   return leastMs === 0
     ? `within ${toMinutesOrHours(mostMs)} ${unit}`

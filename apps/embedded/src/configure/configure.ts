@@ -94,7 +94,10 @@ function mergeOptions(file: Configuration, options: Options, added: StoresInput)
     ...Object.fromEntries(Object.values(file.stores).map(({ name, url }) => [name, { url }])),
     ...added,
   };
-  const cluster = clusterFromOptions(options, chooseClusterStore(options, Object.keys(added), Object.keys(stores)));
+  const cluster = clusterFromOptions(
+    options,
+    chooseClusterStore(options, Object.keys(added), Object.keys(stores)),
+  );
   if (cluster !== undefined && cluster.name in file.clusters) {
     throw usageError(`The configuration has a cluster ${JSON.stringify(cluster.name)} already.`);
   }

@@ -133,7 +133,8 @@ async function writeDemoState(state: StateFolder, saved: DemoState): Promise<voi
  */
 async function createStores(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
   const ownStore = await openOrCreateDefaultStore(state);
-  const toRelativePath = (file: string | undefined): string | undefined => file && path.relative(state.path, file);
+  const toRelativePath = (file: string | undefined): string | undefined =>
+    file && path.relative(state.path, file);
   const writerKeyFile = toRelativePath(ownStore.writerKeyFile);
   const identityFile = toRelativePath(ownStore.identityFile);
   const definitions = await readOrCreateDefinitionKeys(state, ownStore);

@@ -181,7 +181,10 @@ export class SimulatedKubernetes {
       namespace,
       labels: { owner: 'helm' },
     };
-    this.#put(releaseKey(version), 'v1', 'Secret', metadata, { type: 'helm.sh/release.v1', data: { release } });
+    this.#put(releaseKey(version), 'v1', 'Secret', metadata, {
+      type: 'helm.sh/release.v1',
+      data: { release },
+    });
     if (version > 10) this.#delete(`/registry/${releaseKey(version - 10)}`);
   }
 

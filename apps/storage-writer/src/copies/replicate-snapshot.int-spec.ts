@@ -69,7 +69,10 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     const stranded = await bench.addOwner('offsite', 'dave');
     for (let i = 0; i < 2; i++) await copyToTarget(await bench.backUp());
     expect(await bench.hasObject('offsite', added)).toBe(true);
-    expect([await bench.hasObject('offsite', stranded), await bench.hasObject('main', stranded)]).toEqual([true, false]);
+    expect([await bench.hasObject('offsite', stranded), await bench.hasObject('main', stranded)]).toEqual([
+      true,
+      false,
+    ]);
     expect(bench.warnings.filter((said) => said.startsWith('Only the target'))).toHaveLength(1);
   });
 

@@ -300,7 +300,10 @@ describe('a stream that cannot be spooled', () => {
   });
 
   it('is rejected at the start if the folder does not exist', () => {
-    for (const folder of [path.join(scratch.folder, 'missing'), scratch.writeNamedFile('file', Buffer.alloc(0))])
+    for (const folder of [
+      path.join(scratch.folder, 'missing'),
+      scratch.writeNamedFile('file', Buffer.alloc(0)),
+    ])
       expect(opening({ folder })).toThrow(expect.objectContaining({ code: 'backup.spool-failed' }) as Error);
   });
 });

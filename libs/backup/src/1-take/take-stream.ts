@@ -1,5 +1,11 @@
 import { unlessAborted } from '@etcd-kloset/timing';
-import { rankSnapshotSources, type EtcdClient, EtcdError, type Member, type RankedMember } from '@etcd-kloset/etcd';
+import {
+  rankSnapshotSources,
+  type EtcdClient,
+  EtcdError,
+  type Member,
+  type RankedMember,
+} from '@etcd-kloset/etcd';
 import {
   type Observer,
   PipelineError,
@@ -50,7 +56,10 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
  */
 export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<TakenStream> {
   const { client, warn, note } = options;
-  const [atLeast, ranked] = await Promise.all([readQuorumRevision(client, warn), rankSnapshotSources(client)]);
+  const [atLeast, ranked] = await Promise.all([
+    readQuorumRevision(client, warn),
+    rankSnapshotSources(client),
+  ]);
   warnAboutSkippedMembers(options, ranked);
   const candidates = ranked.filter(({ excluded }) => excluded === undefined);
   const failures: unknown[] = [];
@@ -165,7 +174,11 @@ async function spoolFromMember(
  * Makes two checks that etcdctl omits: it recomputes the checksum, and compares the revision with the
  * cluster's.
  */
-function verifyChecksumAndRevision({ sha256, trailer, analysis }: Intake, member: Member, atLeast: bigint | undefined): void {
+function verifyChecksumAndRevision(
+  { sha256, trailer, analysis }: Intake,
+  member: Member,
+  atLeast: bigint | undefined,
+): void {
   if (trailer === undefined) {
     throw new PipelineError('backup.empty-stream', `member ${memberLabel(member)} sent no database`, {
       retryable: true,

@@ -122,7 +122,10 @@ export async function isRestoredFrom(
   if (summary === undefined || map === undefined) return false;
   let shared = 0;
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const { batch, chunk } of matchRowsAgainstParent(rows, iterateLiveRows(chunks, createTableLoader(cluster, map.tables)))) {
+  for await (const { batch, chunk } of matchRowsAgainstParent(
+    rows,
+    iterateLiveRows(chunks, createTableLoader(cluster, map.tables)),
+  )) {
     await yieldIfDue();
     for (let at = 0; at < batch.count; at++) if (chunk[at]! >= 0) shared++;
   }

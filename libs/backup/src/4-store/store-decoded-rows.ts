@@ -65,7 +65,11 @@ export async function storeAddedRows(
   const newRows = rows.count - known;
   tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
   const uses = createChunkUses(parent.chunks);
-  const writer = new ChunkWriter({ ...options, jobOf: createRowsJobFactory(options), onChunk: tracker.chunk });
+  const writer = new ChunkWriter({
+    ...options,
+    jobOf: createRowsJobFactory(options),
+    onChunk: tracker.chunk,
+  });
   const yieldIfDue = createEventLoopYielder(options.signal);
   let position = 0;
   for (const batch of rows.batches()) {

@@ -166,7 +166,10 @@ async function matchRowsWithParent(
   let newRows = 0;
   let newBytes = 0;
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const { batch, chunk, index } of matchRowsAgainstParent(rows, iterateLiveRows(parent, loadTable))) {
+  for await (const { batch, chunk, index } of matchRowsAgainstParent(
+    rows,
+    iterateLiveRows(parent, loadTable),
+  )) {
     await yieldIfDue();
     for (let i = 0; i < batch.count; i++) {
       const size = batch.u32[i * ROW_U32 + LENGTH]!;

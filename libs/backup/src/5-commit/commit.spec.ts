@@ -11,7 +11,12 @@ import {
 } from '@etcd-kloset/kloset';
 import { withTestClock } from '@etcd-kloset/kloset/testing';
 import { type Storage } from '@etcd-kloset/storage';
-import { bindStorageMethods, makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
+import {
+  bindStorageMethods,
+  makeTestStore,
+  sampleSummary,
+  type TestStore,
+} from '@etcd-kloset/pipeline/testing';
 import { requireSaneClock } from '@etcd-kloset/pipeline';
 import { commitSnapshotRecord, type CommitInput } from './commit.ts';
 
@@ -111,7 +116,10 @@ describe('a snapshot is acknowledged', () => {
       put: (name, parts) => (order.push(`put ${name.split('/')[2]!}`), storage.put(name, parts)),
       list: (prefix) => (order.push('list'), storage.list(prefix)),
     };
-    await commitSnapshotRecord({ ...rest, cluster: { ...cluster, store: { ...cluster.store, storage: watched } } });
+    await commitSnapshotRecord({
+      ...rest,
+      cluster: { ...cluster, store: { ...cluster.store, storage: watched } },
+    });
     expect(order).toEqual(['now', 'put snapshots', 'list']);
   });
 });

@@ -33,7 +33,10 @@ describe('a draft', () => {
 
   it('survives encoding and decoding with random content', () => {
     const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
-    const chunk = fc.record({ digest: fc.nat().map((n) => sampleStoredChunk(String(n)).digest), size: number });
+    const chunk = fc.record({
+      digest: fc.nat().map((n) => sampleStoredChunk(String(n)).digest),
+      size: number,
+    });
     const rows = fc.integer({ min: 0, max: 1 << 20 });
     const place = { rows, plainBytes: number, firstMain: number, firstSub: number };
     const section = fc.record({

@@ -54,7 +54,11 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     throw new PipelineError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
   });
   for (const { folder: below, cause } of closed) {
-    recordOutcome({ file: below, state: 'failed', error: badFileError(`the folder ${below} cannot be read`, cause) });
+    recordOutcome({
+      file: below,
+      state: 'failed',
+      error: badFileError(`the folder ${below} cannot be read`, cause),
+    });
   }
   if (files.length === 0 && closed.length === 0) {
     throw new PipelineError('import.bad-file', `there is no file in the folder ${folder}`, {

@@ -94,7 +94,11 @@ function resolveTimeInFileName(
 }
 
 /** Chooses the only time, or the only one that agrees with the modification time. */
-function chooseTimeInFileName(times: readonly NamedTime[], modified: Date | undefined, file: string): NamedTime {
+function chooseTimeInFileName(
+  times: readonly NamedTime[],
+  modified: Date | undefined,
+  file: string,
+): NamedTime {
   const [only, ...more] = times;
   if (more.length === 0) return only!;
   const [likely, ...others] = times.filter(
@@ -187,7 +191,10 @@ export function findTimesInName(name: string): readonly NamedTime[] {
   const found: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
   let rest = name;
-  const extractTimes = (pattern: RegExp, toTimes: (match: Groups, text: string) => readonly NamedTime[]): void => {
+  const extractTimes = (
+    pattern: RegExp,
+    toTimes: (match: Groups, text: string) => readonly NamedTime[],
+  ): void => {
     rest = rest.replace(pattern, (text, ...more) => {
       const times = toTimes(more.at(-1) as Groups, text);
       found.push(...times);

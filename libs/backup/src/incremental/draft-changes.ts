@@ -44,7 +44,11 @@ export async function draftChanges(options: DraftChangesOptions, changes: ReadCh
     total: rows.count,
     buckets,
     statusHash,
-    kubernetes: mergeKubernetesFindings(before.kubernetes, spooled.summarizeKubernetesObjects(changes.added), changes),
+    kubernetes: mergeKubernetesFindings(
+      before.kubernetes,
+      spooled.summarizeKubernetesObjects(changes.added),
+      changes,
+    ),
     bucketChunks: [bucketChunk],
     keptBucketChunks: map.bucketChunks.slice(0, -1),
     basis: { ...basis, full: basis.full ?? before.id },

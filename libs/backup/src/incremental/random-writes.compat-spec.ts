@@ -12,7 +12,12 @@ import {
   RestoredEtcd,
 } from '@etcd-kloset/testing';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
-import { makeTestStore, RandomWrites, createSeededRandom, type TestStore } from '@etcd-kloset/pipeline/testing';
+import {
+  makeTestStore,
+  RandomWrites,
+  createSeededRandom,
+  type TestStore,
+} from '@etcd-kloset/pipeline/testing';
 import { backupCluster } from '../backup.ts';
 
 const ROUNDS = 12;

@@ -21,7 +21,11 @@ import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
 import { ASSUME_SINGLE_WRITE, readSubRevisions, type SubRevisionLookup } from './sub-revisions.ts';
-import { type BasisSnapshot, requireIncrementalParent, requireUnchangedClusterState } from './require-usable-parent.ts';
+import {
+  type BasisSnapshot,
+  requireIncrementalParent,
+  requireUnchangedClusterState,
+} from './require-usable-parent.ts';
 import { SpooledRows } from './spooled-rows.ts';
 
 interface ReadChangesOptions extends Observer {

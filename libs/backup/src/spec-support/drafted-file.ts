@@ -32,7 +32,11 @@ export function draftFile(
   const spool = scratch.openUnlinkedFile(file);
   return makeDraft({
     cluster,
-    intake: { ...scanInSlices(scratch, file, undefined, { idKey, spool }), spool, close: () => Promise.resolve() },
+    intake: {
+      ...scanInSlices(scratch, file, undefined, { idKey, spool }),
+      spool,
+      close: () => Promise.resolve(),
+    },
     sink,
     facts: FACTS,
     prove: () => Promise.resolve(unprovenVerdict('there is no cluster', [])),

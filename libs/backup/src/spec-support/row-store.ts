@@ -99,7 +99,9 @@ export async function readStoredRows(
 ): Promise<Buffer[]> {
   const opened = new Map<string, DecodedRows>();
   const rows: Buffer[] = [];
-  for await (const { count, chunk, index } of iterateLiveRows(rowChunks, (digest) => readTable(cluster, digest))) {
+  for await (const { count, chunk, index } of iterateLiveRows(rowChunks, (digest) =>
+    readTable(cluster, digest),
+  )) {
     for (let i = 0; i < count; i++) {
       const { digest } = rowChunks[chunk[i]!]!;
       let decoded = opened.get(digest);

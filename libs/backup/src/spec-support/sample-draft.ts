@@ -40,7 +40,13 @@ export function sampleDraft(changes: Partial<SnapshotDraft> = {}): SnapshotDraft
       },
     ],
     sections: [
-      { sequence: 4, stored: sampleStoredChunk('c'), ...place, firstMain: 9, columns: Buffer.from('columns of c') },
+      {
+        sequence: 4,
+        stored: sampleStoredChunk('c'),
+        ...place,
+        firstMain: 9,
+        columns: Buffer.from('columns of c'),
+      },
       { sequence: 5, stored: undefined, ...place, firstMain: 12, columns: Buffer.from('columns of d') },
     ],
     bucketChunks: [sampleStoredChunk('buckets', 50)],

@@ -35,7 +35,8 @@ export class SimulatedCluster {
       this.#put(`/registry/leases/kube-node-lease/node-${minute % 6}`);
       if (minute === 20) this.#compact();
     }
-    for (let change = 0; change < 8; change++) this.#put(`/registry/pods/default/web-${this.#randomIntBelow(60)}`);
+    for (let change = 0; change < 8; change++)
+      this.#put(`/registry/pods/default/web-${this.#randomIntBelow(60)}`);
     this.#put(`/registry/configmaps/default/settled-${this.#randomIntBelow(600)}`);
     if (this.#chance() < 0.3) this.#delete(`/registry/pods/default/web-${this.#randomIntBelow(60)}`);
   }

@@ -39,7 +39,9 @@ describe('parseBranchPage', () => {
 
   it('rejects a wrong id, a wrong type and an unused overflow page', () => {
     expect(codeThrownBy(() => parseBranchPage(craftBranchPage(children)(8), 9))).toBe('bbolt.page-header');
-    expect(codeThrownBy(() => parseBranchPage(craftBranchPage(children, { flags: 2 })(9), 9))).toBe('bbolt.page-type');
+    expect(codeThrownBy(() => parseBranchPage(craftBranchPage(children, { flags: 2 })(9), 9))).toBe(
+      'bbolt.page-type',
+    );
     const longer = Buffer.concat([craftBranchPage(children, { overflow: 1 })(9), Buffer.alloc(1024)]);
     expect(codeThrownBy(() => parseBranchPage(longer, 9))).toBe('bbolt.page-overflow');
   });

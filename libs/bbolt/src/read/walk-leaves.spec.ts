@@ -15,7 +15,8 @@ import { memorySource, type ByteSource } from './byte-source.ts';
 import { requireKeysWithinBounds } from './walk-leaves.ts';
 
 const top = craftLeafPage([bucketEntry('bucket', 3)]);
-const keys = (...names: string[]): ReturnType<typeof craftLeafPage> => craftLeafPage(names.map((key) => ({ key })));
+const keys = (...names: string[]): ReturnType<typeof craftLeafPage> =>
+  craftLeafPage(names.map((key) => ({ key })));
 
 function readKeys(file: Uint8Array): string[] {
   return readFile(file)[0]!.rows.map(([key]) => Buffer.from(key).toString());
@@ -69,8 +70,16 @@ describe('a walk over leaves', () => {
 
   it.each([
     ['a branch that is its own child', [top, craftBranchPage([['a', 3]])], 'bbolt.page-twice'],
-    ['a cycle of branches', [top, craftBranchPage([['a', 4]]), craftBranchPage([['a', 3]])], 'bbolt.page-twice'],
-    ['a branch that leads back to the tree of buckets', [top, craftBranchPage([['a', 2]])], 'bbolt.page-twice'],
+    [
+      'a cycle of branches',
+      [top, craftBranchPage([['a', 4]]), craftBranchPage([['a', 3]])],
+      'bbolt.page-twice',
+    ],
+    [
+      'a branch that leads back to the tree of buckets',
+      [top, craftBranchPage([['a', 2]])],
+      'bbolt.page-twice',
+    ],
     [
       'a leaf that is referenced twice',
       [
@@ -105,7 +114,11 @@ describe('a walk over leaves', () => {
     ['a child at the high water mark', [top, craftBranchPage([['a', 4]])], 'bbolt.page-id'],
     ['a child beyond 2^53', [top, craftBranchPage([['a', 2n ** 53n + 4n]])], 'bbolt.page-id'],
     ['a child with the highest id', [top, craftBranchPage([['a', 2n ** 64n - 1n]])], 'bbolt.page-id'],
-    ['a leaf that overflows past the last page', [top, craftLeafPage([], { overflow: 0xffff_ffff })], 'bbolt.page-id'],
+    [
+      'a leaf that overflows past the last page',
+      [top, craftLeafPage([], { overflow: 0xffff_ffff })],
+      'bbolt.page-id',
+    ],
     ['a page of zeros', [top, undefined], 'bbolt.page-header'],
     ['a page with a wrong id in its header', [top, craftLeafPage([], { headerId: 4 })], 'bbolt.page-header'],
     ['a freelist page in the tree', [top, craftLeafPage([], { flags: 0x10 })], 'bbolt.page-type'],
@@ -200,7 +213,11 @@ describe('a walk over leaves', () => {
       'bbolt.page-overflow',
     ],
     ['a plain row among the buckets', [craftLeafPage([{ key: 'a' }])], 'bbolt.bucket'],
-    ['an entry too short for a bucket', [craftLeafPage([bucketEntry('a', 0, new Uint8Array(15))])], 'bbolt.bucket'],
+    [
+      'an entry too short for a bucket',
+      [craftLeafPage([bucketEntry('a', 0, new Uint8Array(15))])],
+      'bbolt.bucket',
+    ],
     [
       'an entry too long for a bucket that has pages',
       [craftLeafPage([bucketEntry('a', 3, bucketValue(3, new Uint8Array(1)))]), keys('a')],
@@ -224,13 +241,20 @@ describe('a walk over leaves', () => {
   it('rejects an inline bucket longer than a page', () => {
     const inline = bucketValue(0, inlinePage([{ key: 'a', value: new Uint8Array(900) }]));
     const long = Buffer.concat([inline, Buffer.alloc(CRAFTED_PAGE_BYTES)]);
-    const file = craftFile([craftLeafPage([{ key: 'b', value: long, flags: 1 }], { overflow: 1 }), undefined]);
+    const file = craftFile([
+      craftLeafPage([{ key: 'b', value: long, flags: 1 }], { overflow: 1 }),
+      undefined,
+    ]);
     expect(codeThrownBy(() => readFile(file))).toBe('bbolt.bucket');
   });
 
   it('rejects a tree that exceeds the maximum depth', () => {
     const chain = (depth: number): Uint8Array =>
-      craftFile([top, ...Array.from({ length: depth }, (_, i) => craftBranchPage([['a', i + 4]])), keys('a')]);
+      craftFile([
+        top,
+        ...Array.from({ length: depth }, (_, i) => craftBranchPage([['a', i + 4]])),
+        keys('a'),
+      ]);
     expect(readKeys(chain(56))).toEqual(['a']);
     expect(codeThrownBy(() => readFile(chain(57)))).toBe('bbolt.depth');
   });
@@ -322,7 +346,12 @@ describe('a walk with known leaves', () => {
       'bbolt.page-twice',
     ],
     ['outside the pages in use', [top, craftBranchPage([['a', 5]]), craftLeafPage([])], 0, 'bbolt.page-id'],
-    ['overflowing past the last page', [top, craftBranchPage([['a', 4]]), craftLeafPage([])], 1, 'bbolt.page-id'],
+    [
+      'overflowing past the last page',
+      [top, craftBranchPage([['a', 4]]), craftLeafPage([])],
+      1,
+      'bbolt.page-id',
+    ],
   ])('rejects leaves %s', (_, pages, overflow, code) => {
     const [bucket] = BoltFile.open(memorySource(craftFile(pages))).buckets();
     const walk = (): unknown => Array.from(bucket!.leaves((id) => (id > 3 ? overflow : undefined)));
@@ -348,13 +377,17 @@ describe('requireKeysWithinBounds', () => {
   const key = (name: string): Uint8Array => new TextEncoder().encode(name);
 
   it('includes the lower bound and excludes the upper bound', () => {
-    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('b'), key('c'), key('b'), key('d')))).toBeUndefined();
+    expect(
+      codeThrownBy(() => requireKeysWithinBounds(3, key('b'), key('c'), key('b'), key('d'))),
+    ).toBeUndefined();
     expect(codeThrownBy(() => requireKeysWithinBounds(3, key('a'), key('c'), key('b'), key('d')))).toBe(
       'bbolt.key-order',
     );
     expect(codeThrownBy(() => requireKeysWithinBounds(3, key('b'), key('d'), key('b'), key('d')))).toBe(
       'bbolt.key-order',
     );
-    expect(codeThrownBy(() => requireKeysWithinBounds(3, key('a'), key('z'), undefined, undefined))).toBeUndefined();
+    expect(
+      codeThrownBy(() => requireKeysWithinBounds(3, key('a'), key('z'), undefined, undefined)),
+    ).toBeUndefined();
   });
 });

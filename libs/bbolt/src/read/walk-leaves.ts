@@ -59,7 +59,8 @@ export function* walkLeaves(
       const bytes = reader.read(id, overflow);
       if (kind === 'leaf') {
         const page = LeafPage.parse(bytes, id);
-        if (page.count > 0) requireKeysWithinBounds(id, page.key(0), page.key(page.count - 1), lowerBound, upperBound);
+        if (page.count > 0)
+          requireKeysWithinBounds(id, page.key(0), page.key(page.count - 1), lowerBound, upperBound);
         yield { id, overflow, position: id * reader.pageSize, lowerBound, upperBound, page };
       } else {
         const branch = parseBranchPage(bytes, id);

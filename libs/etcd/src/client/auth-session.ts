@@ -103,8 +103,11 @@ export class Session {
    * member that rejected the token is preferred.
    */
   #renewToken(refusing?: Endpoint): Promise<void> {
-    const endpointPriority = (endpoint: Endpoint): number => (endpoint.secure ? 0 : 2) + (endpoint === refusing ? 0 : 1);
-    const inOrder = sortByResponsiveness(this.#endpoints).toSorted((one, other) => endpointPriority(one) - endpointPriority(other));
+    const endpointPriority = (endpoint: Endpoint): number =>
+      (endpoint.secure ? 0 : 2) + (endpoint === refusing ? 0 : 1);
+    const inOrder = sortByResponsiveness(this.#endpoints).toSorted(
+      (one, other) => endpointPriority(one) - endpointPriority(other),
+    );
     this.#renewal ??= this.#askForToken(inOrder).finally(() => (this.#renewal = undefined));
     return this.#renewal;
   }

@@ -336,7 +336,11 @@ export class EtcdClient {
   }
 
   /** Streams the member's database to `onBlob`. See {@link readSnapshot} for the contract. */
-  async streamSnapshot(member: Member, onBlob: BlobSink, options: SnapshotOptions = {}): Promise<SnapshotResult> {
+  async streamSnapshot(
+    member: Member,
+    onBlob: BlobSink,
+    options: SnapshotOptions = {},
+  ): Promise<SnapshotResult> {
     // The stream does not identify its member, so verify the connection with a status call first.
     const { endpoint } = await unlessCancelled(this.#callMember(member, STATUS, undefined), options.signal);
     return this.#session.withToken(endpoint, async (token) => {

@@ -136,7 +136,10 @@ function speaksHttp2WithoutTls({ host, port }: EndpointAddress): Promise<boolean
   });
 }
 
-function createCloseAndResolve(socket: Socket, resolve: (answer: boolean) => void): (answer: boolean) => void {
+function createCloseAndResolve(
+  socket: Socket,
+  resolve: (answer: boolean) => void,
+): (answer: boolean) => void {
   const settle = (answer: boolean) => {
     socket.destroy();
     resolve(answer);

@@ -81,7 +81,11 @@ describe('an endpoint filter', () => {
             return Promise.resolve([]);
           },
         });
-        filter.requireAllowed(parseEndpoint('etcd.shop.svc:2379')).lookup!('etcd.shop.svc', {}, () => undefined);
+        filter.requireAllowed(parseEndpoint('etcd.shop.svc:2379')).lookup!(
+          'etcd.shop.svc',
+          {},
+          () => undefined,
+        );
       });
       expect(asked).toBe(expected);
     });

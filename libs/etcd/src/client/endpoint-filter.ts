@@ -135,7 +135,10 @@ function parseHostPattern(pattern: string): ((host: string) => boolean) | undefi
   return (host) => net.isIP(host) === 0 && name.test(host);
 }
 
-function parseCidrRange(network: string, prefix: string | undefined): ((host: string) => boolean) | undefined {
+function parseCidrRange(
+  network: string,
+  prefix: string | undefined,
+): ((host: string) => boolean) | undefined {
   const familyName = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
   const bits = net.isIPv6(network) ? 128 : 32;
   if (Number(prefix) > bits) return undefined;

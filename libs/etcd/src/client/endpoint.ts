@@ -55,7 +55,10 @@ export class Endpoint {
     options: CallOptions = {},
   ): Promise<Response> {
     const { timeoutMs = this.#settings.commandTimeoutMs } = options;
-    const call = await this.startStreamingCall(method.path, method.encode(request), { ...options, timeoutMs });
+    const call = await this.startStreamingCall(method.path, method.encode(request), {
+      ...options,
+      timeoutMs,
+    });
     const { maxResponseBytes = MAX_RESPONSE_BYTES } = method;
     const answer = new BoundedResponse(call, maxResponseBytes);
     const status = await withTimeoutOr(call.status, timeoutMs, () => ({
@@ -63,7 +66,9 @@ export class Endpoint {
       details: '',
     }));
     if (answer.isTooLong)
-      throw maxResponseBytes > MAX_RESPONSE_BYTES ? this.#responseTooLargeError(maxResponseBytes) : this.#responseTooLongError();
+      throw maxResponseBytes > MAX_RESPONSE_BYTES
+        ? this.#responseTooLargeError(maxResponseBytes)
+        : this.#responseTooLongError();
     if (status.code !== GRPC.OK) {
       call.cancel();
       throw this.toEtcdError(status, timeoutMs);

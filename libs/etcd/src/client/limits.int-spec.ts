@@ -1,7 +1,12 @@
 import { once } from 'node:events';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
-import { type Answer, respondWithMessages, respondWithStatus, FakeMember } from '../spec-support/fake-member.ts';
+import {
+  type Answer,
+  respondWithMessages,
+  respondWithStatus,
+  FakeMember,
+} from '../spec-support/fake-member.ts';
 import { type EtcdClient } from './client.ts';
 import { connectEtcd } from './connect-etcd.ts';
 import { GRPC } from './grpc/call.ts';

@@ -313,7 +313,10 @@ function unpackFailures(error: unknown): EtcdError[] {
 }
 
 /** Waits up to `timeMs` and returns the values and errors of the promises that have settled. */
-async function collectSettledWithin(promises: readonly Promise<unknown>[], timeMs: number): Promise<unknown[]> {
+async function collectSettledWithin(
+  promises: readonly Promise<unknown>[],
+  timeMs: number,
+): Promise<unknown[]> {
   const results: unknown[] = [];
   const all = Promise.all(
     promises.map((promise) =>

@@ -187,7 +187,8 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     const revision = await client.linearizableRevision();
     await client.writeIf([], [{ key: keys[299]!, value: undefined }]);
     const parts: (readonly StoredKey[])[] = [];
-    for await (const part of client.readIndividualKeys([...keys, Buffer.from('each/none')], revision)) parts.push(part);
+    for await (const part of client.readIndividualKeys([...keys, Buffer.from('each/none')], revision))
+      parts.push(part);
     const bytes = parts.map((part) => part.reduce((sum, { value }) => sum + value.length, 0));
     expect(Math.max(...bytes)).toBeLessThan(16 * 1024 * 1024);
     const found = parts.flat();

@@ -95,7 +95,10 @@ for (const tls of [undefined, 'server'] as const) {
           busy--;
         };
         freezeTimers();
-        const result = await client.streamSnapshot(member, slow, { stallTimeoutMs: STALL_MS, onStart: dawdle });
+        const result = await client.streamSnapshot(member, slow, {
+          stallTimeoutMs: STALL_MS,
+          onStart: dawdle,
+        });
         expect(most).toBe(1);
         expect(bytes).toBe(result.bytes);
       });
@@ -107,7 +110,9 @@ for (const tls of [undefined, 'server'] as const) {
         };
         await expect(client.streamSnapshot(member, throwing)).rejects.toBe(full);
         await expect(client.streamSnapshot(member, () => Promise.reject(full))).rejects.toBe(full);
-        await expect(client.streamSnapshot(member, () => undefined, { onStart: throwing })).rejects.toBe(full);
+        await expect(client.streamSnapshot(member, () => undefined, { onStart: throwing })).rejects.toBe(
+          full,
+        );
       });
 
       it('ends when it is cancelled, before it begins and in the middle', async () => {
@@ -160,7 +165,9 @@ for (const tls of [undefined, 'server'] as const) {
         retryable: true,
       });
       await cluster.members[0]!.start();
-      await expect(client.streamSnapshot(member, () => undefined)).resolves.toMatchObject({ storageVersion: '' });
+      await expect(client.streamSnapshot(member, () => undefined)).resolves.toMatchObject({
+        storageVersion: '',
+      });
     });
   });
 }

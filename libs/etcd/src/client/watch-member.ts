@@ -88,7 +88,9 @@ export async function* watchMember(
   try {
     if (signal?.aborted === true) throw cancelledError(signal);
     if (call.revision < from - 1n) {
-      throw clusterRestoredError(`is at revision ${call.revision}, but the watch was to resume at revision ${from}`);
+      throw clusterRestoredError(
+        `is at revision ${call.revision}, but the watch was to resume at revision ${from}`,
+      );
     }
     const cancelLaggingWatch = (): void => {
       lag = laggingError(endpoint, position.last, lagTimeoutMs);

@@ -130,7 +130,11 @@ export class ChangeLogVersions {
   writeTime({ id }: SnapshotSummary, revision: number): Date | undefined {
     const hasWriteTime = ({ after, to, writeTimes }: SegmentOutline): boolean =>
       after < revision && revision <= to && writeTimes !== '';
-    if (this.#decoded === undefined || !hasWriteTime(this.#decoded.segment) || this.#decoded.snapshot !== id) {
+    if (
+      this.#decoded === undefined ||
+      !hasWriteTime(this.#decoded.segment) ||
+      this.#decoded.snapshot !== id
+    ) {
       const segment = this.#timelines.get(id)?.segments.find(hasWriteTime);
       if (segment === undefined) return undefined;
       this.#decoded = { snapshot: id, segment, times: decodeWriteTimes(segment.writeTimes) };

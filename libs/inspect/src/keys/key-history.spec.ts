@@ -1,6 +1,12 @@
 import { type Cluster, clusterByName, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
-import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import {
+  buildEtcdFile,
+  makeTestStore,
+  ScratchFolder,
+  type TestStore,
+  type Write,
+} from '@etcd-kloset/pipeline/testing';
 import { readKeyHistory } from './key-history.ts';
 
 let scratch: ScratchFolder;

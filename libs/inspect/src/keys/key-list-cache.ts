@@ -42,7 +42,8 @@ const NUMBER_BYTES = BLOCK_KEYS * KEY_BYTES;
 
 function createColumnViews(buffer: ArrayBufferLike): Columns {
   const float64Column = (column: number) => new Float64Array(buffer, column * 8 * BLOCK_KEYS, BLOCK_KEYS);
-  const uint32Column = (column: number) => new Uint32Array(buffer, (3 * 8 + column * 4) * BLOCK_KEYS, BLOCK_KEYS);
+  const uint32Column = (column: number) =>
+    new Uint32Array(buffer, (3 * 8 + column * 4) * BLOCK_KEYS, BLOCK_KEYS);
   return {
     main: float64Column(0),
     createRevision: float64Column(1),

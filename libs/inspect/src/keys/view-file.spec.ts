@@ -80,6 +80,7 @@ it.each([
   ['a database of another program', buildBboltFile({ other: [] }), 'import.bad-file'],
   ['half a database', database.subarray(0, database.length / 2), 'import.cut-off'],
 ])('rejects %s', async (name, bytes, code) => {
-  const file = bytes === undefined ? path.join(scratch.folder, 'absent') : scratch.writeNamedFile(name, bytes);
+  const file =
+    bytes === undefined ? path.join(scratch.folder, 'absent') : scratch.writeNamedFile(name, bytes);
   await expect(viewFile(file)).rejects.toMatchObject({ code });
 });

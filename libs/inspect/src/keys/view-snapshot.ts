@@ -71,7 +71,8 @@ export async function viewSnapshot(
   const onRaw = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
-  const chunkSource = (chunk: number): string => `${chunk < own ? '' : FOLLOWED}${map.rowChunks[chunk]!.digest}`;
+  const chunkSource = (chunk: number): string =>
+    `${chunk < own ? '' : FOLLOWED}${map.rowChunks[chunk]!.digest}`;
 
   return {
     title: `snapshot ${summary.id}`,
@@ -85,7 +86,12 @@ export async function viewSnapshot(
     entries(range = {}) {
       if (kept !== undefined) return kept.entries(range);
       const bounds = toKeyBounds(range);
-      const entries = liveKeysAt(revision, iterateRowsByKey(chunks!, bounds, onRaw), chunkSource, range.signal);
+      const entries = liveKeysAt(
+        revision,
+        iterateRowsByKey(chunks!, bounds, onRaw),
+        chunkSource,
+        range.signal,
+      );
       const areAll = bounds.from === '' && bounds.to === undefined;
       return isLast && areAll ? cacheKeys(snapshot, entries) : entries;
     },

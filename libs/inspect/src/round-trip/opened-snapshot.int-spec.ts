@@ -16,7 +16,13 @@ import {
 } from '@etcd-kloset/testing';
 import { importFile } from '@etcd-kloset/backup';
 import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
-import { makeTestStore, type Row, scanInSlices, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
+import {
+  makeTestStore,
+  type Row,
+  scanInSlices,
+  ScratchFolder,
+  type TestStore,
+} from '@etcd-kloset/pipeline/testing';
 import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';

@@ -14,7 +14,12 @@ import {
   readSubRevision,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { abortableCluster, createEventLoopYielder, type OpenedSnapshot, RowChunks } from '@etcd-kloset/pipeline';
+import {
+  abortableCluster,
+  createEventLoopYielder,
+  type OpenedSnapshot,
+  RowChunks,
+} from '@etcd-kloset/pipeline';
 import {
   correctMembersFromRaft,
   type KnownMember,

@@ -80,14 +80,18 @@ export class ConsumerGroup {
   /** Waits up to `blockMs` for an entry that has not been delivered to any consumer. */
   async readNew(blockMs: number): Promise<Delivered | undefined> {
     const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1, 'BLOCK', blockMs] as const;
-    const entry = await this.#readFirstEntry(this.#blocking.xreadgroup(...command, 'STREAMS', this.#stream, '>'));
+    const entry = await this.#readFirstEntry(
+      this.#blocking.xreadgroup(...command, 'STREAMS', this.#stream, '>'),
+    );
     return entry && { id: entry[0], fields: entry[1] ?? undefined, deliveries: 1 };
   }
 
   /** Reads the next entry after `after` that was delivered to this consumer in an earlier run. */
   async readOwnPending(after: string): Promise<Delivered | undefined> {
     const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1] as const;
-    const entry = await this.#readFirstEntry(this.#client.xreadgroup(...command, 'STREAMS', this.#stream, after));
+    const entry = await this.#readFirstEntry(
+      this.#client.xreadgroup(...command, 'STREAMS', this.#stream, after),
+    );
     return entry && this.#withDeliveryCount(entry);
   }
 

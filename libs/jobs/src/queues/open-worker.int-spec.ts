@@ -29,7 +29,9 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
   it('processes jobs and stores their return values', async () => {
     const queue = system.openQueue('chunks');
     const data = sampleSealJob();
-    system.startWorker('chunks', (job, _token, _signal) => Promise.resolve({ sequence: job.data.chunk.sequence }));
+    system.startWorker('chunks', (job, _token, _signal) =>
+      Promise.resolve({ sequence: job.data.chunk.sequence }),
+    );
     const job = await queue.add('seal', data);
     const { id } = job;
     expect((await system.waitForJobState(queue, id!, 'completed')).returnvalue).toEqual({ sequence: 0 });
@@ -99,7 +101,9 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
       Promise.reject(new KlosetError('etcd.unreachable', 'a:2379 broke off: read ECONNRESET.')),
     );
     const { id } = await queue.add('backup', sampleBackupJob());
-    expect(parseJobFailure(await system.waitForJobState(queue, id!, 'failed'))?.code).toBe('etcd.unreachable');
+    expect(parseJobFailure(await system.waitForJobState(queue, id!, 'failed'))?.code).toBe(
+      'etcd.unreachable',
+    );
   });
 
   it('retries retryable and unexpected errors', async () => {
@@ -122,7 +126,9 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
     const queue = system.openQueue('chunks');
     system.startWorker('chunks', (_job, _token, _signal) => Promise.reject(new Error('again')));
     const { id } = await queue.add('seal', sampleSealJob());
-    expect((await system.waitForJobState(queue, id!, 'failed')).attemptsMade).toBe(QUEUE_POLICIES.chunks.attempts);
+    expect((await system.waitForJobState(queue, id!, 'failed')).attemptsMade).toBe(
+      QUEUE_POLICIES.chunks.attempts,
+    );
   });
 
   it('pauses the whole queue when the store throttles requests', async () => {
@@ -157,7 +163,9 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
       code: 'job.invalid',
     });
     const labels = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`l${at}`, 'x'.repeat(400)]));
-    await expect(system.openQueue('backups.main').add('backup', sampleBackupJob({ labels }))).rejects.toMatchObject({
+    await expect(
+      system.openQueue('backups.main').add('backup', sampleBackupJob({ labels })),
+    ).rejects.toMatchObject({
       code: 'job.too-large',
     });
 
@@ -174,7 +182,11 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
 
   it('reruns a job whose worker has died', async () => {
     const queue = system.openQueue('chunks');
-    const stuck = system.startWorker('chunks', (_job, _token, _signal) => new Promise(() => undefined), WATCHFUL);
+    const stuck = system.startWorker(
+      'chunks',
+      (_job, _token, _signal) => new Promise(() => undefined),
+      WATCHFUL,
+    );
     const { id } = await queue.add('seal', sampleSealJob());
     await system.waitForJobState(queue, id!, 'active');
     await stuck.close(true);
@@ -331,7 +343,8 @@ await describeWith(requireRedis(), 'a queue with a failFast handle', (program) =
     const [port] = await freePorts(1);
     const redis = connectRedis({ url: `redis://127.0.0.1:${port}`, failFast: true });
     const queue = openQueue(redis, 'chunks');
-    const add = (jobId: string): Promise<unknown> => orRedisError(queue.add('seal', sampleSealJob(), { jobId }));
+    const add = (jobId: string): Promise<unknown> =>
+      orRedisError(queue.add('seal', sampleSealJob(), { jobId }));
     await expect(add('never')).rejects.toMatchObject({ code: 'redis.unreachable' });
     const server = await RedisServer.start(program, { port });
     // Use fixed job ids, because an add that timed out may still have reached Redis.

@@ -24,7 +24,11 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
   const counts = redis.client.pipeline();
   for (const queue of queues) {
     const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    counts.llen(queueKey('wait')).llen(queueKey('active')).zcard(queueKey('delayed')).zcard(queueKey('waiting-children'));
+    counts
+      .llen(queueKey('wait'))
+      .llen(queueKey('active'))
+      .zcard(queueKey('delayed'))
+      .zcard(queueKey('waiting-children'));
     counts.zcard(queueKey('failed')).zcard(queueKey('completed')).lindex(queueKey('wait'), -1);
   }
   const answers = await unwrapReplies(counts.exec());

@@ -34,7 +34,9 @@ await describeWith(requireRedis(), 'a replication job', (program) => {
   });
 
   it('is rejected if its data is invalid', async () => {
-    await expect(addCopy(queue, sampleCopyJob({ to: 'main' }))).rejects.toMatchObject({ code: 'job.invalid' });
+    await expect(addCopy(queue, sampleCopyJob({ to: 'main' }))).rejects.toMatchObject({
+      code: 'job.invalid',
+    });
     await expect(addCopy(queue, sampleCopyJob({ snapshot: '../kloset.json' }))).rejects.toMatchObject({
       code: 'job.invalid',
     });

@@ -178,7 +178,11 @@ interface RawJob extends Pick<Job, 'id' | 'queueQualifiedName' | 'failedReason' 
 async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise<RawJob | undefined> {
   const queueQualifiedName = qualifiedQueue(redis, name);
   const queueKey = (part: string): string => `${queueQualifiedName}:${part}`;
-  const look = redis.client.multi().zscore(queueKey('completed'), id).zscore(queueKey('failed'), id).hgetall(queueKey(id));
+  const look = redis.client
+    .multi()
+    .zscore(queueKey('completed'), id)
+    .zscore(queueKey('failed'), id)
+    .hgetall(queueKey(id));
   const [completed, failed, fields] = (await unwrapReplies(look.exec())) as [
     string | null,
     string | null,

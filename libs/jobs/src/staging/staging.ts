@@ -162,7 +162,9 @@ export class Staging {
    */
   async stored(ref: ChunkRef, { digest, size }: StoredChunk): Promise<boolean> {
     const { expiryMs } = this.limits;
-    return (await this.#runScript(STORED, ref.backup, ref.attempt, ref.sequence, digest, size, expiryMs)) === 1;
+    return (
+      (await this.#runScript(STORED, ref.backup, ref.attempt, ref.sequence, digest, size, expiryMs)) === 1
+    );
   }
 
   /** Returns the stored chunks of an attempt by sequence number. */

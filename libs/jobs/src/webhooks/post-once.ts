@@ -46,7 +46,12 @@ export function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> 
   // Use new agents, because environment variables can route the global agents through a proxy.
   const request =
     url.protocol === 'https:'
-      ? https.request(url, { ...common, agent: new https.Agent(), ca: toPemOption(ca), rejectUnauthorized: true })
+      ? https.request(url, {
+          ...common,
+          agent: new https.Agent(),
+          ca: toPemOption(ca),
+          rejectUnauthorized: true,
+        })
       : http.request(url, { ...common, agent: new http.Agent() });
 
   return new Promise((resolve, reject) => {

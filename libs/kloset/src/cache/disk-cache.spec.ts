@@ -133,9 +133,9 @@ describe('the disk cache', () => {
       }),
     );
     expect(seen.every(Boolean)).toBe(true);
-    expect((await readdir(path.dirname(entryFile(table('1'))))).filter((name) => name.endsWith('.tmp'))).toEqual(
-      [],
-    );
+    expect(
+      (await readdir(path.dirname(entryFile(table('1'))))).filter((name) => name.endsWith('.tmp')),
+    ).toEqual([]);
   });
 
   it('does not follow symbolic links', async () => {

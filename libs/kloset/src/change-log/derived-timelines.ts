@@ -194,7 +194,10 @@ class RowComparison {
   }
 
   /** Whether a segment starts from a different row than the snapshot has at that revision. */
-  async startsFromDifferentRow({ after, before }: SegmentOutline, snapshot: SnapshotSummary): Promise<boolean> {
+  async startsFromDifferentRow(
+    { after, before }: SegmentOutline,
+    snapshot: SnapshotSummary,
+  ): Promise<boolean> {
     const found = before === undefined ? undefined : await this.#read(snapshot, after);
     return found !== undefined && found.crc !== before;
   }

@@ -93,7 +93,9 @@ export function findMassDeletions(
   for (const minute of minutes) {
     if (minute <= handledUpTo || deletionsInMinute(minute) === 0) continue;
     const start = Math.max(minute - WINDOW_MINUTES + 1, handledUpTo + 1);
-    const usual = median(inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute));
+    const usual = median(
+      inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute),
+    );
     const excessDeletions = (each: number): number => Math.max(0, deletionsInMinute(each) - 2 * usual);
     const total = inclusiveRange(start, minute).reduce((sum, each) => sum + excessDeletions(each), 0);
     if (total < minKeys) continue;
@@ -122,7 +124,8 @@ function summarizeMassDeletion(
   first: number,
   last: number,
 ): MassDeletion {
-  const entriesFrom = (from: number) => inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
+  const entriesFrom = (from: number) =>
+    inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
   const deletions = entriesFrom(first).filter(({ kind, deleted }) => deleted > 0 && !isRoutineKind(kind));
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),

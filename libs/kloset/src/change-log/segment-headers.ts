@@ -154,7 +154,8 @@ export async function readHeadersOfObject(
   } catch (error) {
     if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;
     // A versioned bucket may still have an intact older version.
-    const verifyAndDecodeHeaders = (bytes: Buffer): readonly StoredSegment[] => decodeHeaders(verifyChecksumTrailer(bytes, name));
+    const verifyAndDecodeHeaders = (bytes: Buffer): readonly StoredSegment[] =>
+      decodeHeaders(verifyChecksumTrailer(bytes, name));
     return readObject(cluster.store, name, SEGMENT_BYTES, verifyAndDecodeHeaders, signal);
   }
 }

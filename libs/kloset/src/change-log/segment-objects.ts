@@ -82,10 +82,12 @@ export async function listSegmentsInObject(
   if (!isJoinedId(object.id)) return [object];
   const name = changeLogObjectName(cluster.id, object.id);
   const read = async (): Promise<readonly ListedSegment[]> =>
-    listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(({ id, arrived, head, size }) => ({
-      ...{ id, modified: arrived },
-      size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
-    }));
+    listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
+      ({ id, arrived, head, size }) => ({
+        ...{ id, modified: arrived },
+        size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
+      }),
+    );
   return (await ignoreObjectError(read(), signal)) ?? [];
 }
 

@@ -4,7 +4,13 @@ import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, isJoinedId } from '../format/object-names.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type Segment, SEGMENT_BYTES, openSegment, openSegmentHeader, requireChunkMatchesHeader } from './segment.ts';
+import {
+  type Segment,
+  SEGMENT_BYTES,
+  openSegment,
+  openSegmentHeader,
+  requireChunkMatchesHeader,
+} from './segment.ts';
 import { type StoredSegment, readHeadersOfObject } from './segment-headers.ts';
 import { verifyAndListJoined } from './joined-segments.ts';
 import { listObjectsOfHour } from './segment-objects.ts';

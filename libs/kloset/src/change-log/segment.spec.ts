@@ -26,7 +26,8 @@ const segment: SegmentDescription = {
   to: 110,
   times: [[110, 1_795_548_700]],
 };
-const put = (from = 101): Promise<string> => putSegment(cluster, segment, encodeRawRows(sampleRows(from, 10)), now);
+const put = (from = 101): Promise<string> =>
+  putSegment(cluster, segment, encodeRawRows(sampleRows(from, 10)), now);
 
 describe('a change-log segment', () => {
   it('is read back with its rows, and is stored outside the prefix that backups list', async () => {
@@ -64,7 +65,9 @@ describe('a change-log segment', () => {
     expect(await captureErrorCode(() => openSegment(cluster, other, bytes))).toBe('seal.does-not-open');
     const elsewhere = clusterByName(test.store, test.ring, 'other');
     expect(await captureErrorCode(() => openSegment(elsewhere, id, bytes))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => openSegment(cluster, id, bytes.subarray(0, 200)))).toBe('object.rotten');
+    expect(await captureErrorCode(() => openSegment(cluster, id, bytes.subarray(0, 200)))).toBe(
+      'object.rotten',
+    );
     await damageObject(test.folder, name, (all) => flipBit(all, all.length - 50));
     await expect(readSegment(cluster, id)).rejects.toMatchObject({ code: 'object.rotten' });
   });

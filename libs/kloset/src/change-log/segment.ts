@@ -6,7 +6,12 @@ import { ByteReader } from '../format/byte-reader-writer.ts';
 import { changeLogObjectName, newTimestampedId } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
-import { verifyChecksumTrailer, ROW_HASH_BYTES, createRowHasher, appendChecksumTrailer } from '../crypto/digests.ts';
+import {
+  verifyChecksumTrailer,
+  ROW_HASH_BYTES,
+  createRowHasher,
+  appendChecksumTrailer,
+} from '../crypto/digests.ts';
 import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
@@ -165,7 +170,10 @@ export function openSegment(cluster: Cluster, id: string, bytes: Uint8Array): Se
   const body = verifyChecksumTrailer(bytes, name);
   const { epoch, head, chunkAt } = splitSegmentObject(body, name);
   const chunk = body.subarray(chunkAt);
-  return { ...requireChunkMatchesHeader(openSegmentHeader(cluster, { id, epoch, head }), chunk, name), chunk };
+  return {
+    ...requireChunkMatchesHeader(openSegmentHeader(cluster, { id, epoch, head }), chunk, name),
+    chunk,
+  };
 }
 
 /** @throws `object.malformed` if the chunk does not have the digest that the header names */
@@ -191,7 +199,11 @@ export function openSegmentHeader(
     { key: ring.metadataKey(cluster, epoch), context: encryptionContext(ring.store, cluster, id, epoch) },
     head,
   );
-  const { format: _format, chunk: digest, ...fields } = parseJsonWithSchema(headerSchema, decompressWithSize(plain, name), name);
+  const {
+    format: _format,
+    chunk: digest,
+    ...fields
+  } = parseJsonWithSchema(headerSchema, decompressWithSize(plain, name), name);
   return { ...fields, id, epoch, digest };
 }
 

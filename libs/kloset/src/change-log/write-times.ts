@@ -27,7 +27,8 @@ export function encodeWriteTimes(times: readonly WriteTime[]): string {
 
 /** Keeps the last entry of each interval of `stepMs`. */
 export function keepLastPerInterval(times: readonly WriteTime[], stepMs: number): readonly WriteTime[] {
-  const intervalIndex = (entry: WriteTime | undefined): number => Math.floor((entry?.[1] ?? Infinity) / stepMs);
+  const intervalIndex = (entry: WriteTime | undefined): number =>
+    Math.floor((entry?.[1] ?? Infinity) / stepMs);
   return times.filter((entry, index) => intervalIndex(entry) !== intervalIndex(times[index + 1]));
 }
 

@@ -175,7 +175,9 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
     if (cluster !== undefined) tryDecrypt(check, () => decryptConfigName(cluster, each, bytes));
   });
-  const deletionLists = new Map([...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]));
+  const deletionLists = new Map(
+    [...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]),
+  );
   await checkSmallObjects(check, 'KLD', deletionLists, () => undefined, MAX_DELETION_LIST_BYTES);
   const readsAll = options.reads === undefined || options.reads === 'all';
   for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {

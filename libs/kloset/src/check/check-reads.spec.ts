@@ -1,6 +1,10 @@
 import { countingStorage, type CountingStorage, StorageError } from '@etcd-kloset/storage';
 import { chunkName, markerName, tableName } from '../format/object-names.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
 import { putReport } from '../markers/markers.ts';

@@ -57,7 +57,8 @@ export function createChunkClaimIndex(): MapClaims {
         if (!tableClaims.has(key)) tableClaims.set(key, claim);
       }
       for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshot);
-      for (const digest of attachments.flatMap(({ chunks }) => chunks)) recordChunkKind(digest, 'blocks', snapshot);
+      for (const digest of attachments.flatMap(({ chunks }) => chunks))
+        recordChunkKind(digest, 'blocks', snapshot);
     },
     ofTable: (digest) => [...(claims.get(digest)?.values() ?? [])],
     refute: (table, claim) => refuted.add(`${table} ${claimKey(claim)}`),

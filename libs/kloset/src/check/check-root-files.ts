@@ -98,7 +98,8 @@ export async function checkRootFiles(
   };
 }
 
-const rootFileKind = (name: string): 'key' | 'epoch' => (parseObjectName(name).kind === 'epoch' ? 'epoch' : 'key');
+const rootFileKind = (name: string): 'key' | 'epoch' =>
+  parseObjectName(name).kind === 'epoch' ? 'epoch' : 'key';
 
 /**
  * Whether an owner's secret can open this file. Epoch key files and announcements give no access on their

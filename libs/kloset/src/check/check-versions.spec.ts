@@ -16,7 +16,12 @@ beforeEach(async () => {
   test = await makeTestStore(withSimulatedVersioning);
   const time = (hour: number): Date => new Date(Date.UTC(2026, 0, 1, hour));
   first = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 20)], time: time(0) });
-  second = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(22, 5)], kept: first, time: time(1) });
+  second = await putSnapshot(test, {
+    cluster: 'one',
+    chunks: [sampleRows(22, 5)],
+    kept: first,
+    time: time(1),
+  });
 });
 afterEach(() => test.remove());
 

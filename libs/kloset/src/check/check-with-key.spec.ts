@@ -2,7 +2,11 @@ import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
 import { snapshotName, tableName } from '../format/object-names.ts';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { listCluster } from '../cluster/cluster-folder.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
@@ -161,7 +165,11 @@ describe('a check with a key', () => {
     });
     const corrupt = first.map.tables[0]!.digest;
     await damageObject(test.folder, tableName(first.cluster.id, corrupt), (bytes) => flipBit(bytes, 50));
-    await damageObject(test.folder, tableName(first.cluster.id, second.map.tables[1]!.digest), () => undefined);
+    await damageObject(
+      test.folder,
+      tableName(first.cluster.id, second.map.tables[1]!.digest),
+      () => undefined,
+    );
 
     expect(await checkStore(test, { ring: test.ring, note: false })).toMatchObject({ noted: [] });
     const { ring } = { ring: createCredentialRing(issueWriterCredential(test.bundle, 'one')) };

@@ -59,7 +59,9 @@ export function tryDecrypt<T>({ cluster, report }: ClusterCheck, open: () => T):
 /** Turns the findings into problems, each with the snapshots that it affects. */
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
   const { findings, needs, id } = check;
-  const damaged = new Map([...findings].map(([object, found]) => [object, { found, ...parseObjectName(object) }]));
+  const damaged = new Map(
+    [...findings].map(([object, found]) => [object, { found, ...parseObjectName(object) }]),
+  );
   const byDigest = new Map(
     [...damaged.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
   );

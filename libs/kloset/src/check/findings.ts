@@ -103,7 +103,10 @@ export interface Report {
   read(bytes: number): void;
 }
 
-export function createCheckTracker(expected: number, progress: ((done: CheckProgress) => void) | undefined): Report {
+export function createCheckTracker(
+  expected: number,
+  progress: ((done: CheckProgress) => void) | undefined,
+): Report {
   const left = { objects: 0, bytes: 0, snapshots: 0 };
   const listed = { objects: 0, bytes: 0 };
   const done = { objects: 0, bytes: 0, expected };

@@ -5,7 +5,14 @@ import fc from 'fast-check';
 import { isStorageError } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../format/bucket-and-block-payloads.ts';
-import { chunkName, newTimestampedId, noteName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
+import {
+  chunkName,
+  newTimestampedId,
+  noteName,
+  snapshotName,
+  STORE_FILE,
+  tableName,
+} from '../format/object-names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../format/rows-payload.ts';
 import { encodeSnapshotMap, type NeededObject } from '../format/snapshot-map.ts';
 import { encodeSummary } from '../format/summary.ts';

@@ -90,7 +90,8 @@ export async function listStoreContents(
     if (parsed.kind === 'snapshot') clusters.add(parsed.cluster);
   }
   // Deleted key files matter only if none is left, because owners remove single ones on purpose.
-  if (keyFiles.length === 0) keyFiles.push(...[...removed].filter((name) => parseObjectName(name).kind === 'key'));
+  if (keyFiles.length === 0)
+    keyFiles.push(...[...removed].filter((name) => parseObjectName(name).kind === 'key'));
   return {
     bytes,
     hasStoreFile: hasStoreFile || removed.has(STORE_FILE),

@@ -227,7 +227,8 @@ class RowVerifier {
       }
       if (size > this.#scratch.length) this.#scratch = Buffer.alloc(size * 2);
       rows.write(row, this.#scratch, 0);
-      if (!this.#matchesTableRow(this.#scratch, size, table, row, hashRow)) return rowMismatchFault(row, table);
+      if (!this.#matchesTableRow(this.#scratch, size, table, row, hashRow))
+        return rowMismatchFault(row, table);
       if (!findUserKey(this.#scratch, rows.keySize(row), size, this.#key)) {
         return { fault: `its row ${row} (revision ${table.main[row]!}) has no user key` };
       }
@@ -245,12 +246,19 @@ class RowVerifier {
       if (number !== table.main[row] || bytes.length !== table.length[row]) {
         return `its block ${row} is not the expected block ${table.main[row]!} of the file`;
       }
-      if (!this.#matchesTableRow(bytes, bytes.length, table, row, hashRow)) return rowMismatchFault(row, table).fault;
+      if (!this.#matchesTableRow(bytes, bytes.length, table, row, hashRow))
+        return rowMismatchFault(row, table).fault;
     }
     return undefined;
   }
 
-  #matchesTableRow(bytes: Uint8Array, size: number, table: RowColumns, row: number, hashRow: HashRowInto): boolean {
+  #matchesTableRow(
+    bytes: Uint8Array,
+    size: number,
+    table: RowColumns,
+    row: number,
+    hashRow: HashRowInto,
+  ): boolean {
     if (crc32c(bytes.subarray(0, size)) !== table.crc[row]) return false;
     hashRow(bytes, 0, size, this.#hash, 0);
     const from = row * ROW_HASH_BYTES;

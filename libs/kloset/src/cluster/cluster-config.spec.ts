@@ -99,7 +99,10 @@ describe('the name of a cluster', () => {
     const writer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     expect(await namesFor(writer)).toEqual(['prod']);
     expect(await listAccessibleClusterIds(test.store, writer)).toEqual([clusterFor('prod').id]);
-    expect(await namesFor(createCredentialRing(issueWriterCredential(test.bundle)))).toEqual(['prod', 'test']);
+    expect(await namesFor(createCredentialRing(issueWriterCredential(test.bundle)))).toEqual([
+      'prod',
+      'test',
+    ]);
   });
 
   it.each(['{', 'null', '{"format":1}', '{"format":2,"name":"x","created":"y"}'])(

@@ -256,7 +256,11 @@ export async function writeDefinition(
   const number = newest + 1;
   if (number > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
-  const outcome = await putConfig(cluster, number, { name, created: now.toISOString(), ...buildConfigChange(number) });
+  const outcome = await putConfig(cluster, number, {
+    name,
+    created: now.toISOString(),
+    ...buildConfigChange(number),
+  });
   if (outcome === 'exists') throw conflictError(name);
   return number;
 }
@@ -340,7 +344,12 @@ export async function readConfig(cluster: Cluster, id: string): Promise<ConfigOb
 function decryptConfig(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
   const object = configName(cluster.id, Number(id));
   const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
-  const { format: _, ...config } = parseJsonWithSchema(schema, plain, object, "is not a cluster's configuration");
+  const { format: _, ...config } = parseJsonWithSchema(
+    schema,
+    plain,
+    object,
+    "is not a cluster's configuration",
+  );
   requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   return config;
 }

@@ -1,7 +1,14 @@
 import { countingStorage } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { chunkName, configName, noteName, rootCopyName, snapshotName, tableName } from '../format/object-names.ts';
+import {
+  chunkName,
+  configName,
+  noteName,
+  rootCopyName,
+  snapshotName,
+  tableName,
+} from '../format/object-names.ts';
 import { createTableLoader } from '../rows/live-rows.ts';
 import { encodeSummary } from '../format/summary.ts';
 import { compressWithSize } from '../objects/metadata-object.ts';
@@ -65,7 +72,15 @@ describe('objects of a cluster', () => {
       tables: new Map([[digest('a'), 7]]),
       snapshots: ids.toReversed(),
       arrivals: new Map(ids.map((id) => [id, expect.any(Date) as unknown])),
-      markers: { forgotten: [], pinned: [], accepted: [], incomplete: [], replaced: [], report: [], epoch: [] },
+      markers: {
+        forgotten: [],
+        pinned: [],
+        accepted: [],
+        incomplete: [],
+        replaced: [],
+        report: [],
+        epoch: [],
+      },
       deletionLists: new Map(),
       notes: ids.toReversed(),
       configs: ['00000002', '00000010'],
@@ -83,7 +98,9 @@ describe('objects of a cluster', () => {
     expect(await readTable(cluster, digest)).toEqual(
       sections!.map((each) => ({ ...each, columns: expect.anything() as unknown })),
     );
-    const repair = await damageObject(test.folder, tableName(cluster.id, digest), (bytes) => flipBit(bytes, 40));
+    const repair = await damageObject(test.folder, tableName(cluster.id, digest), (bytes) =>
+      flipBit(bytes, 40),
+    );
     expect(await captureErrorCode(() => readTable(cluster, digest))).toBe('object.rotten');
     await expect(readTable(cluster, digest)).rejects.toMatchObject({
       context: { object: tableName(cluster.id, digest) },
@@ -157,7 +174,10 @@ describe('objects of a cluster', () => {
     const sealed = encryptMetadata({ key, context }, compressWithSize([encodeSummary(summary)]));
     const newHead = Buffer.from(head);
     newHead.writeUInt32LE(sealed.length, 9);
-    await test.storage.put(snapshotName(cluster.id, misnamed), appendChecksumTrailer([newHead, sealed, ...rest]));
+    await test.storage.put(
+      snapshotName(cluster.id, misnamed),
+      appendChecksumTrailer([newHead, sealed, ...rest]),
+    );
     expect(await captureErrorCode(() => readSummary(cluster, misnamed))).toBe('object.malformed');
   });
 });

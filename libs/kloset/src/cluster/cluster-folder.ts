@@ -15,7 +15,12 @@ import { type SnapshotSummary } from '../format/summary.ts';
 import { decodeTable, encodeTable, type TableSection } from '../format/table.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
-import { decryptMap, decryptSummary, type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import {
+  decryptMap,
+  decryptSummary,
+  type PlainRecord,
+  parseSnapshotRecord,
+} from '../objects/snapshot-record.ts';
 import { listWithinMemoryLimit, readObject, type SizeRange, SMALL_BYTES } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 

@@ -1,6 +1,10 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { snapshotName } from '../format/object-names.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -69,7 +73,9 @@ describe('a cluster name that does not match its folder', () => {
     expect(snapshots.map(({ summary }) => summary.id)).toEqual([TRUE]);
     expect(unreadable).toMatchObject([{ id: FALSE, error: { code: 'object.other-cluster' } }]);
     expect((await findSnapshot(test.store, test.ring, 'latest', 'prod')).id).toBe(TRUE);
-    expect(await captureErrorCode(() => findSnapshot(test.store, test.ring, FALSE, 'prod'))).toBe('snapshot.not-found');
+    expect(await captureErrorCode(() => findSnapshot(test.store, test.ring, FALSE, 'prod'))).toBe(
+      'snapshot.not-found',
+    );
   });
 
   it('causes an error when it is in the latest snapshot of the folder', async () => {
@@ -140,7 +146,10 @@ describe('cluster names', () => {
     const cluster = clusterFor(name);
     await putConfigWithDefinition(cluster, 1, name);
     await putRecord(cluster, { id: TRUE, cluster: name });
-    for (const ring of [...rings().slice(0, 3), createCredentialRing(issueWriterCredential(test.bundle, name))]) {
+    for (const ring of [
+      ...rings().slice(0, 3),
+      createCredentialRing(issueWriterCredential(test.bundle, name)),
+    ]) {
       const its = clusterFor(name, ring);
       expect((await readSummary(its, TRUE)).cluster).toBe(name);
       expect((await readConfig(its, '00000001')).name).toBe(name);

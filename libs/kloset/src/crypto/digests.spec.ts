@@ -1,6 +1,12 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import fc from 'fast-check';
-import { verifyChecksumTrailer, ROW_HASH_BYTES, createRowHasher, TRAILER_BYTES, appendChecksumTrailer } from './digests.ts';
+import {
+  verifyChecksumTrailer,
+  ROW_HASH_BYTES,
+  createRowHasher,
+  TRAILER_BYTES,
+  appendChecksumTrailer,
+} from './digests.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 
 const idKey = new Uint8Array(randomBytes(32));
@@ -84,8 +90,12 @@ describe('an object with a trailer', () => {
       expect(await captureErrorCode(() => verifyChecksumTrailer(altered, 'x'))).toBe('object.rotten');
     }
     for (let length = 0; length < object.length; length += 1) {
-      expect(await captureErrorCode(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe('object.rotten');
+      expect(await captureErrorCode(() => verifyChecksumTrailer(object.subarray(0, length), 'x'))).toBe(
+        'object.rotten',
+      );
     }
-    expect(() => verifyChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(/snapshots\/1/);
+    expect(() => verifyChecksumTrailer(Buffer.concat([object, Buffer.of(0)]), 'snapshots/1')).toThrow(
+      /snapshots\/1/,
+    );
   });
 });

@@ -25,7 +25,9 @@ describe('a maintenance key signature', () => {
 
   it('verifies for the signed content', async () => {
     const signature = signInContext(keeperKey, context, body);
-    expect(await captureErrorCode(() => verifySignature(publicKey, context, body, signature))).toBe('it did not fail');
+    expect(await captureErrorCode(() => verifySignature(publicKey, context, body, signature))).toBe(
+      'it did not fail',
+    );
   });
 
   it('fails for another body, id, cluster or key, and when it is corrupt or truncated', async () => {

@@ -81,6 +81,8 @@ describe('damage notes', () => {
   });
 
   it('that do not exist are reported as missing', async () => {
-    expect(await captureErrorCode(() => readNote(cluster, '20261124t193145123z-00000000'))).toBe('object.missing');
+    expect(await captureErrorCode(() => readNote(cluster, '20261124t193145123z-00000000'))).toBe(
+      'object.missing',
+    );
   });
 });

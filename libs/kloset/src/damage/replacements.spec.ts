@@ -141,7 +141,8 @@ describe('a replacement object', () => {
     await readReplacements(here, markers.replaced, { needs: parts.needs.slice(1) });
     await readReplacements(here, [], { needs: parts.needs });
     expect(asked).toEqual([]);
-    for (let time = 0; time < 2; time++) await readReplacements(here, markers.replaced, { needs: parts.needs });
+    for (let time = 0; time < 2; time++)
+      await readReplacements(here, markers.replaced, { needs: parts.needs });
     expect(asked.filter((object) => object === name())).toHaveLength(1);
   });
 });

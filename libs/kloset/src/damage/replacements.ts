@@ -3,7 +3,12 @@ import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { chunkName, clusterPrefix, markerName, parseObjectName, tableName } from '../format/object-names.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type Cluster, MAX_CHUNK_OBJECT_BYTES, requireDigest, withoutFallbacks } from '../cluster/cluster-folder.ts';
+import {
+  type Cluster,
+  MAX_CHUNK_OBJECT_BYTES,
+  requireDigest,
+  withoutFallbacks,
+} from '../cluster/cluster-folder.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { getObject, readObject, type SizeRange } from '../store/read-object.ts';
 import {
@@ -149,7 +154,8 @@ async function findActiveReplacements(
 ): Promise<Replacements> {
   const active = new Map<string, Replacement>();
   const left = new Set(replaced);
-  const takeUnvisited = (digests: readonly string[]): string[] => digests.filter((digest) => left.delete(digest));
+  const takeUnvisited = (digests: readonly string[]): string[] =>
+    digests.filter((digest) => left.delete(digest));
   let next = left.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? replaced);
   while (next.length > 0) {
     const found = await mapConcurrently(next, READ_CONCURRENCY, async (digest) => {

@@ -146,7 +146,10 @@ export function decryptLostKeys({ ring, id }: Cluster, snapshot: string, { names
     1,
   );
   const what = `the list of lost keys of snapshot ${snapshot}`;
-  const reader = new ByteReader(decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), what), what);
+  const reader = new ByteReader(
+    decompressWithSize(opener.open(0, Buffer.from(names.sealed, 'base64')), what),
+    what,
+  );
   return Array.from({ length: reader.itemCount(1) }, () => reader.lengthPrefixed());
 }
 

@@ -85,7 +85,10 @@ describe('ByteReader on invalid input', () => {
     ['length-prefixed bytes that extend past the end', () => reader(3, 1, 2).lengthPrefixed()],
     ['trailing bytes', () => reader(1).requireEnd()],
     ['a count that exceeds the remaining bytes', () => reader(3, 1, 1).itemCount(1)],
-    ['a count of items that cannot fit into the remaining bytes', () => reader(2, 1, 2, 3, 4, 5).itemCount(3)],
+    [
+      'a count of items that cannot fit into the remaining bytes',
+      () => reader(2, 1, 2, 3, 4, 5).itemCount(3),
+    ],
   ])('rejects %s', async (_, read) => {
     expect(await captureErrorCode(read)).toBe('object.malformed');
   });

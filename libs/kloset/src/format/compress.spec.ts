@@ -68,7 +68,9 @@ describe('a frame joined from plain bytes and a compressed frame', () => {
 
   it('is not confused with an ordinary or truncated frame', () => {
     expect(splitPlainBytesFromFrame(compress(repeatingBytes(5000)), [1000, 4000])).toBeUndefined();
-    const joined = Buffer.concat(prependPlainBytesToFrame(repeatingBytes(1000), compress(repeatingBytes(4000))));
+    const joined = Buffer.concat(
+      prependPlainBytesToFrame(repeatingBytes(1000), compress(repeatingBytes(4000))),
+    );
     expect(splitPlainBytesFromFrame(joined.subarray(0, 500), [1000, 4000])).toBeUndefined();
   });
 });

@@ -31,11 +31,11 @@ describe('a backdated snapshot id', () => {
     expect(isId(aside)).toBe(true);
     expect(aside.startsWith('00260501t020304005z-')).toBe(true);
     expect([newTimestampedId(new Date(0)), aside, newTimestampedId(TIME)].sort()[0]).toBe(aside);
-    expect([isBackdatedId(aside), isBackdatedId(newTimestampedId(TIME)), isBackdatedId(newTimestampedId(new Date(0)))]).toEqual([
-      true,
-      false,
-      false,
-    ]);
+    expect([
+      isBackdatedId(aside),
+      isBackdatedId(newTimestampedId(TIME)),
+      isBackdatedId(newTimestampedId(new Date(0))),
+    ]).toEqual([true, false, false]);
     expect(timeOfId(aside).toISOString()).toBe('0026-05-01T02:03:04.005Z');
   });
 });
@@ -99,7 +99,11 @@ describe('the name of an object', () => {
             id: digest,
           });
           const id8 = epochId(number);
-          expect(parseObjectName(markerName(cluster, 'epoch', id8))).toEqual({ kind: 'epoch', cluster, id: id8 });
+          expect(parseObjectName(markerName(cluster, 'epoch', id8))).toEqual({
+            kind: 'epoch',
+            cluster,
+            id: id8,
+          });
           expect(parseObjectName(epochName(number))).toEqual({ kind: 'epoch', cluster: '', id: id8 });
           const config = configName(cluster, number);
           expect(parseObjectName(config)).toEqual({ kind: 'config', cluster, id: config.slice(-8) });
@@ -153,7 +157,9 @@ describe('an id', () => {
         expect(timeOfId(one)).toEqual(a);
       }),
     );
-    expect(newTimestampedId(new Date('2026-11-24T19:31:45.123Z'))).toMatch(/^20261124t193145123z-[0-9a-f]{8}$/);
+    expect(newTimestampedId(new Date('2026-11-24T19:31:45.123Z'))).toMatch(
+      /^20261124t193145123z-[0-9a-f]{8}$/,
+    );
   });
 
   it('is unique even within one millisecond', () => {

@@ -3,7 +3,13 @@ import fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { ByteWriter } from './byte-reader-writer.ts';
-import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type RowChunk, type SnapshotMap } from './snapshot-map.ts';
+import {
+  decodeSnapshotMap,
+  encodeSnapshotMap,
+  type NeededObject,
+  type RowChunk,
+  type SnapshotMap,
+} from './snapshot-map.ts';
 
 const object = (kind: NeededObject['kind'], i: number): NeededObject => ({
   kind,
@@ -121,7 +127,9 @@ describe('the map of a snapshot', () => {
 
   it('is rejected if it refers to an unlisted object or to the wrong kind of object', async () => {
     const bytes = encodeSnapshotMap(one(undefined), needs);
-    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs.slice(0, 2)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeSnapshotMap(bytes, needs.slice(0, 2)))).toBe(
+      'object.malformed',
+    );
     expect(await captureErrorCode(() => decodeSnapshotMap(bytes, []))).toBe('object.malformed');
     const swapped = needs.map(({ kind, ...rest }): NeededObject => ({
       kind: kind === 'chunk' ? 'table' : 'chunk',

@@ -161,7 +161,9 @@ describe('a corrupt table', () => {
     ['with fewer rows than its columns', { rows: 2 }],
     ['with more rows than its columns', { rows: 4 }],
   ])('is rejected for a section %s', async (_, change) => {
-    expect(await captureErrorCode(() => decodeColumns({ ...buildSection(rows), ...change }))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns({ ...buildSection(rows), ...change }))).toBe(
+      'object.malformed',
+    );
   });
 
   it('is rejected for revisions, sub revisions and lengths that are out of range', async () => {
@@ -181,9 +183,15 @@ describe('a corrupt table', () => {
     });
     const most = Number.MAX_SAFE_INTEGER;
     expect(decodeColumns(section(columns([1, most - 1], 0, 40), 2)).main[1]).toBe(most);
-    expect(await captureErrorCode(() => decodeColumns(section(columns([1, most], 0, 40), 2)))).toBe('object.malformed');
-    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 2 ** 32, 40), 1)))).toBe('object.malformed');
-    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 0, 2 ** 32), 1)))).toBe('object.malformed');
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1, most], 0, 40), 2)))).toBe(
+      'object.malformed',
+    );
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 2 ** 32, 40), 1)))).toBe(
+      'object.malformed',
+    );
+    expect(await captureErrorCode(() => decodeColumns(section(columns([1], 0, 2 ** 32), 1)))).toBe(
+      'object.malformed',
+    );
   });
 
   it('is rejected for a newer version and for an invalid one', async () => {

@@ -96,7 +96,9 @@ export async function readAnnouncement(
     return await readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) => {
       const { epoch: by, body } = verifySignedObject(before, undefined, announcementKind(epoch), bytes, name);
       const fields = by === before.epoch ? parseAnnouncement(body) : undefined;
-      return fields === undefined ? 'another' : { ...fields, isByOwner: isSignedByOwner(before, epoch, fields) };
+      return fields === undefined
+        ? 'another'
+        : { ...fields, isByOwner: isSignedByOwner(before, epoch, fields) };
     });
   } catch (error) {
     if (isStorageError(error)) {

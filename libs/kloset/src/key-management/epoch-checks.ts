@@ -1,5 +1,12 @@
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, epochId, epochName, EPOCHS_PREFIX, markerName, parseObjectName } from '../format/object-names.ts';
+import {
+  clusterPrefix,
+  epochId,
+  epochName,
+  EPOCHS_PREFIX,
+  markerName,
+  parseObjectName,
+} from '../format/object-names.ts';
 import type { MasterBundle } from '../keys/master-bundle.ts';
 import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import type { Cluster } from '../cluster/cluster-folder.ts';
@@ -118,7 +125,10 @@ export async function requireCurrentEpoch(
   // Accept only an announcement signed in our own epoch, because older keys may be stolen.
   const fields =
     marker.epoch === ring.epoch ? announcementSchema.safeParse({ ...marker, format: 1 }).data : undefined;
-  if (fields === undefined || !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, next, fields) })) {
+  if (
+    fields === undefined ||
+    !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, next, fields) })
+  ) {
     warn(unsignedAnnouncementWarning(markerName(id, 'epoch', epochId(next))));
     return;
   }

@@ -390,7 +390,9 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const old = issueWriterCredential(test.bundle, 'prod');
     expect(await canWrite(legacyRing(old))).toBe(false);
     const keeper = legacyRing(issueMaintenanceCredential(test.bundle));
-    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, keeper, warn))).toBe('key.ended');
+    expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, keeper, warn))).toBe(
+      'key.ended',
+    );
     const store = { ...test.store, warn };
     const owner = await openOwnerKeys(store, ownerSecrets('alice'));
     await expect(requireNewestEpoch(test.store, owner)).resolves.toBeUndefined();
@@ -414,7 +416,9 @@ describe('an announcement forged with a stolen maintenance key', () => {
     const old = issueWriterCredential(test.bundle, 'prod');
     for (const ring of [createCredentialRing(old), legacyRing(old)]) expect(await canWrite(ring)).toBe(false);
     for (const ring of [createCredentialRing(stolen), legacyRing(stolen)])
-      expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, ring, warn))).toBe('key.ended');
+      expect(await captureErrorCode(() => requireCurrentMaintenanceKey(test.store, ring, warn))).toBe(
+        'key.ended',
+      );
     expect(await canWrite(createCredentialRing(issueWriterCredential(rotated, 'prod')))).toBe(true);
   });
 

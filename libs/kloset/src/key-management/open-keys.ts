@@ -65,7 +65,9 @@ export async function readKeyFiles(
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
       const removalMarker = removalMarkerFor(name);
-      return removalMarker === undefined ? file : { ...file, removalMarker: await readKeyFile({ storage }, removalMarker, signal) };
+      return removalMarker === undefined
+        ? file
+        : { ...file, removalMarker: await readKeyFile({ storage }, removalMarker, signal) };
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
       unreadable.push(error);
@@ -304,7 +306,9 @@ async function openLostKeyFiles(
   if (lost.size === 0) return undefined;
   const files = Array.from(lost, ([name, bytes]) => ({ name: name.slice(KEYS_PREFIX.length), bytes }));
   // An epoch's key file is encrypted with the previous epoch's keys, so the existing files are needed too.
-  const whole = held.filter(({ name, removalMarker }) => removalMarker === undefined && !lost.has(KEYS_PREFIX + name));
+  const whole = held.filter(
+    ({ name, removalMarker }) => removalMarker === undefined && !lost.has(KEYS_PREFIX + name),
+  );
   const bundle = await tryOpenKeyFiles([...whole, ...files], secrets, store);
   // If `kloset.json` is also lost, `store.restoreRootFiles` restores all root files together later.
   if (bundle === undefined || store.restoreRootFiles !== undefined) return bundle;

@@ -46,7 +46,11 @@ export async function createRemovalMarker(
   const { Encrypter, Stanza } = await import('age-encryption');
   const digits = digestInKeyFileName(name)!;
   const time = now.toISOString();
-  const signature = signInContext(deriveRemovalKey(bundle), removalContext(bundle, digits), Buffer.from(time));
+  const signature = signInContext(
+    deriveRemovalKey(bundle),
+    removalContext(bundle, digits),
+    Buffer.from(time),
+  );
   const encrypter = new Encrypter();
   encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, digits, time], signature)] });
   const bytes = await encrypter.encrypt('');

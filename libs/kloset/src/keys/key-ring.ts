@@ -112,10 +112,17 @@ export function createKeyRing(held: HeldKeys): KeyRing {
     dataPublicKey: (epoch) =>
       memoize(`public ${epoch}`, requireEpochKeys(epoch).dataPublicKey ?? throwError(needsWriterError(held))),
     dataPrivateKey: (epoch) =>
-      memoize(`private ${epoch}`, requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(held.role))),
+      memoize(
+        `private ${epoch}`,
+        requireEpochKeys(epoch).dataPrivateKey ?? throwError(needsOwnerError(held.role)),
+      ),
     keeperKey: (epoch) =>
-      memoize(`maintenance ${epoch}`, requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(held))),
-    keeperPublicKey: (epoch) => memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).keeperPublicKey),
+      memoize(
+        `maintenance ${epoch}`,
+        requireEpochKeys(epoch).keeperKey ?? throwError(needsMaintenanceKeyError(held)),
+      ),
+    keeperPublicKey: (epoch) =>
+      memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).keeperPublicKey),
     announcingPublicKey: held.announcingPublicKey,
   };
 }

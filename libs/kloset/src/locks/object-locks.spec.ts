@@ -6,7 +6,12 @@ import { chunkName, snapshotName } from '../format/object-names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
-import { type ExtendedLocks, extendLocks, requireRequestedLocksEnforced, surveyLocks } from './object-locks.ts';
+import {
+  type ExtendedLocks,
+  extendLocks,
+  requireRequestedLocksEnforced,
+  surveyLocks,
+} from './object-locks.ts';
 
 const DAY = 86_400_000;
 /** The test's clock starts after the modification times of all objects. */

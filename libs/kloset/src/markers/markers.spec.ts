@@ -1,7 +1,11 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { markerName } from '../format/object-names.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster-folder.ts';
 import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
@@ -35,7 +39,9 @@ describe('a marker', () => {
 
   it('cannot be written with a writer key', async () => {
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
-    expect(await captureErrorCode(() => putMarker(writer, 'forgotten', id, {}, now))).toBe('key.needs-keeper');
+    expect(await captureErrorCode(() => putMarker(writer, 'forgotten', id, {}, now))).toBe(
+      'key.needs-keeper',
+    );
   });
 
   it('is invalid when copied to another snapshot, cluster or kind', async () => {

@@ -56,12 +56,12 @@ describe('a chunk', () => {
       'seal.does-not-open',
     );
     const other = ownerRing(createMasterBundle());
-    expect(await captureErrorCode(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index())).toBe(
-      'seal.does-not-open',
-    );
-    expect(await captureErrorCode(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').index())).toBe(
-      'seal.does-not-open',
-    );
+    expect(
+      await captureErrorCode(() => openChunk(object, () => other.dataPrivateKey(1), here, 'x').index()),
+    ).toBe('seal.does-not-open');
+    expect(
+      await captureErrorCode(() => openChunk(object, () => ring.dataPrivateKey(1), here, 'x').index()),
+    ).toBe('seal.does-not-open');
   });
 
   it('fails to decrypt after any bit flip', async () => {
@@ -87,7 +87,9 @@ describe('a chunk', () => {
   it('is malformed if it is truncated or extended', async () => {
     for (let length = 0; length < object.length; length += 7)
       expect(await captureErrorCode(() => open(object.subarray(0, length)))).toBe('object.malformed');
-    expect(await captureErrorCode(() => open(Buffer.concat([object, Buffer.of(0)])))).toBe('object.malformed');
+    expect(await captureErrorCode(() => open(Buffer.concat([object, Buffer.of(0)])))).toBe(
+      'object.malformed',
+    );
   });
 
   it('is rejected for an unknown kind or an unknown key epoch', async () => {

@@ -50,7 +50,9 @@ describe('the encrypted sections of a chunk', () => {
     const both = createSectionDecrypter(privateKey, enc, context, 2);
     expect(await captureErrorCode(() => both.open(0, sealed[1]!, header))).toBe('seal.does-not-open');
     expect(await captureErrorCode(() => both.open(1, sealed[0]!, header))).toBe('seal.does-not-open');
-    expect(await captureErrorCode(() => both.open(1, sealed[1]!, Buffer.from('Header')))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => both.open(1, sealed[1]!, Buffer.from('Header')))).toBe(
+      'seal.does-not-open',
+    );
     expect(await captureErrorCode(() => both.open(1, sealed[1]!))).toBe('seal.does-not-open');
     for (const count of [1, 3]) {
       const other = createSectionDecrypter(privateKey, enc, context, count);

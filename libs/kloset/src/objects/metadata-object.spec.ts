@@ -2,14 +2,22 @@ import fc from 'fast-check';
 import { addEpoch, createMasterBundle, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { type MetadataKind, decryptObject, compressWithSize, encryptObject, decompressWithSize } from './metadata-object.ts';
+import {
+  type MetadataKind,
+  decryptObject,
+  compressWithSize,
+  encryptObject,
+  decompressWithSize,
+} from './metadata-object.ts';
 import { compress } from '../format/compress.ts';
 
 describe('packed bytes', () => {
   it('round-trip from one part or several', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 4 }), (parts) => {
-        expect(Buffer.concat([decompressWithSize(compressWithSize(parts), 'it')])).toEqual(Buffer.concat(parts));
+        expect(Buffer.concat([decompressWithSize(compressWithSize(parts), 'it')])).toEqual(
+          Buffer.concat(parts),
+        );
       }),
       { numRuns: 12 },
     );
@@ -18,7 +26,9 @@ describe('packed bytes', () => {
   it('are malformed if they are truncated or declare the wrong size', async () => {
     const packed = Buffer.from(compressWithSize([Buffer.from('some plain text')]));
     for (let length = 0; length < packed.length; length++)
-      expect(await captureErrorCode(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe('object.malformed');
+      expect(await captureErrorCode(() => decompressWithSize(packed.subarray(0, length), 'it'))).toBe(
+        'object.malformed',
+      );
     for (const size of [0, 14, 16, 2 ** 32 - 1]) {
       packed.writeUInt32LE(size);
       expect(await captureErrorCode(() => decompressWithSize(packed, 'it'))).toBe('object.malformed');
@@ -26,9 +36,9 @@ describe('packed bytes', () => {
   });
 
   it('cannot be written above the size that readers accept', async () => {
-    expect(await captureErrorCode(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)]))).toBe(
-      'object.malformed',
-    );
+    expect(
+      await captureErrorCode(() => compressWithSize([Buffer.alloc(64 * 1024 * 1024), Buffer.alloc(1)])),
+    ).toBe('object.malformed');
   });
 
   it('are rejected before decompression if they declare too large a size', async () => {
@@ -69,9 +79,9 @@ describe.each([
     const stranger = ownerRing(createMasterBundle());
     expect(await captureErrorCode(() => opened(object, what, stranger))).toBe('seal.does-not-open');
     const older = ownerRing(bundle);
-    expect(await captureErrorCode(() => opened(encrypt(what, ownerRing(addEpoch(bundle))), what, older))).toBe(
-      'key.epoch',
-    );
+    expect(
+      await captureErrorCode(() => opened(encrypt(what, ownerRing(addEpoch(bundle))), what, older)),
+    ).toBe('key.epoch');
   });
 
   it('cannot be decrypted as another cluster, kind or id', async () => {
@@ -102,7 +112,9 @@ describe.each([
       expect(expected).toContain(code);
     }
     for (let length = 0; length < object.length; length++)
-      expect(await captureErrorCode(() => opened(object.subarray(0, length), what))).not.toBe('it did not fail');
+      expect(await captureErrorCode(() => opened(object.subarray(0, length), what))).not.toBe(
+        'it did not fail',
+      );
   });
 });
 

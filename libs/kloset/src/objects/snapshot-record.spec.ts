@@ -83,9 +83,13 @@ describe('a snapshot record', () => {
     const renamed = summary.id.replace(/.$/, '0');
     expect(await captureErrorCode(() => opened(object, renamed))).toBe('seal.does-not-open');
     const record = parseSnapshotRecord(object, 'x');
-    expect(await captureErrorCode(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe(
+      'seal.does-not-open',
+    );
     const elsewhere = ring.clusterIdOf('test');
-    expect(await captureErrorCode(() => opened(object, summary.id, ring, elsewhere))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => opened(object, summary.id, ring, elsewhere))).toBe(
+      'seal.does-not-open',
+    );
     expect(await captureErrorCode(() => decryptMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );
@@ -119,7 +123,9 @@ describe('a snapshot record', () => {
     const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, shorter]));
     const record = parseSnapshotRecord(forged, 'x');
     expect(record.needs.at(-1)).toMatchObject({ size: 8 });
-    expect(await captureErrorCode(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe(
+      'seal.does-not-open',
+    );
   });
 
   it('cannot be decrypted with its summary and map swapped', async () => {

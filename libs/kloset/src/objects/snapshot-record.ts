@@ -1,7 +1,12 @@
 import { hash } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
-import { decodeSnapshotMap, encodeSnapshotMap, type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
+import {
+  decodeSnapshotMap,
+  encodeSnapshotMap,
+  type NeededObject,
+  type SnapshotMap,
+} from '../format/snapshot-map.ts';
 import { decodeSummary, encodeSummary, type SnapshotSummary } from '../format/summary.ts';
 import { snapshotName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';

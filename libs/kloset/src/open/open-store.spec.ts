@@ -58,13 +58,17 @@ describe('a store', () => {
   it('is not created over an existing store or its cluster folders', async () => {
     await createStore(storage, id('a'), [keyFile('one')]);
     const before = await storage.get('kloset.json');
-    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
+    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe(
+      'store.exists',
+    );
     expect((await storage.get('kloset.json')).equals(before)).toBe(true);
     expect(await names()).toEqual(['keys/one-0123456789abcdef.age', 'kloset.json']);
 
     await storage.delete('kloset.json');
     await storage.put(`clusters/${id('c')}/config/00000001`, Buffer.from('x'));
-    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe('store.exists');
+    expect(await captureErrorCode(() => createStore(storage, id('b'), [keyFile('two')]))).toBe(
+      'store.exists',
+    );
   });
 
   it('is created once by concurrent calls, and only the winner’s key files remain', async () => {

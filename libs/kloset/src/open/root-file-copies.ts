@@ -11,7 +11,11 @@ import {
   STORE_FILE,
 } from '../format/object-names.ts';
 import { digestInKeyFileName } from '../keys/key-file.ts';
-import { createRemovalMarker, parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
+import {
+  createRemovalMarker,
+  parseRemovalMarkerName,
+  withoutRemovedKeyFiles,
+} from '../keys/key-removal-marker.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
@@ -72,9 +76,13 @@ export async function renewRootCopyIfDue(
       const before = newest && (await readRootCopy(storage, rootCopyName(id, newest[0]), signal));
       const copies = before?.storeFile.store === store.id ? [before] : [];
       const files = await restoreAndReadRootFiles(store, copies, signal);
-      await storage.put(rootCopyName(id, newTimestampedId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
-        signal,
-      });
+      await storage.put(
+        rootCopyName(id, newTimestampedId(now)),
+        encodeRootCopy(buildStoreFile(store), files, now),
+        {
+          signal,
+        },
+      );
     },
   );
 }
@@ -268,9 +276,13 @@ async function replaceCopies(
   for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
     older.push(name);
   if (older.length === 0) return [];
-  await storage.put(rootCopyName(cluster, newTimestampedId(now)), encodeRootCopy(buildStoreFile(store), files, now), {
-    signal,
-  });
+  await storage.put(
+    rootCopyName(cluster, newTimestampedId(now)),
+    encodeRootCopy(buildStoreFile(store), files, now),
+    {
+      signal,
+    },
+  );
   const failures: string[] = [];
   for (const name of older) {
     try {

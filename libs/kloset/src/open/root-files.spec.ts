@@ -1,6 +1,13 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
-import { clusterPrefix, configName, KEYS_PREFIX, newTimestampedId, rootCopyName, STORE_FILE } from '../format/object-names.ts';
+import {
+  clusterPrefix,
+  configName,
+  KEYS_PREFIX,
+  newTimestampedId,
+  rootCopyName,
+  STORE_FILE,
+} from '../format/object-names.ts';
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
 import { keyFileName, type OwnerSecrets, wrapBundle } from '../keys/key-file.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -39,12 +46,16 @@ describe('kloset.json', () => {
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const altered = Buffer.from(bytes);
       altered[bit >> 3]! ^= 1 << (bit & 7);
-      expect(['object.rotten', 'store.newer-format']).toContain(await captureErrorCode(() => decode(altered)));
+      expect(['object.rotten', 'store.newer-format']).toContain(
+        await captureErrorCode(() => decode(altered)),
+      );
     }
     for (let length = 0; length < bytes.length; length++)
       expect(await captureErrorCode(() => decode(bytes.subarray(0, length)))).toBe('object.rotten');
     expect(await captureErrorCode(() => decode(`${bytes.toString()}\n`))).toBe('object.rotten');
-    expect(await captureErrorCode(() => decode(bytes.toString().replace('":1', '": 1')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(bytes.toString().replace('":1', '": 1')))).toBe(
+      'object.rotten',
+    );
   });
 
   it.each(['', '{}', 'null', '[]', '1', '"x"', '{"format":1,"suite":1}'])(
@@ -55,8 +66,12 @@ describe('kloset.json', () => {
   );
 
   it('is corrupt if its id or format is invalid, even with a correct checksum', async () => {
-    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, store: 'x' })))).toBe('object.rotten');
-    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, format: 0 })))).toBe('object.rotten');
+    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, store: 'x' })))).toBe(
+      'object.rotten',
+    );
+    expect(await captureErrorCode(() => decode(encodeStoreFile({ ...file, format: 0 })))).toBe(
+      'object.rotten',
+    );
   });
 
   it('reports a newer format or suite, and the supported one', async () => {

@@ -169,7 +169,9 @@ export function findLostRootFiles(
 ): Map<string, Buffer> {
   const all = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
-  const removed = new Set([...there, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))));
+  const removed = new Set(
+    [...there, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
+  );
   return new Map(
     [...all].filter(([name]) => {
       const digits = digestInKeyFileName(stripKeysPrefix(name));
@@ -194,7 +196,11 @@ export async function findRootCopies(
   const found: RootFilesCopy[] = [];
   const searchCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
     findCopyInCluster(storage, cluster, isExpected, signal);
-  for await (const { result } of mapInOrder(await listClusterIds({ storage }), CLUSTER_CONCURRENCY, searchCluster)) {
+  for await (const { result } of mapInOrder(
+    await listClusterIds({ storage }),
+    CLUSTER_CONCURRENCY,
+    searchCluster,
+  )) {
     if (result !== undefined) found.push(result);
     if (found.length >= ENOUGH_CLUSTERS && found.some(isExpected)) break;
   }

@@ -1,5 +1,10 @@
 import { hash } from 'node:crypto';
-import { clusterPrefix, deletionListName, newTimestampedId, parseObjectName } from '../format/object-names.ts';
+import {
+  clusterPrefix,
+  deletionListName,
+  newTimestampedId,
+  parseObjectName,
+} from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { decodeNeededObjects, encodeNeededObjects } from '../objects/snapshot-record.ts';
 import {

@@ -8,7 +8,11 @@ import { type PruneListing } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
-export async function deleteForgottenRecords(run: PruneRun, folder: PruneListing, history: History): Promise<void> {
+export async function deleteForgottenRecords(
+  run: PruneRun,
+  folder: PruneListing,
+  history: History,
+): Promise<void> {
   const { forgotten, forgottenIds, present, pinned } = history;
   // A forgotten record is deleted even if it cannot be decrypted.
   const candidates = folder.snapshots.filter((id) => forgottenIds.has(id));

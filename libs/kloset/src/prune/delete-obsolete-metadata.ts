@@ -11,7 +11,11 @@ import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
  * Deletes the markers and notes of objects that are gone, old root file copies, and obsolete deletion
  * lists.
  */
-export async function deleteObsoleteMetadata(run: PruneRun, folder: PruneListing, began: Date): Promise<void> {
+export async function deleteObsoleteMetadata(
+  run: PruneRun,
+  folder: PruneListing,
+  began: Date,
+): Promise<void> {
   const existing = new Set(folder.snapshots.filter((id) => !run.removed.includes(id)));
   const { markers } = folder;
   const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
@@ -50,7 +54,9 @@ export async function deleteObsoleteMetadata(run: PruneRun, folder: PruneListing
  */
 function findObsoleteLists(run: PruneRun, folder: PruneListing, began: Date): string[] {
   const { graceMs, settledMs } = deletionTimings(run.cluster.store);
-  const isPruneRunning = [...folder.deletionLists.values()].some(({ modified }) => +began - +modified < settledMs);
+  const isPruneRunning = [...folder.deletionLists.values()].some(
+    ({ modified }) => +began - +modified < settledMs,
+  );
   if (isPruneRunning) return [];
   return run.lists.findObsolete(new Date(+began - graceMs), ({ kind, digest }, written) => {
     const info = folder[kind].get(digest);

@@ -243,7 +243,9 @@ describe('joining change-log segments', () => {
     const ids = await followTimes(3);
     const keep = async (bundle = test.bundle): Promise<void> => {
       advanceMinutes(60);
-      await prune(test.store, createCredentialRing(issueMaintenanceCredential(bundle)), { now: () => clock.now });
+      await prune(test.store, createCredentialRing(issueMaintenanceCredential(bundle)), {
+        now: () => clock.now,
+      });
     };
     await keep();
     await keep();
@@ -282,7 +284,9 @@ describe('joining change-log segments', () => {
     await put(thief, all.slice(0, 2));
     for (let hour = 0; hour < 3; hour++) {
       advanceMinutes(60);
-      await prune(test.store, createCredentialRing(issueMaintenanceCredential(rotated)), { now: () => clock.now });
+      await prune(test.store, createCredentialRing(issueMaintenanceCredential(rotated)), {
+        now: () => clock.now,
+      });
     }
     expect(await validSegmentIds()).toEqual(ids);
     expect((await objects()).joined).toContain(damaged);

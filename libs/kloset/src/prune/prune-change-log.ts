@@ -48,8 +48,11 @@ function expiryPredicate(
   { now, keepMs, oldest, taken }: RecoveryWindow,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
-  const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean => keepMs === 0 || +now - +modified >= keepMs;
-  const neededFrom = listed.every(isOutsideRecoveryWindow) ? Infinity : changeLogNeededSince(taken, +now - keepMs);
+  const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean =>
+    keepMs === 0 || +now - +modified >= keepMs;
+  const neededFrom = listed.every(isOutsideRecoveryWindow)
+    ? Infinity
+    : changeLogNeededSince(taken, +now - keepMs);
   return (object) =>
     (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);

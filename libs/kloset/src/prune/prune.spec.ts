@@ -4,7 +4,11 @@ import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.t
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
 import { chunkName, markerName, snapshotName } from '../format/object-names.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, type Cluster, listCluster } from '../cluster/cluster-folder.ts';

@@ -109,7 +109,9 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
     try {
-      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) => parseSnapshotRecord(bytes, name));
+      const { needs } = await readObject(store, name, RECORD_BYTES, (bytes) =>
+        parseSnapshotRecord(bytes, name),
+      );
       run.addRecordNeeds(id, needs);
     } catch (error) {
       if (!isObjectError(error)) throw error;

@@ -110,7 +110,11 @@ export function lostKeyReader(
       const held = rebuilds.get(digest)?.held;
       for (const [row, key] of (await reading).entries()) {
         const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
-        if (key === undefined || (live !== undefined && !isBitSet(live)) || (held !== undefined && isBitSet(held)))
+        if (
+          key === undefined ||
+          (live !== undefined && !isBitSet(live)) ||
+          (held !== undefined && isBitSet(held))
+        )
           continue;
         names.set(Buffer.from(key).toString('latin1'), key);
       }

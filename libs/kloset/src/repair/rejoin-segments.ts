@@ -18,19 +18,23 @@ export async function rejoinIntactSegments(
   const readIntactSegments = async () => {
     const bytes = await getObject(cluster.store, name, SEGMENT_BYTES.most, signal);
     const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-    return verifyAndListUnlessRevoked(cluster, { id, modified }, bytes).map(({ offset, size, ...segment }) => {
-      return { ...segment, chunk: bytes.subarray(offset, offset + size) };
-    });
+    return verifyAndListUnlessRevoked(cluster, { id, modified }, bytes).map(
+      ({ offset, size, ...segment }) => {
+        return { ...segment, chunk: bytes.subarray(offset, offset + size) };
+      },
+    );
   };
-  const intact = ((await ignoreObjectError(readIntactSegments(), signal)) ?? []).filter(({ chunk, ...segment }) => {
-    try {
-      requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
-      return true;
-    } catch (error) {
-      if (!(error instanceof KlosetStoreError)) throw error;
-      return false;
-    }
-  });
+  const intact = ((await ignoreObjectError(readIntactSegments(), signal)) ?? []).filter(
+    ({ chunk, ...segment }) => {
+      try {
+        requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
+        return true;
+      } catch (error) {
+        if (!(error instanceof KlosetStoreError)) throw error;
+        return false;
+      }
+    },
+  );
   if (intact.length === 0) return;
   const { id: kept, parts } = joinSegments(cluster, intact, id);
   await cluster.store.storage.put(changeLogObjectName(cluster.id, kept), parts, { signal });

@@ -190,7 +190,9 @@ describe('a lost chunk without a copy', () => {
     expect(JSON.stringify(await readMarker(keeper, 'incomplete', first.summary.id))).not.toContain(
       'registry',
     );
-    expect(await captureErrorCode(() => decryptLostKeys(keeper, first.summary.id, loss))).toBe('key.needs-owner');
+    expect(await captureErrorCode(() => decryptLostKeys(keeper, first.summary.id, loss))).toBe(
+      'key.needs-owner',
+    );
     expect(steps(await runRepair())).toEqual([]);
   });
 

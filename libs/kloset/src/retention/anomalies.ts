@@ -1,6 +1,11 @@
 import { timeOfId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
-import { type Candidate, arrivedOnTime, type BackupSchedule, findCloseTogether } from './choose-snapshots-to-keep.ts';
+import {
+  type Candidate,
+  arrivedOnTime,
+  type BackupSchedule,
+  findCloseTogether,
+} from './choose-snapshots-to-keep.ts';
 
 /** An anomaly that stops retention for a cluster until an operator has reviewed it. */
 export interface RetentionAnomaly {
@@ -33,7 +38,9 @@ export function findAnomaly(
 ): RetentionAnomaly | undefined {
   const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
-  const ahead = oldestFirst.find((each) => isNotYetAccepted(each) && +each.time - +each.arrived > MAX_SKEW_MS);
+  const ahead = oldestFirst.find(
+    (each) => isNotYetAccepted(each) && +each.time - +each.arrived > MAX_SKEW_MS,
+  );
   if (ahead !== undefined) {
     const message = `${ahead.id} is dated in the future: it was stored at ${ahead.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: ahead.id };

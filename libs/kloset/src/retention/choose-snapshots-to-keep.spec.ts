@@ -98,7 +98,10 @@ describe('the retention rules', () => {
 
   it('measure `within` from the newest snapshot, so that nothing expires if backups stop', () => {
     const times = [0, 10, 20, 29, 30, 31].map((day) => at(new Date(Date.UTC(2020, 0, 1 + day))));
-    expect([...chooseSnapshotsToKeep(times, { within: '1d12h' }).keys()]).toEqual([times[4]!.id, times[5]!.id]);
+    expect([...chooseSnapshotsToKeep(times, { within: '1d12h' }).keys()]).toEqual([
+      times[4]!.id,
+      times[5]!.id,
+    ]);
     expect(chooseSnapshotsToKeep(times, { within: '1m' }).size).toBe(5);
   });
 

@@ -2,7 +2,11 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newTimestampedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
-import { createCredentialRing, issueMaintenanceCredential, issueWriterCredential } from '../keys/credential.ts';
+import {
+  createCredentialRing,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+} from '../keys/credential.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
@@ -111,9 +115,9 @@ describe('forgetting', () => {
   it('requires the maintenance key and can be undone', async () => {
     const ids = await hourly([0, 1, 2]);
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
-    expect(await captureErrorCode(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } })))).toBe(
-      'key.needs-keeper',
-    );
+    expect(
+      await captureErrorCode(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } }))),
+    ).toBe('key.needs-keeper');
     const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
     expect(await applyForgetPlan(await planForget(keeper, { rules: { last: 1 } }))).toEqual([ids[0], ids[1]]);
     expect((await plan({ last: 9 })).decisions.map(({ snapshot }) => snapshot.id)).toEqual([ids[2]]);

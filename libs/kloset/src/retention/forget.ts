@@ -169,7 +169,11 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
  * @returns the ids of the newly forgotten snapshots, or none if the plan was stopped
  * @throws `key.needs-keeper`; StorageError
  */
-export async function applyForgetPlan(plan: ForgetPlan, now = new Date(), signal?: AbortSignal): Promise<string[]> {
+export async function applyForgetPlan(
+  plan: ForgetPlan,
+  now = new Date(),
+  signal?: AbortSignal,
+): Promise<string[]> {
   if (plan.stopped !== undefined) return [];
   const { cluster, current, shouldAcceptCurrent } = plan;
   const expired = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);

@@ -51,7 +51,12 @@ export function computeBlockColumns(blocks: readonly PlainBlock[], hashRow: Hash
   return { ...columns, count: blocks.length };
 }
 
-function setRowLengthAndChecksums(columns: RowColumns, row: number, bytes: Uint8Array, hashRow?: HashRowInto): void {
+function setRowLengthAndChecksums(
+  columns: RowColumns,
+  row: number,
+  bytes: Uint8Array,
+  hashRow?: HashRowInto,
+): void {
   columns.length[row] = bytes.length;
   columns.crc[row] = crc32c(bytes);
   if (hashRow === undefined) return;

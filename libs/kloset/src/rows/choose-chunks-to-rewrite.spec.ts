@@ -23,7 +23,12 @@ const FULL = POLICY.chunkBytes;
 
 describe('the chunks to rewrite', () => {
   it('include every chunk that is less than a tenth live', () => {
-    const uses = [sampleChunkUse(FULL, FULL), sampleChunkUse(FULL, FULL * 0.09), sampleChunkUse(FULL, FULL * 0.11), sampleChunkUse(FULL, FULL)];
+    const uses = [
+      sampleChunkUse(FULL, FULL),
+      sampleChunkUse(FULL, FULL * 0.09),
+      sampleChunkUse(FULL, FULL * 0.11),
+      sampleChunkUse(FULL, FULL),
+    ];
     expect(chunksToRewrite(uses, 0, POLICY)).toEqual([false, true, false, false]);
   });
 
@@ -36,7 +41,10 @@ describe('the chunks to rewrite', () => {
   });
 
   it('never include chunks without live rows', () => {
-    expect(chunksToRewrite([sampleChunkUse(FULL, 0), sampleChunkUse(100, 0)], 0, POLICY)).toEqual([false, false]);
+    expect(chunksToRewrite([sampleChunkUse(FULL, 0), sampleChunkUse(100, 0)], 0, POLICY)).toEqual([
+      false,
+      false,
+    ]);
     expect(chunksToRewrite([], 5, POLICY)).toEqual([]);
   });
 
@@ -48,11 +56,17 @@ describe('the chunks to rewrite', () => {
     expect(chunksToRewrite(small(8, POLICY.chunkRows / 2 - 1), 0, POLICY)).toEqual(new Array(8).fill(true));
     expect(chunksToRewrite(small(8, POLICY.chunkRows / 2), 0, POLICY)).toEqual(new Array(8).fill(false));
     const halves = Array.from({ length: 8 }, () => sampleChunkUse(FULL, FULL / 2 + 1));
-    expect(chunksToRewrite([...halves, sampleChunkUse(FULL, FULL)], FULL, POLICY)).toEqual(new Array(9).fill(false));
+    expect(chunksToRewrite([...halves, sampleChunkUse(FULL, FULL)], FULL, POLICY)).toEqual(
+      new Array(9).fill(false),
+    );
   });
 
   it('exclude chunks within their minimum storage duration, however dead or small', () => {
-    const uses = [sampleChunkUse(FULL, 1), sampleChunkUse(FULL, FULL * 0.05), sampleChunkUse(FULL, FULL * 0.05)].map((use, i) => ({
+    const uses = [
+      sampleChunkUse(FULL, 1),
+      sampleChunkUse(FULL, FULL * 0.05),
+      sampleChunkUse(FULL, FULL * 0.05),
+    ].map((use, i) => ({
       ...use,
       chunk: { ...use.chunk, digest: String(i) },
     }));
@@ -170,7 +184,11 @@ describe('months of simulated hourly backups', () => {
   it('of very short rows do not rewrite everything every hour', () => {
     const next = numbers();
     const { newBytes, rewrittenBytes, most } = simulateHourlyBackups(1000, (hour) =>
-      repeatCohort(hour === 0 ? 800 : 8, () => ({ bytes: 32_768, rows: 1100, dies: hour + 500 + next() * 2000 })),
+      repeatCohort(hour === 0 ? 800 : 8, () => ({
+        bytes: 32_768,
+        rows: 1100,
+        dies: hour + 500 + next() * 2000,
+      })),
     );
     expect(rewrittenBytes / newBytes).toBeLessThan(3);
     expect(most.rewrittenAtOnce).toBeLessThan(20 * MEBIBYTE);

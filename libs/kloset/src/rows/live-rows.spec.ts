@@ -4,7 +4,12 @@ import fc from 'fast-check';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/table.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { hashWord, buildChunksAndTables, type StoredChunks, type StoredRow } from '../spec-support/stored-chunks.ts';
+import {
+  hashWord,
+  buildChunksAndTables,
+  type StoredChunks,
+  type StoredRow,
+} from '../spec-support/stored-chunks.ts';
 import { createChunkUses, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
 
 describe('the usage of a chunk by a snapshot', () => {
@@ -201,10 +206,14 @@ describe('the live rows of a snapshot', () => {
   it('load each table once, when the merge reaches it', async () => {
     const rows = (from: number): StoredRow[] =>
       Array.from({ length: 17_000 }, (_, i) => ({ main: from + i, sub: 0, content: 0, live: true }));
-    const stored = buildChunksAndTables([rows(1), rows(20_000), rows(40_000), rows(10_000_000)], (chunk) => chunk);
+    const stored = buildChunksAndTables(
+      [rows(1), rows(20_000), rows(40_000), rows(10_000_000)],
+      (chunk) => chunk,
+    );
     const { loads, load } = loadFrom(stored);
     const loadedAt: number[] = [];
-    for await (const { count } of iterateLiveRows(stored.chunks, load)) if (count > 0) loadedAt.push(loads.length);
+    for await (const { count } of iterateLiveRows(stored.chunks, load))
+      if (count > 0) loadedAt.push(loads.length);
     expect(loadedAt).toEqual([1, 2, 3, 4, 4]);
     expect(loads).toEqual(stored.chunks.map(({ table }) => table));
   });
@@ -212,7 +221,10 @@ describe('the live rows of a snapshot', () => {
   it('release a table once all of its chunks are open', async () => {
     const rows = (from: number): StoredRow[] =>
       Array.from({ length: 17_000 }, (_, i) => ({ main: from + i, sub: 0, content: 0, live: true }));
-    const stored = buildChunksAndTables([rows(1), rows(20_000), rows(40_000), rows(60_000)], (chunk) => chunk >> 1);
+    const stored = buildChunksAndTables(
+      [rows(1), rows(20_000), rows(40_000), rows(60_000)],
+      (chunk) => chunk >> 1,
+    );
     const given: WeakRef<readonly TableSection[]>[] = [];
     const load = (digest: string): Promise<readonly TableSection[]> => {
       const copy = [...stored.tables.get(digest)!];

@@ -40,7 +40,9 @@ export async function* iterateLiveRows(
 ): AsyncGenerator<StoredRows & { count: number }> {
   const pending = chunks
     .map((chunk, i) => ({ chunk, i }))
-    .sort((a, b) => compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub))
+    .sort((a, b) =>
+      compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub),
+    )
     .reverse();
   const tables = createSectionLoader(chunks, loadTable);
   const block = {
@@ -62,7 +64,8 @@ export async function* iterateLiveRows(
     }
     least = least!;
     const rival = active.peekSecondMin();
-    if (rival !== undefined && !cursorPrecedes(least, rival)) throw duplicateRowError(least, chunks[least.chunk]!);
+    if (rival !== undefined && !cursorPrecedes(least, rival))
+      throw duplicateRowError(least, chunks[least.chunk]!);
     while (least.at < least.rows.count) {
       if (rival !== undefined && !cursorPrecedes(least, rival)) break;
       if (next !== undefined && !isBeforeChunk(least, next.chunk)) break;

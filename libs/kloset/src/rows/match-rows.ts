@@ -67,7 +67,8 @@ export async function* matchRowsAgainstParent(
         else if (block.main[at]! < main || (block.main[at] === main && block.sub[at]! < sub)) at++;
         else break;
       }
-      const known = block?.main[at] === main && block.sub[at] === sub && isSameRow(u32, row, block, hashes, at);
+      const known =
+        block?.main[at] === main && block.sub[at] === sub && isSameRow(u32, row, block, hashes, at);
       chunk[i] = known ? block!.chunk[at]! : -1;
       index[i] = known ? block!.index[at]! : 0;
     }
@@ -76,7 +77,13 @@ export async function* matchRowsAgainstParent(
   await blocks.return?.(undefined);
 }
 
-function isSameRow(u32: Uint32Array, row: number, block: StoredRows, hashes: Uint32Array, at: number): boolean {
+function isSameRow(
+  u32: Uint32Array,
+  row: number,
+  block: StoredRows,
+  hashes: Uint32Array,
+  at: number,
+): boolean {
   const hash = at * 4;
   return (
     block.length[at] === u32[row + LENGTH] &&

@@ -64,7 +64,9 @@ describe('finding a snapshot', () => {
     await put('prod', A);
     expect(await captureErrorCode(() => find('20261125'))).toBe('snapshot.not-found');
     expect(await captureErrorCode(() => find('aaaa0001'))).toBe('snapshot.not-found');
-    expect(['snapshot.none', 'store.no-such-cluster']).toContain(await captureErrorCode(() => find('latest', 'test')));
+    expect(['snapshot.none', 'store.no-such-cluster']).toContain(
+      await captureErrorCode(() => find('latest', 'test')),
+    );
   });
 
   it('requires a cluster name for latest if several clusters are visible', async () => {
@@ -77,7 +79,9 @@ describe('finding a snapshot', () => {
     expect(await captureErrorCode(() => find('20261125', 'prod'))).toBe('snapshot.not-found');
     const writer = createCredentialRing(issueWriterCredential(test.bundle, 'test'));
     expect((await findSnapshot(test.store, writer, 'latest')).id).toBe(D);
-    expect(await captureErrorCode(() => findSnapshot(test.store, writer, 'latest', 'prod'))).toBe('key.wrong-cluster');
+    expect(await captureErrorCode(() => findSnapshot(test.store, writer, 'latest', 'prod'))).toBe(
+      'key.wrong-cluster',
+    );
   });
 
   it('resolves latest to a snapshot taken after a future-dated one, with a warning', async () => {
@@ -126,7 +130,9 @@ describe('finding a snapshot', () => {
 
   it('returns an unreadable snapshot instead of silently using an older one', async () => {
     await put('prod', A, B);
-    await damageObject(test.folder, snapshotName(test.ring.clusterIdOf('prod'), B), (bytes) => flipBit(bytes, 60));
+    await damageObject(test.folder, snapshotName(test.ring.clusterIdOf('prod'), B), (bytes) =>
+      flipBit(bytes, 60),
+    );
     expect(await find('latest')).toBe(B);
   });
 });

@@ -222,7 +222,10 @@ async function applyRepairs(
  *
  * @param marks from the cluster's listing
  */
-export async function readIncompleteIds(cluster: Cluster, markers: LossMarkers): Promise<ReadonlySet<string>> {
+export async function readIncompleteIds(
+  cluster: Cluster,
+  markers: LossMarkers,
+): Promise<ReadonlySet<string>> {
   const marked = await readMarkers(cluster, 'incomplete', markers.incomplete);
   const found = await mapConcurrently(marked, READ_CONCURRENCY, async ([id, marker]) => {
     // A newer version wrote this marker in a form that we cannot interpret, so assume that the loss remains.

@@ -38,7 +38,8 @@ export function withSimulatedVersioning(real: Storage): VersionedStorage {
     throw new StorageError(found.refusal, `${name} cannot be read.`, { advice: `Thaw ${found.version}.` });
   };
   const currentVersion = (name: string): Version | undefined => kept.get(name)?.[0];
-  const hasDeleteMarker = (name: string): boolean => kept.has(name) && currentVersion(name)?.bytes === undefined;
+  const hasDeleteMarker = (name: string): boolean =>
+    kept.has(name) && currentVersion(name)?.bytes === undefined;
 
   return {
     url: real.url,
@@ -71,7 +72,8 @@ export function withSimulatedVersioning(real: Storage): VersionedStorage {
     },
     async *list(prefix, options) {
       for await (const info of real.list(prefix, options)) {
-        if (!hasDeleteMarker(info.name)) yield { ...info, size: currentVersion(info.name)?.bytes?.length ?? info.size };
+        if (!hasDeleteMarker(info.name))
+          yield { ...info, size: currentVersion(info.name)?.bytes?.length ?? info.size };
       }
     },
     async folders(prefix, options) {

@@ -86,9 +86,9 @@ function assessRule(rule: LifecycleRule, { cold }: Pick<Storage, 'cold'>): Harmf
   const { id, does, storageClass, afterDays } = rule;
   if (does === 'move' && !isFrozenClass(storageClass) && rule.mayFreeze !== true) return [];
   const reached = new Set(
-    NEEDED.filter(({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes).map(
-      ({ what }) => what,
-    ),
+    NEEDED.filter(
+      ({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes,
+    ).map(({ what }) => what),
   );
   // If the store URL selects a cold class for chunks, the owner wants them archived.
   if (does === 'move' && isFrozenClass(cold?.chunkClass)) reached.delete('chunks');

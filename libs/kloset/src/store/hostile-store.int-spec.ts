@@ -116,7 +116,10 @@ describe('a store with decompression bombs that were written with one cluster’
   }
   async function putRecords(parts: PlainParts): Promise<void> {
     for (let at = 0; at < 3; at++) {
-      await test.storage.put(snapshotName(mine().id, idFor(at)), encryptRecordParts(mine(), idFor(at), parts));
+      await test.storage.put(
+        snapshotName(mine().id, idFor(at)),
+        encryptRecordParts(mine(), idFor(at), parts),
+      );
     }
   }
   const text = (words: string): Buffer => Buffer.from(words);

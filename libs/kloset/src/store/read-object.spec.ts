@@ -155,7 +155,9 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       record(),
       await test.storage.get(snapshotName(cluster.id, later.summary.id)),
     );
-    expect(await captureErrorCode(() => readSummary(parts.cluster, parts.summary.id))).toBe('seal.does-not-open');
+    expect(await captureErrorCode(() => readSummary(parts.cluster, parts.summary.id))).toBe(
+      'seal.does-not-open',
+    );
     expect((await readSummary(cluster, parts.summary.id)).id).toBe(parts.summary.id);
   });
 
@@ -280,7 +282,9 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
         },
       },
     };
-    expect(await captureErrorCode(() => readChunk(withRecoveryOn(hostile), need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readChunk(withRecoveryOn(hostile), need('chunk')))).toBe(
+      'object.rotten',
+    );
     expect(reads).toHaveLength(16);
   });
 

@@ -70,7 +70,8 @@ export class MessageDecoder {
     const list = (before ?? []) as Json[];
     if (wireType === 2 && isNumericType(field.of)) {
       // This is a packed repeated field: several numbers under one tag.
-      for (const end = wire.readLength() + wire.at; wire.at < end;) list.push(this.#decodeValue(wire, field.of));
+      for (const end = wire.readLength() + wire.at; wire.at < end;)
+        list.push(this.#decodeValue(wire, field.of));
     } else list.push(this.#decodeValue(wire, field.of));
     return list;
   }

@@ -74,7 +74,8 @@ function buildObjectPath({ isNamespaced }: Resource, namespace: string | undefin
  * OpenShift's API server uses a separate key prefix, so that prefix is tried first for OpenShift resources.
  */
 function sortPrefixesByLikelihood({ group }: Resource, prefixes: readonly string[]): readonly string[] {
-  const matchesDistribution = (prefix: string): number => Number(prefix.includes('openshift') === isOpenshift(group));
+  const matchesDistribution = (prefix: string): number =>
+    Number(prefix.includes('openshift') === isOpenshift(group));
   return prefixes.toSorted((a, b) => matchesDistribution(b) - matchesDistribution(a));
 }
 

@@ -100,7 +100,8 @@ function parseResourceLine(line: string): Resource {
  * `extensions` group.
  */
 function compareByPrecedence(a: Resource, b: Resource): number {
-  const precedenceRank = ({ group }: Resource): number => (group === 'extensions' ? 2 : Number(isOpenshift(group)));
+  const precedenceRank = ({ group }: Resource): number =>
+    group === 'extensions' ? 2 : Number(isOpenshift(group));
   return precedenceRank(a) - precedenceRank(b);
 }
 

@@ -1,4 +1,12 @@
-import { getAtPath, isObject, type Json, type JsonObject, getOwnProperty, getStringAtPath, toJson } from '../json.ts';
+import {
+  getAtPath,
+  isObject,
+  type Json,
+  type JsonObject,
+  getOwnProperty,
+  getStringAtPath,
+  toJson,
+} from '../json.ts';
 import { toServedVersion, type KnownTypes } from './served-version.ts';
 
 export interface Manifest {
@@ -139,7 +147,8 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
       const name = getStringAtPath(reference, 'name');
       return name.startsWith(own) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(own.length));
     };
-    for (const list of ['secrets', 'imagePullSecrets']) filterListField(draft, list, (each) => !isGeneratedPullSecret(each));
+    for (const list of ['secrets', 'imagePullSecrets'])
+      filterListField(draft, list, (each) => !isGeneratedPullSecret(each));
   },
   PersistentVolumeClaim: ({ draft, object, removed, remarks, recreate }) => {
     const volume = getStringAtPath(object, 'spec', 'volumeName');

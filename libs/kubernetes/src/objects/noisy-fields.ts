@@ -39,7 +39,9 @@ export function withoutNoise(object: JsonObject): JsonObject {
 /** Removes `metadata.managedFields`, as kubectl does by default. */
 export function withoutManagedFields(object: JsonObject): JsonObject {
   const metadata = object['metadata'];
-  return isObject(metadata) ? { ...object, metadata: omitFields(metadata, new Set(['managedFields'])) } : object;
+  return isObject(metadata)
+    ? { ...object, metadata: omitFields(metadata, new Set(['managedFields'])) }
+    : object;
 }
 
 function withoutNoisyMetadata(metadata: Json): Json {

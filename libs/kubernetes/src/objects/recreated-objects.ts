@@ -9,7 +9,10 @@ import { getTypeName } from './manifest.ts';
  */
 export function findRecreator(object: JsonObject): string | undefined {
   const type = getTypeName(object);
-  const found = getOwnProperty(ALWAYS, type) ?? getOwnProperty(SOMETIMES, type)?.(object) ?? findBootstrapRecreator(object);
+  const found =
+    getOwnProperty(ALWAYS, type) ??
+    getOwnProperty(SOMETIMES, type)?.(object) ??
+    findBootstrapRecreator(object);
   // Custom resources are excluded too, because operators may use them to track what they created outside the
   // cluster.
   return found ?? (NEVER_RECREATED.has(type) || !isBuiltIn(type) ? undefined : findControllingOwner(object));

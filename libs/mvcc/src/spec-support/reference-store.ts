@@ -36,7 +36,9 @@ export class ReferenceStore {
       const lives = this.rows.findLast((row) => row.userKey === userKey)?.tombstone === false;
       if ('delete' in operation && !lives) continue;
       const tombstone = 'delete' in operation;
-      const value = tombstone ? encodeKeyValue(userKey) : encodeKeyValue(userKey, { main, value: operation.value });
+      const value = tombstone
+        ? encodeKeyValue(userKey)
+        : encodeKeyValue(userKey, { main, value: operation.value });
       this.rows.push({
         main,
         sub,
@@ -102,8 +104,15 @@ function revisionKey(main: number, sub: number, tombstone: boolean): Uint8Array 
 }
 
 /** Encodes a KeyValue with small numbers and short strings, so that each varint is one byte. */
-function encodeKeyValue(userKey: string, put?: { readonly main: number; readonly value: string }): Uint8Array {
+function encodeKeyValue(
+  userKey: string,
+  put?: { readonly main: number; readonly value: string },
+): Uint8Array {
   const encodeField = (tag: number, text: string): number[] => [tag, text.length, ...Buffer.from(text)];
   const numbers = put === undefined ? [] : [0x10, 1, 0x18, put.main & 0x7f, 0x20, 1];
-  return Uint8Array.from([...encodeField(0x0a, userKey), ...numbers, ...(put ? encodeField(0x2a, put.value) : [])]);
+  return Uint8Array.from([
+    ...encodeField(0x0a, userKey),
+    ...numbers,
+    ...(put ? encodeField(0x2a, put.value) : []),
+  ]);
 }

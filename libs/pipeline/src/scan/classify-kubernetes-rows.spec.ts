@@ -61,7 +61,11 @@ describe('the Kubernetes findings of a scan', () => {
       value: 'k8s:enc:aescbc:v1:key1:x',
     });
     const odd: Row = [key, Buffer.concat([value, Buffer.of(0x38, 1)])];
-    expect(findings(buildBboltFile({ key: [odd] }))).toEqual({ keys: 1, prefixes: ['/registry'], encrypted: [] });
+    expect(findings(buildBboltFile({ key: [odd] }))).toEqual({
+      keys: 1,
+      prefixes: ['/registry'],
+      encrypted: [],
+    });
   });
 
   it('stay bounded when every value names a different encryption key', () => {

@@ -175,7 +175,8 @@ export function inferApiServerPrefix(bytes: Uint8Array, key: Span, value: Span):
   if (places === undefined) return undefined;
   const parts = toLatin1(bytes, key.start, key.end).split('/');
   const last = parts.length - 1 - places.partsBelow;
-  const isKnownResourceSegment = (part: string, i: number): boolean => i <= last && places.names.includes(part);
+  const isKnownResourceSegment = (part: string, i: number): boolean =>
+    i <= last && places.names.includes(part);
   // Prefer to treat the first component as the prefix, even if it is named like a resource. Otherwise the
   // prefix is "/".
   const at = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));

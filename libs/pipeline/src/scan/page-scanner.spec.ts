@@ -135,7 +135,10 @@ describe('streamed pages', () => {
     }
     const lookalike = buildEtcdFile([{ main: 2, key: 'k', value }]);
     const [leaf] = listLeaves(lookalike);
-    expect(scanned(lookalike).scanner.findRecordedLeaf(leaf!.id)).toMatchObject({ rows: 1, overflow: leaf!.overflow });
+    expect(scanned(lookalike).scanner.findRecordedLeaf(leaf!.id)).toMatchObject({
+      rows: 1,
+      overflow: leaf!.overflow,
+    });
   });
 
   it('of a leaf too long to buffer are left to the tree walk, and later leaves are recorded', () => {
@@ -176,6 +179,10 @@ describe('streamed pages', () => {
 
   it('are not recorded if the file is not a bbolt database', () => {
     const { scanner, log } = scanned(Buffer.alloc(3 * 1024 * KIB, 2));
-    expect([scanner.findRecordedLeaf(0), scanner.findRecordedLeaf(5), log.count]).toEqual([undefined, undefined, 0]);
+    expect([scanner.findRecordedLeaf(0), scanner.findRecordedLeaf(5), log.count]).toEqual([
+      undefined,
+      undefined,
+      0,
+    ]);
   });
 });

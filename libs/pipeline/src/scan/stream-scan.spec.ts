@@ -1,6 +1,11 @@
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
-import { requireDecoded, expectMatchesPlainWalk, createFixedRandom, generateWrites } from '../testing/scan-assertions.ts';
+import {
+  requireDecoded,
+  expectMatchesPlainWalk,
+  createFixedRandom,
+  generateWrites,
+} from '../testing/scan-assertions.ts';
 import {
   buildBboltFile,
   buildEtcdFile,
@@ -273,7 +278,11 @@ describe('rows that are not in etcd’s canonical encoding', () => {
   it('are not reported for an empty bucket', () => {
     const { analysis, file } = analyze([]);
     expectMatchesPlainWalk(analysis, file);
-    expect(requireDecoded(analysis)).toMatchObject({ revision: 5, compactRevision: 5, kubernetes: undefined });
+    expect(requireDecoded(analysis)).toMatchObject({
+      revision: 5,
+      compactRevision: 5,
+      kubernetes: undefined,
+    });
   });
 
   it('are not searched for in a file without the bucket `key`, which is undecodable', () => {

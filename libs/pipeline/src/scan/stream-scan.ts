@@ -219,7 +219,13 @@ function collectLeafRowRuns(
         log.readInto(known.firstRow, 1, ends, 0);
         log.readInto(known.firstRow + known.rows - 1, 1, ends, ROW_BYTES);
         const first = encodeRevisionKey(batch, 0, keys);
-        requireKeysWithinBounds(leaf.id, first, encodeRevisionKey(batch, 1, keys), leaf.lowerBound, leaf.upperBound);
+        requireKeysWithinBounds(
+          leaf.id,
+          first,
+          encodeRevisionKey(batch, 1, keys),
+          leaf.lowerBound,
+          leaf.upperBound,
+        );
       }
       runs.add(known.firstRow, known.rows);
       continue;

@@ -36,10 +36,14 @@ export class RandomWrites {
     for (let i = 0; i < times; i++) {
       const kind = this.#chance();
       if (kind < this.#transactions) await this.#client.txn(this.#randomOperations());
-      else if (kind < 0.85) await this.#client.put(this.#randomKey(), this.#randomValue(), await this.#maybePickLease());
+      else if (kind < 0.85)
+        await this.#client.put(this.#randomKey(), this.#randomValue(), await this.#maybePickLease());
       else if (kind < 0.95) await this.#client.delete(this.#randomKey());
       else if (kind < 0.97)
-        await this.#client.delete(`/random/${this.#randomIntBelow(10)}`, `/random/${this.#randomIntBelow(10)}~`);
+        await this.#client.delete(
+          `/random/${this.#randomIntBelow(10)}`,
+          `/random/${this.#randomIntBelow(10)}~`,
+        );
       else if (this.#leases.length > 0)
         await this.#client.revokeLease(this.#leases.splice(this.#randomIntBelow(this.#leases.length), 1)[0]!);
     }
@@ -47,7 +51,8 @@ export class RandomWrites {
 
   async #maybePickLease(): Promise<bigint | undefined> {
     if (this.#chance() > 0.1) return undefined;
-    if (this.#leases.length < 5) this.#leases.push(await this.#client.grantLease(600 + this.#randomIntBelow(600)));
+    if (this.#leases.length < 5)
+      this.#leases.push(await this.#client.grantLease(600 + this.#randomIntBelow(600)));
     return this.#leases[this.#randomIntBelow(this.#leases.length)];
   }
 

@@ -274,7 +274,11 @@ describe('worker threads', () => {
     const large = Buffer.concat(encodeRow({ main: 2, key: 'key', value: Buffer.alloc(40 * 1024 * 1024) }));
     await threads.makeChunk({
       ...rowsJob(0, 1),
-      ...{ spool: scratch.openUnlinkedFile(large), locations: Float64Array.of(0), lengths: Uint32Array.of(large.length) },
+      ...{
+        spool: scratch.openUnlinkedFile(large),
+        locations: Float64Array.of(0),
+        lengths: Uint32Array.of(large.length),
+      },
       crcs: Uint32Array.of(crc32c(large)),
     });
     expect(started()).toHaveLength(1);

@@ -153,7 +153,8 @@ export class PipelineThreads {
         const job = { kind: 'digest', stream, bytes } as const;
         return ((await this.#sendJobToThread(thread, job, [bytes.buffer])) as Digested).bytes;
       },
-      finish: async () => (await this.#sendJobToThread(thread, { kind: 'end-digest', stream })) as StreamDigest,
+      finish: async () =>
+        (await this.#sendJobToThread(thread, { kind: 'end-digest', stream })) as StreamDigest,
     };
   }
 

@@ -44,7 +44,9 @@ export function assembleConfiguration(
       tls: mapIfDefined(given.redis.tls, (tls) => resolveTlsPaths(tls, toAbsolutePath)),
     },
     stores: mapEntries(given.stores, (name, store) => toStoreConfig(name, store, toAbsolutePath)),
-    clusters: mapEntries(given.clusters, (name, cluster) => toClusterDefinition(name, cluster, toAbsolutePath)),
+    clusters: mapEntries(given.clusters, (name, cluster) =>
+      toClusterDefinition(name, cluster, toAbsolutePath),
+    ),
     limits: resolveLimits(given.limits, Object.keys(given.stores).length, toAbsolutePath),
     workers: {
       ...workers,

@@ -99,7 +99,10 @@ function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
     const found: Finding[] = [];
     for (const [kind, section] of Object.entries({ s3, sftp, azblob })) {
       if (section !== undefined && detectStoreKind(url) !== kind)
-        found.push({ path: settingPath(kind), message: `applies only to a store whose URL begins with ${kind}://.` });
+        found.push({
+          path: settingPath(kind),
+          message: `applies only to a store whose URL begins with ${kind}://.`,
+        });
     }
     if (azblob !== undefined && Object.keys(azblob).length !== 1) {
       found.push({
@@ -346,7 +349,10 @@ function checkReaderRestrictions({ api }: ValidSections): Finding[] {
         );
       const canDownload = roles.includes('operator') || roles.includes('admin');
       return canDownload && entry.keyPrefixes !== undefined
-        ? createFinding('keyPrefixes', 'cannot limit an operator or an admin, who can download whole snapshots.')
+        ? createFinding(
+            'keyPrefixes',
+            'cannot limit an operator or an admin, who can download whole snapshots.',
+          )
         : [];
     }),
   );

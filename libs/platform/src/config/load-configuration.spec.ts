@@ -249,7 +249,9 @@ api:
 
   it('are reported at each use if they are unset', () => {
     expect(
-      folder.loadErrorLines('stores:\n  a: { url: "${A}" }\n  b: { url: "${B}${C}" }', { B_FILE: '/nowhere' }),
+      folder.loadErrorLines('stores:\n  a: { url: "${A}" }\n  b: { url: "${B}${C}" }', {
+        B_FILE: '/nowhere',
+      }),
     ).toEqual([
       'line 2, column 8: stores.a.url needs the environment variable A, which is not set (nor is A_FILE).',
       expect.stringMatching(

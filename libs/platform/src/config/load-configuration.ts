@@ -14,7 +14,11 @@ import {
   fileSchema,
   sections,
 } from './schema/file-schema.ts';
-import { listEnvironmentSettings, findUnknownVariables, withEnvironmentOverrides } from './source/environment-overrides.ts';
+import {
+  listEnvironmentSettings,
+  findUnknownVariables,
+  withEnvironmentOverrides,
+} from './source/environment-overrides.ts';
 import { type Environment, readSecretSync, createVariableLookup } from './source/variables.ts';
 import { type Source, parseYamlSource } from './source/yaml-source.ts';
 
@@ -41,7 +45,12 @@ export function loadConfiguration(
   const source = parseYamlSource(text, createVariableLookup(environment));
   if (source.unreadable.length > 0)
     throw invalidConfigurationError(full, [...source.unreadable, ...source.variables]);
-  const config = validateAndAssemble(source.value ?? {}, { environment, folder: path.dirname(full), file: full, source });
+  const config = validateAndAssemble(source.value ?? {}, {
+    environment,
+    folder: path.dirname(full),
+    file: full,
+    source,
+  });
   return { ...config, isFileEmpty: text.trim() === '' && statSync(full).isFile() };
 }
 
@@ -66,7 +75,10 @@ interface BuildOptions {
   readonly source: Source | undefined;
 }
 
-function validateAndAssemble(input: unknown, { environment, folder, file, source }: BuildOptions): Configuration {
+function validateAndAssemble(
+  input: unknown,
+  { environment, folder, file, source }: BuildOptions,
+): Configuration {
   const schema = configurationJsonSchema();
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
     throw invalidConfigurationError(file, [

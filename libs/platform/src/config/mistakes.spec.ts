@@ -366,7 +366,9 @@ describe('any file content', () => {
       fc.property(file, fc.boolean(), (value, quoted) => {
         const json = JSON.stringify(value);
         // Without quotes the text is often not valid YAML.
-        const mistakes = folder.loadErrorLines(quoted ? json : json.replaceAll('"', '').replaceAll(':', ': '));
+        const mistakes = folder.loadErrorLines(
+          quoted ? json : json.replaceAll('"', '').replaceAll(':', ': '),
+        );
         expect(mistakes.join('\n')).not.toContain(SECRET);
       }),
       { numRuns: 200 },

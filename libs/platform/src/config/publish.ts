@@ -19,7 +19,10 @@ const TABLES = /(<!-- keys: .*? -->\n).*?(<!-- end of keys -->)/s;
 /** The page with its tables regenerated. */
 export function regenerateKeyTables(page: string): string {
   if (!TABLES.test(page)) throw new Error('docs/reference/configuration.md has no place for the tables');
-  return page.replace(TABLES, (_, before: string, after: string) => `${before}\n${formatKeyTables()}\n\n${after}`);
+  return page.replace(
+    TABLES,
+    (_, before: string, after: string) => `${before}\n${formatKeyTables()}\n\n${after}`,
+  );
 }
 
 /**

@@ -16,7 +16,9 @@ it('every released setting still exists, in the file and as a variable', () => {
     ),
   );
   keys.push(...MADE_OPTIONAL.filter((key) => keys.includes(key)).map((key) => `${key} (required)`));
-  const variables = listEnvironmentSettings(schema).map(({ path, variable }) => `${variable}: ${path.join('.')}`);
+  const variables = listEnvironmentSettings(schema).map(
+    ({ path, variable }) => `${variable}: ${path.join('.')}`,
+  );
   const others = Object.entries(VARIABLE_ALIASES).map(([variable, other]) => `${other}: as ${variable}`);
   expect(compareWithReleased('configuration', [...keys, ...variables, ...others])).toEqual({
     gone: [],

@@ -76,7 +76,9 @@ async function handleRequest(
 ): Promise<void> {
   try {
     const answer =
-      method === 'GET' || method === 'HEAD' ? await buildOpsResponse(url.replace(/\?.*$/s, ''), options) : undefined;
+      method === 'GET' || method === 'HEAD'
+        ? await buildOpsResponse(url.replace(/\?.*$/s, ''), options)
+        : undefined;
     if (answer === undefined) response.writeHead(404).end();
     else
       response

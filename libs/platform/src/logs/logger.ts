@@ -52,7 +52,9 @@ export function createLogger({ service, level = 'info', destination }: LoggerOpt
     },
     escapeControlCharacters(
       destination ??
-        (process.stdout.isTTY ? createTerminalLogStream(process.stdout) : pino.destination({ dest: 1, sync: true })),
+        (process.stdout.isTTY
+          ? createTerminalLogStream(process.stdout)
+          : pino.destination({ dest: 1, sync: true })),
     ),
   );
   return wrapPino(lines, {});

@@ -93,7 +93,11 @@ export class NotificationChannel {
   ): Promise<void> {
     const headers = { 'content-type': `${type}; charset=utf-8` };
     const limits = { wholeMs: this.#webhook.timeout };
-    await postToWebhook(this.#buildWebhookTarget(secrets), { body: Buffer.from(text), headers }, { ...options, limits });
+    await postToWebhook(
+      this.#buildWebhookTarget(secrets),
+      { body: Buffer.from(text), headers },
+      { ...options, limits },
+    );
   }
 }
 

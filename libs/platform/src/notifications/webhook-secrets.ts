@@ -40,7 +40,11 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
   const url = read(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
   const problem = webhookUrlProblem(url, webhook.format);
   if (problem !== undefined)
-    throw invalidFileError(webhook.urlFile!, `contains a value that ${problem}`, 'Write only the URL into it.');
+    throw invalidFileError(
+      webhook.urlFile!,
+      `contains a value that ${problem}`,
+      'Write only the URL into it.',
+    );
   const headers = readLines(webhook.headersFile).map((line) => {
     const header = parseHeader(line);
     if (header !== undefined) return header;

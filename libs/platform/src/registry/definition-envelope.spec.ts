@@ -6,7 +6,11 @@ import {
   issueWriterCredential,
   ownerRing,
 } from '@etcd-kloset/kloset';
-import { verifyAndReadDefinition, readUnverifiedDefinition, buildSignedEnvelope } from './definition-envelope.ts';
+import {
+  verifyAndReadDefinition,
+  readUnverifiedDefinition,
+  buildSignedEnvelope,
+} from './definition-envelope.ts';
 
 const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
@@ -47,8 +51,11 @@ describe('a stored definition', () => {
 
   it('survives a key rotation, and a newer epoch is distinguished from a forgery', () => {
     const newer = createCredentialRing(issueWriterCredential(addEpoch(bundle)));
-    expect(verifyAndReadDefinition(newer, 'prod', buildSignedEnvelope(writer, 'prod', definition))).toEqual(definition);
-    const call = () => verifyAndReadDefinition(writer, 'prod', buildSignedEnvelope(newer, 'prod', definition));
+    expect(verifyAndReadDefinition(newer, 'prod', buildSignedEnvelope(writer, 'prod', definition))).toEqual(
+      definition,
+    );
+    const call = () =>
+      verifyAndReadDefinition(writer, 'prod', buildSignedEnvelope(newer, 'prod', definition));
     expect(call).toThrow(expect.objectContaining({ code: 'key.epoch' }) as Error);
   });
 

@@ -79,7 +79,9 @@ export function buildSignedEnvelope(
 ): DefinitionEnvelope {
   const signValue = (value: unknown): Envelope =>
     buildEnvelope(ring, name, JSON.stringify(value), secretsFolder, signing);
-  return fallback === undefined ? signValue(definition) : { ...signValue(fallback), full: signValue(definition) };
+  return fallback === undefined
+    ? signValue(definition)
+    : { ...signValue(fallback), full: signValue(definition) };
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */

@@ -13,7 +13,10 @@ describe('the keys for definitions', () => {
       isRequired: false,
     });
     expect(parseDefinitionKeys(one.signingKey, undefined)).toMatchObject({ isRequired: false });
-    expect(parseDefinitionKeys(undefined, one.publicKey)).toMatchObject({ signing: undefined, isRequired: true });
+    expect(parseDefinitionKeys(undefined, one.publicKey)).toMatchObject({
+      signing: undefined,
+      isRequired: true,
+    });
     const both = parseDefinitionKeys(one.signingKey, `${other.publicKey}\n# the new one\n${one.publicKey}`);
     expect(both.known).toHaveLength(2);
   });

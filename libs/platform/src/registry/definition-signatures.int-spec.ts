@@ -18,7 +18,13 @@ import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
-import { captureErrorCode, sampleDefinition, ENDPOINT, listClusterVersions, RegistryFixture } from '../spec-support/registry-fixture.ts';
+import {
+  captureErrorCode,
+  sampleDefinition,
+  ENDPOINT,
+  listClusterVersions,
+  RegistryFixture,
+} from '../spec-support/registry-fixture.ts';
 
 type Change = Parameters<typeof writeDefinition>[2];
 
@@ -45,11 +51,16 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   it('stores a fallback for older releases that connects to the given endpoints only', async () => {
     const limited = sampleDefinition('prod', { allowedEndpoints: ['*.example.net'] });
     await place.newRegistry().save(limited);
-    expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ ...limited, onlyEndpoints: false });
+    expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
+      ...limited,
+      onlyEndpoints: false,
+    });
     // Older releases do not read `full`.
     const [entry] = (await createRegistryCache(place.redis).all([])).entries;
     const { full: _, ...outer } = entry!.sealed as { full: unknown };
-    await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', { definition: outer });
+    await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', {
+      definition: outer,
+    });
     expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
       endpoints: [ENDPOINT],
       onlyEndpoints: true,
@@ -152,7 +163,10 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const reader = place.newRegistry({ definitionKeys: worker });
       expect(await reader.getFromStore('prod')).toEqual(saved);
       // A process without the public key still accepts the store MAC.
-      expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 1 });
+      expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
+        endpoints: [ENDPOINT],
+        version: 1,
+      });
       const { api: signature } = (await copied()).sealed as { api: object };
       for (const change of [{}, { api: signature }]) {
         await putIntoStore({ definition: { ...forge(), ...change } });
@@ -181,7 +195,10 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
         expect(await reader.getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
         // Without the API's key, the store still decides which version is newest.
         await putIntoRedis(version, old.sealed);
-        expect(await place.newRegistry().getFromStore('prod')).toMatchObject({ endpoints: [ENDPOINT], version: 2 });
+        expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
+          endpoints: [ENDPOINT],
+          version: 2,
+        });
       }
       await putIntoStore({ definition: old.sealed });
       await place.redis.client.flushall();
@@ -252,9 +269,9 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       expect(await place.newRegistry({ definitionKeys: worker }).get('prod')).toBeUndefined();
       expect((await registry.save(toEditableDefinition(found), again.version)).isSigned).toBe(true);
       expect(await place.newRegistry({ definitionKeys: worker }).get('prod')).toMatchObject({ version: 3 });
-      expect(await captureErrorCode(place.newRegistry({ definitionKeys: worker }).save(sampleDefinition('prod')))).toBe(
-        'definitions.no-key',
-      );
+      expect(
+        await captureErrorCode(place.newRegistry({ definitionKeys: worker }).save(sampleDefinition('prod'))),
+      ).toBe('definitions.no-key');
     });
   });
 });

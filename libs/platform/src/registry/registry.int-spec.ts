@@ -9,7 +9,13 @@ import { indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
-import { captureErrorCode, sampleDefinition, listClusterVersions, RegistryFixture, waitUntilListed } from '../spec-support/registry-fixture.ts';
+import {
+  captureErrorCode,
+  sampleDefinition,
+  listClusterVersions,
+  RegistryFixture,
+  waitUntilListed,
+} from '../spec-support/registry-fixture.ts';
 
 await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   let server: RedisServer;
@@ -46,15 +52,21 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(await captureErrorCode(registry.save(sampleDefinition('prod'), 'new'))).toBe('cluster.exists');
       const second = await registry.save(sampleDefinition('prod', { proof: 'source' }), version);
       expect(second.version).toBe(2);
-      expect(await captureErrorCode(registry.save(sampleDefinition('prod'), version))).toBe('cluster.conflict');
-      expect(await captureErrorCode(registry.save(sampleDefinition('test'), version))).toBe('cluster.unknown');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod'), version))).toBe(
+        'cluster.conflict',
+      );
+      expect(await captureErrorCode(registry.save(sampleDefinition('test'), version))).toBe(
+        'cluster.unknown',
+      );
       expect((await registry.save(toEditableDefinition(second))).version).toBe(3);
       expect(await registry.get('prod')).toEqual({ ...second, version: 3 });
     });
 
     it('succeeds for exactly one of several concurrent registrations', async () => {
       const registries = [place.newRegistry(), place.newRegistry(), place.newRegistry(), place.newRegistry()];
-      const codes = await Promise.all(registries.map((each) => captureErrorCode(each.save(sampleDefinition('prod'), 'new'))));
+      const codes = await Promise.all(
+        registries.map((each) => captureErrorCode(each.save(sampleDefinition('prod'), 'new'))),
+      );
       expect(codes.filter((each) => each === 'none')).toHaveLength(1);
       for (const each of codes) expect(['none', 'cluster.exists', 'cluster.conflict']).toContain(each);
     });
@@ -104,7 +116,9 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
     it('makes no second cluster whose name looks the same', async () => {
       const registry = place.newRegistry();
       await registry.save(sampleDefinition('Größe'));
-      expect(await captureErrorCode(registry.save(sampleDefinition('Gro\u0308ße'), 'new'))).toBe('cluster.exists');
+      expect(await captureErrorCode(registry.save(sampleDefinition('Gro\u0308ße'), 'new'))).toBe(
+        'cluster.exists',
+      );
       expect(await captureErrorCode(registry.save(sampleDefinition('Große'), 'new'))).toBe('none');
       expect((await registry.save(sampleDefinition('Größe'))).version).toBe(2);
     });
@@ -115,7 +129,9 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const moved = sampleDefinition('prod', { store: 'other' });
       expect(await captureErrorCode(registry.save(moved))).toBe('cluster.other-store');
       expect(await captureErrorCode(registry.save(moved, 'new'))).toBe('cluster.exists');
-      expect(await captureErrorCode(registry.save(sampleDefinition('prod', { store: 'mian' })))).toBe('store.unknown');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod', { store: 'mian' })))).toBe(
+        'store.unknown',
+      );
       await registry.remove('prod');
       expect((await registry.save(moved, 'new')).store).toBe('other');
     });
@@ -164,7 +180,9 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       const registry = place.newRegistry({ clusters });
       await server.kill();
       expect(await registry.get('prod')).toMatchObject({ origin: 'configuration', version: 0 });
-      expect(await captureErrorCode(registry.save(sampleDefinition('prod')))).toBe('cluster.in-configuration');
+      expect(await captureErrorCode(registry.save(sampleDefinition('prod')))).toBe(
+        'cluster.in-configuration',
+      );
       expect(await captureErrorCode(registry.remove('prod'))).toBe('cluster.in-configuration');
       await server.restart();
     });
@@ -184,11 +202,18 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
   describe('whose snapshots are copied to another store', () => {
     /** The store that gets the copies comes first. */
     const replicated = (both = false): StoreConfig[] => [
-      { ...place.main.config('copy'), url: place.main.pathInFolder('copy'), replicateTo: both ? ['main'] : [] },
+      {
+        ...place.main.config('copy'),
+        url: place.main.pathInFolder('copy'),
+        replicateTo: both ? ['main'] : [],
+      },
       { ...place.main.config('main'), replicateTo: ['copy'] },
     ];
     const copyAll = () =>
-      cp(place.main.pathInFolder('store'), place.main.pathInFolder('copy'), { recursive: true, force: false });
+      cp(place.main.pathInFolder('store'), place.main.pathInFolder('copy'), {
+        recursive: true,
+        force: false,
+      });
 
     it.each([false, true])('is backed up as its own store defines it, not as the copy does', async (both) => {
       const stores = replicated(both);

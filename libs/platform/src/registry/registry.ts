@@ -202,7 +202,9 @@ class Registry implements ClusterRegistry {
     const store = cluster?.store ?? this.#known.findByName(name)[0]?.store;
     if (store === undefined) throw refusals.unknownClusterError(name);
     const opened = await this.#stores.open(store, 'backup');
-    await this.#publish(await writeDefinitionChange(opened, name, 'removed', expected, this.#keys, this.#now()));
+    await this.#publish(
+      await writeDefinitionChange(opened, name, 'removed', expected, this.#keys, this.#now()),
+    );
   }
 
   formerLabels(name: string): Labels | undefined {

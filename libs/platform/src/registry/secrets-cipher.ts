@@ -49,7 +49,8 @@ export class SecretsCipher {
     { name: cluster }: ClusterDefinition,
     files: NonNullable<ClusterRequest['attachments']>,
   ): EncryptedAttachment[] {
-    const invalidAttachmentsError = (message: string): Error => invalidDefinitionError([{ path: ['attachments'], message }]);
+    const invalidAttachmentsError = (message: string): Error =>
+      invalidDefinitionError([{ path: ['attachments'], message }]);
     if (new Set(files.map(({ name }) => name)).size < files.length)
       throw invalidAttachmentsError('has two files with the same name.');
     if (sum(files.map(({ content }) => Buffer.byteLength(content, 'base64'))) > MAX_ATTACHMENT_BYTES)
@@ -60,7 +61,9 @@ export class SecretsCipher {
       return { name, size: bytes.length, encrypted };
     });
     if (sum(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
-      throw invalidAttachmentsError(`has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`);
+      throw invalidAttachmentsError(
+        `has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`,
+      );
     return attachments;
   }
 
@@ -100,7 +103,10 @@ export class SecretsCipher {
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
-        const plain = decryptForWriters(this.#encryptionParams(definition, stored.epoch, extraSecret), encrypted);
+        const plain = decryptForWriters(
+          this.#encryptionParams(definition, stored.epoch, extraSecret),
+          encrypted,
+        );
         return JSON.parse(Buffer.from(plain).toString()) as Credentials;
       } catch (error) {
         if (!(error instanceof KlosetStoreError) || error.code !== 'seal.does-not-open') throw error;

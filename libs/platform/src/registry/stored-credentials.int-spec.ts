@@ -17,7 +17,12 @@ import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, makeCertificates, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
-import { captureErrorCode, sampleDefinition, ENDPOINT, RegistryFixture } from '../spec-support/registry-fixture.ts';
+import {
+  captureErrorCode,
+  sampleDefinition,
+  ENDPOINT,
+  RegistryFixture,
+} from '../spec-support/registry-fixture.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './registry-types.ts';
 import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
 import { type DefinitionEnvelope, readPayload, buildSignedEnvelope } from './definition-envelope.ts';
@@ -100,7 +105,9 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('stay when a change omits them, and go when it removes them', async () => {
     const before = await read();
-    await registry.save(toEditableDefinition({ ...(await registry.getFromStore('prod'))!, objectiveSeconds: 600 }));
+    await registry.save(
+      toEditableDefinition({ ...(await registry.getFromStore('prod'))!, objectiveSeconds: 600 }),
+    );
     await registry.save(request({ credentials: { password: 'new' } }));
     expect(await read()).toEqual({ ...before, credentials: { ...credentials, password: 'new' } });
     await registry.save(

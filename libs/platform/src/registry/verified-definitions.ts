@@ -165,7 +165,8 @@ function openWithStoreKey(
 ): RegisteredCluster | RegistryProblem {
   try {
     const plain = verifyAndReadDefinition(ring, entry.name, entry.sealed);
-    if (plain === undefined) return ignoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
+    if (plain === undefined)
+      return ignoredDefinitionProblem(entry, 'it was not signed with a key of the store.');
     return parseRegistryEntry(entry, plain, isSigned);
   } catch (error) {
     if (!isKlosetError(error)) throw error;

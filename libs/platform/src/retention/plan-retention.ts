@@ -91,7 +91,8 @@ async function findPendingReplication(
     if (missing.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
     for (const { snapshot } of decisions) there.set(snapshot.id, toCandidate(snapshot));
-    const kept = rules === undefined ? undefined : chooseSnapshotsToKeep([...there.values()], rules, { every });
+    const kept =
+      rules === undefined ? undefined : chooseSnapshotsToKeep([...there.values()], rules, { every });
     for (const id of missing) if (kept?.has(id) !== false) wanted.add(id);
   }
   return wanted;

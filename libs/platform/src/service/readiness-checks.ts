@@ -73,18 +73,26 @@ function listUsedStores({
     case 'storage-writer':
       return withReplicationSources(
         config,
-        filterServedStores(storage.stores).filter((name) => storage.kinds?.includes(stores.config(name).kind) ?? true),
+        filterServedStores(storage.stores).filter(
+          (name) => storage.kinds?.includes(stores.config(name).kind) ?? true,
+        ),
       );
   }
 }
 
 /** Adds the replication targets, which retention must list before it removes a snapshot. */
-function withReplicationTargets({ stores }: Pick<Configuration, 'stores'>, sources: readonly string[]): string[] {
+function withReplicationTargets(
+  { stores }: Pick<Configuration, 'stores'>,
+  sources: readonly string[],
+): string[] {
   return [...new Set(sources.flatMap((name) => [name, ...stores[name]!.replicateTo]))];
 }
 
 /** Adds the stores that replicate to these targets. */
-function withReplicationSources({ stores }: Pick<Configuration, 'stores'>, targets: readonly string[]): string[] {
+function withReplicationSources(
+  { stores }: Pick<Configuration, 'stores'>,
+  targets: readonly string[],
+): string[] {
   const sources = Object.values(stores).filter(({ replicateTo }) =>
     replicateTo.some((target) => targets.includes(target)),
   );

@@ -94,7 +94,9 @@ await describeWith(requireRedis(), 'a service', (program) => {
     await redis.kill();
     const compiled = path.join(redis.folder, 'compiled');
     start({ ETCD_KLOSET_LIMITS_DRIAN: '1s', NODE_COMPILE_CACHE: compiled });
-    expect(await service.waitForLogLine('Waiting for Redis.', 'redis.unreachable')).toMatchObject({ level: 'warn' });
+    expect(await service.waitForLogLine('Waiting for Redis.', 'redis.unreachable')).toMatchObject({
+      level: 'warn',
+    });
     expect(await service.health('/readyz')).toMatchObject({
       status: 503,
       checks: { redis: { status: 'failed', code: 'redis.unreachable' } },

@@ -44,7 +44,11 @@ export async function runService(
   }
 }
 
-async function bootAndServe(service: ServiceName, moduleFactory: ModuleFactory, options: RunOptions): Promise<number> {
+async function bootAndServe(
+  service: ServiceName,
+  moduleFactory: ModuleFactory,
+  options: RunOptions,
+): Promise<number> {
   const { argv = process.argv.slice(2), env = process.env, createApplication, graceMs } = options;
   const { config: file, help } = parseArguments(argv);
   if (help) {

@@ -76,7 +76,10 @@ async function createNestContext(module: DynamicModule, boot: Boot): Promise<INe
   // Load Nest only after telemetry has started.
   const { NestFactory } = await import('@nestjs/core');
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
-  return NestFactory.createApplicationContext(module, { logger: createNestLogger(boot.log), abortOnError: false });
+  return NestFactory.createApplicationContext(module, {
+    logger: createNestLogger(boot.log),
+    abortOnError: false,
+  });
 }
 
 /** Combines several services into one module, to run them in one process. */
@@ -155,7 +158,8 @@ export async function requireSameKeys({
   if (!usesReplication(service)) return;
   const readStoreId = async (name: string): Promise<string | undefined> => {
     try {
-      const storeTimeoutError = (): Error => new PlatformError('store.hangs', `The store ${name} does not answer.`);
+      const storeTimeoutError = (): Error =>
+        new PlatformError('store.hangs', `The store ${name} does not answer.`);
       return (await withTimeout(stores.openWithoutKey(name), TIMEOUT_MS, storeTimeoutError)).id;
     } catch (error) {
       if (!isKlosetError(error)) throw error;

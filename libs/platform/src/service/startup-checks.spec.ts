@@ -60,7 +60,9 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
   expect(other!.retention).toMatchObject({ daily: 7 });
   expect(() => requireConfigurationContent(config, 'store-keeper')).not.toThrow();
-  const reported = collectWarnings('store-keeper', {}, config).filter(({ msg }) => msg.includes('keeps nothing'));
+  const reported = collectWarnings('store-keeper', {}, config).filter(({ msg }) =>
+    msg.includes('keeps nothing'),
+  );
   const places = ['stores.main.retention', 'stores.main.retentionFor[0]', 'clusters.own.retention'];
   expect(reported.map(({ msg }) => msg)).toEqual(
     places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),

@@ -52,7 +52,10 @@ export class LocalStore {
   }
 
   /** The store's configuration entry, with the writer key by default. */
-  config(name: string, keys: Partial<StoreConfig> = { writerKeyFile: this.pathInFolder('writer') }): StoreConfig {
+  config(
+    name: string,
+    keys: Partial<StoreConfig> = { writerKeyFile: this.pathInFolder('writer') },
+  ): StoreConfig {
     return {
       name,
       url: this.pathInFolder('store'),

@@ -88,7 +88,9 @@ export class StoreKeys {
     const role = this.#roleFor('read');
     if (role === undefined || role === 'owner') return undefined;
     const [file] = this.#filesOf(role);
-    return (await this.#kept.get(role)?.ring) ?? createCredentialRing((await readCredentialFile(file!)).credential);
+    return (
+      (await this.#kept.get(role)?.ring) ?? createCredentialRing((await readCredentialFile(file!)).credential)
+    );
   }
 
   /** The least privileged configured key that suffices. */

@@ -45,7 +45,12 @@ function createPool(stores: StorePoolOptions['stores'], more: Partial<StorePoolO
 describe('a store of the pool', () => {
   it('is opened with the least privileged key that suffices', async () => {
     const stores = createPool(
-      indexStoresByName(main.config('main', { writerKeyFile: main.pathInFolder('writer'), identityFile: main.pathInFolder('identity') })),
+      indexStoresByName(
+        main.config('main', {
+          writerKeyFile: main.pathInFolder('writer'),
+          identityFile: main.pathInFolder('identity'),
+        }),
+      ),
     );
     expect((await stores.open('main', 'read')).ring.role).toBe('writer');
     expect((await stores.open('main', 'backup')).ring.role).toBe('writer');
@@ -63,7 +68,9 @@ describe('a store of the pool', () => {
   });
 
   it('uses the owner key for backups if there is no other', async () => {
-    const stores = createPool(indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })));
+    const stores = createPool(
+      indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })),
+    );
     expect((await stores.open('main', 'backup')).ring.role).toBe('owner');
     expect(stores.can('main', 'decrypt')).toBe(true);
   });
@@ -90,7 +97,9 @@ describe('a store of the pool', () => {
         'store.changed',
       ]);
     }
-    expect(await code({ ...wrong, writerKeyFile: main.pathInFolder('writer') }, 'decrypt')).toBe('key.wrong-store');
+    expect(await code({ ...wrong, writerKeyFile: main.pathInFolder('writer') }, 'decrypt')).toBe(
+      'key.wrong-store',
+    );
     expect(warnings).toEqual([]);
     expect(await code(wrong, 'decrypt')).toBe('opened');
     expect(warnings).toEqual([expect.stringContaining(`add id: "${other.bundle.store}" to stores.main`)]);
@@ -125,9 +134,15 @@ describe('a store of the pool', () => {
     const writerKeyFile = main.pathInFolder('writer');
     expect(await listRoles({ writerKeyFile: missing, keeperKeyFile })).toEqual(['keeper', 'keeper']);
     expect(await listRoles({ writerKeyFile, keeperKeyFile })).toEqual(['writer', 'keeper']);
-    expect(await listRoles({ writerKeyFile, keeperKeyFile: missing })).toEqual(['writer', 'key.needs-keeper']);
+    expect(await listRoles({ writerKeyFile, keeperKeyFile: missing })).toEqual([
+      'writer',
+      'key.needs-keeper',
+    ]);
     expect(await listRoles({ writerKeyFile })).toEqual(['writer', 'key.needs-keeper']);
-    expect(await listRoles({ writerKeyFile, identityFile: main.pathInFolder('identity') })).toEqual(['writer', 'owner']);
+    expect(await listRoles({ writerKeyFile, identityFile: main.pathInFolder('identity') })).toEqual([
+      'writer',
+      'owner',
+    ]);
   });
 
   it('notices when the owner key is removed and restored', async () => {
@@ -217,7 +232,9 @@ describe('a key', () => {
   });
 
   it('of an owner is read again some minutes after those of its store were rotated', async () => {
-    const stores = createPool(indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })));
+    const stores = createPool(
+      indexStoresByName(main.config('main', { identityFile: main.pathInFolder('identity') })),
+    );
     const { store, ring } = await stores.open('main', 'backup');
     await rotateKeys(store, main.bundle);
     expect(ring.epoch).toBe(1);
@@ -234,7 +251,9 @@ describe('a key', () => {
     await main.writeKey('open');
 
     await chmod(main.pathInFolder('open'), 0o644);
-    const stores = createPool(indexStoresByName(main.config('main', { writerKeyFile: main.pathInFolder('open') })));
+    const stores = createPool(
+      indexStoresByName(main.config('main', { writerKeyFile: main.pathInFolder('open') })),
+    );
     await stores.open('main', 'read');
     await main.writeKey('open');
     await chmod(main.pathInFolder('open'), 0o644);
@@ -244,7 +263,10 @@ describe('a key', () => {
 
   it('of a writer is available while its store is not', async () => {
     const stores = createPool(
-      indexStoresByName(main.config('writer'), main.config('owner', { identityFile: main.pathInFolder('identity') })),
+      indexStoresByName(
+        main.config('writer'),
+        main.config('owner', { identityFile: main.pathInFolder('identity') }),
+      ),
     );
     await rename(main.pathInFolder('store'), main.pathInFolder('away'));
     expect((await stores.keyOf('writer')).store).toBe(main.bundle.store);
@@ -367,7 +389,9 @@ describe('requests to a store', () => {
 
   it('after the pool was closed fail', async () => {
     const retries: RetriedFailure[] = [];
-    const stores = createPool(indexStoresByName(main.config('main')), { onRetry: (_, failure) => retries.push(failure) });
+    const stores = createPool(indexStoresByName(main.config('main')), {
+      onRetry: (_, failure) => retries.push(failure),
+    });
     const { storage } = await stores.openWithoutKey('main');
     await stores.close();
     await expect(storage.stat('x')).rejects.toMatchObject({ code: 'storage.closed' });
@@ -379,9 +403,12 @@ describe('the cache of a remote store', () => {
   it('avoids repeated reads, also across processes, and is not used for local stores', async () => {
     const cache = { folder: main.pathInFolder('cache'), maxBytes: 1_000_000 };
     const named = async (kind: StoreConfig['kind']): Promise<string[]> => {
-      const stores = createPool(indexStoresByName(main.config('main', { kind, writerKeyFile: main.pathInFolder('writer') })), {
-        cache,
-      });
+      const stores = createPool(
+        indexStoresByName(main.config('main', { kind, writerKeyFile: main.pathInFolder('writer') })),
+        {
+          cache,
+        },
+      );
       const { store, ring } = await stores.open('main', 'read');
       requests.length = 0;
       expect(await readDefinition(clusterByName(store, ring, 'prod'))).toMatchObject({

@@ -68,7 +68,9 @@ describe('the work of a job', () => {
   });
 
   it('does not count as failed when it continues later', async () => {
-    await expect(withJobContext(log, job, () => Promise.reject(new WaitingChildrenError()))).rejects.toThrow();
+    await expect(
+      withJobContext(log, job, () => Promise.reject(new WaitingChildrenError())),
+    ).rejects.toThrow();
     expect(lines).toEqual([]);
   });
 });

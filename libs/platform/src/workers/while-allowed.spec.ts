@@ -58,6 +58,8 @@ describe('cancellable work', () => {
     const work = runWithCancellationCheck(() => Promise.resolve(), stop.signal, untilAborted);
     setImmediate(() => stop.abort(new Error('the lock is lost')));
     await expect(work).rejects.toThrow('the lock is lost');
-    await expect(runWithCancellationCheck(() => Promise.resolve(), stop.signal, untilAborted)).rejects.toThrow('lock');
+    await expect(
+      runWithCancellationCheck(() => Promise.resolve(), stop.signal, untilAborted),
+    ).rejects.toThrow('lock');
   });
 });

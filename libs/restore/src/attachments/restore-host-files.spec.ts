@@ -122,7 +122,11 @@ describe('restoreHostFiles', () => {
       // The manifest comes last, because it starts a pod that needs the other files.
       [CA, SA, token, MANIFEST].map(({ name }) => path.join(root, name)),
     );
-    expect([read(CA.name), fileMode(CA.name), fileMode(SA.name)]).toEqual([`bytes of ${CA.name}`, '644', '600']);
+    expect([read(CA.name), fileMode(CA.name), fileMode(SA.name)]).toEqual([
+      `bytes of ${CA.name}`,
+      '644',
+      '600',
+    ]);
     expect(['etc/kubernetes', 'etc/kubernetes/pki', 'etc/kubernetes/manifests'].map(fileMode)).toEqual([
       '755',
       '755',

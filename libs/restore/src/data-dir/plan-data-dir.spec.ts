@@ -31,7 +31,12 @@ function collectNotices(
   options: Omit<DataDirOptions, 'dataDir'> = {},
   tool = sampleTool('3.5.16'),
 ): { readonly warnings: string; readonly notes: string } {
-  const { warnings, notes } = collectDataDirNotices(summary, options, resolveRestoreOptions({ summary }, options), tool);
+  const { warnings, notes } = collectDataDirNotices(
+    summary,
+    options,
+    resolveRestoreOptions({ summary }, options),
+    tool,
+  );
   return { warnings: warnings.join('\n'), notes: notes.join('\n') };
 }
 
@@ -66,7 +71,9 @@ describe('the notices before a data directory is created', () => {
 describe('an etcdutl that is older than the snapshot', () => {
   it('is rejected from 3.6 on, because the matching etcd would not start', () => {
     const tooOld = expect.objectContaining({ code: 'restore.etcdutl-too-old' }) as Error;
-    expect(() => requireCompatibleTool(summaryWith('3.7.0'), undefined, sampleTool('3.6.16'))).toThrow(tooOld);
+    expect(() => requireCompatibleTool(summaryWith('3.7.0'), undefined, sampleTool('3.6.16'))).toThrow(
+      tooOld,
+    );
     // The cluster version counts, not the release of an individual member.
     expect(() => requireCompatibleTool(summaryWith('3.6.1'), '3.7.0', sampleTool('3.6.16'))).toThrow(tooOld);
     expect(() => requireCompatibleTool(summaryWith('3.7.0'), '3.6.0', sampleTool('3.6.16'))).not.toThrow();
@@ -139,6 +146,8 @@ describe('restoring a single member', () => {
     ]);
     expect(singleMemberWarnings(summaryWith([false, true]), {})).toEqual([]);
     expect(singleMemberWarnings(summaryWith([]), {})).toEqual([]);
-    expect(singleMemberWarnings(summaryWith([false, false]), { initialCluster: 'm1=http://a:1' })).toEqual([]);
+    expect(singleMemberWarnings(summaryWith([false, false]), { initialCluster: 'm1=http://a:1' })).toEqual(
+      [],
+    );
   });
 });

@@ -116,7 +116,10 @@ export function restoreArguments(
     `--data-dir=${dataDir}`,
     ...optionalFlag('wal-dir', walDir),
     ...optionalFlag('name', choices.name),
-    ...optionalFlag('initial-cluster', choices.initialCluster && formatInitialCluster(choices.initialCluster)),
+    ...optionalFlag(
+      'initial-cluster',
+      choices.initialCluster && formatInitialCluster(choices.initialCluster),
+    ),
     ...optionalFlag('initial-cluster-token', choices.initialClusterToken),
     ...optionalFlag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
     ...(choices.bumpRevision > 0 ? [`--bump-revision=${choices.bumpRevision}`, '--mark-compacted'] : []),

@@ -74,7 +74,9 @@ describe('installing staged data', () => {
     const to = await find('data');
     const folder = await staged(to);
     await writeFile(at('data', 'precious'), 'x');
-    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
+    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({
+      code: 'restore.data-dir-not-empty',
+    });
     expect(await readdir(at('data'))).not.toContain('member');
     expect(await readFile(at('data', 'precious'), 'utf8')).toBe('x');
   });
@@ -83,7 +85,9 @@ describe('installing staged data', () => {
     const to = await find('data');
     const folder = await staged(to);
     await mkdir(at('data', 'member'), { recursive: true });
-    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({ code: 'restore.data-dir-not-empty' });
+    await expect(moveStagedIntoTarget(to, folder)).rejects.toMatchObject({
+      code: 'restore.data-dir-not-empty',
+    });
     expect(await readdir(at('data', 'member'))).toEqual([]);
   });
 

@@ -12,7 +12,8 @@ export function detectDistribution(summary: Pick<SnapshotSummary, 'attachments' 
   readonly distribution: RecoveredDistribution;
   readonly isCertain: boolean;
 } {
-  const hasAttachmentMatching = (pattern: RegExp): boolean => summary.attachments.some(({ name }) => pattern.test(name));
+  const hasAttachmentMatching = (pattern: RegExp): boolean =>
+    summary.attachments.some(({ name }) => pattern.test(name));
   const certainResult = (distribution: RecoveredDistribution) => ({ distribution, isCertain: true });
   if (hasAttachmentMatching(/^etc\/kubernetes\/static-pod-resources\//)) return certainResult('openshift');
   if (hasAttachmentMatching(/^var\/lib\/rancher\/k3s\/|^etc\/rancher\/k3s\//)) return certainResult('k3s');
@@ -20,7 +21,8 @@ export function detectDistribution(summary: Pick<SnapshotSummary, 'attachments' 
   if (hasAttachmentMatching(/^etc\/kubernetes\//)) return certainResult('kubeadm');
   if (hasAttachmentMatching(/^controlplane\.yaml$/)) return certainResult('talos');
   const { prefixes = [] } = summary.kubernetes ?? {};
-  if (prefixes.some((prefix) => /^\/(kubernetes|openshift)\.io/.test(prefix))) return certainResult('openshift');
+  if (prefixes.some((prefix) => /^\/(kubernetes|openshift)\.io/.test(prefix)))
+    return certainResult('openshift');
   if (!isKubernetesSnapshot(summary)) return certainResult('etcd');
   // K3s and RKE2 append eight random hexadecimal digits to member names.
   const { members } = summary.etcd;

@@ -361,7 +361,9 @@ function talosPreparationSteps(nodes: readonly string[]): HandoverStep[] {
       title: 'Copy the database of each node',
       on: 'elsewhere',
       where: WORKSTATION,
-      command: commandForEachNode((node) => `talosctl -n ${node} read /var/lib/etcd/member/snap/db > ${node}.db`),
+      command: commandForEachNode(
+        (node) => `talosctl -n ${node} read /var/lib/etcd/member/snap/db > ${node}.db`,
+      ),
       why: 'Do this for each control-plane node. The next step wipes its data, so this will be the only copy.',
     },
     {

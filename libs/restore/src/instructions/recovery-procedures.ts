@@ -127,10 +127,12 @@ function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   return {
     snapshots: formatCommand('snapshots', ...ofCluster),
-    recover: (...more: readonly string[]) => formatCommand('recover', reference, ...more, ...ofCluster, ...then),
+    recover: (...more: readonly string[]) =>
+      formatCommand('recover', reference, ...more, ...ofCluster, ...then),
     goOnFromMember: formatCommand('recover', '--from-member', ...ofCluster),
     follow: formatCommand('recover', ...inStore, '--recovery-plan', 'etcd-recovery-plan.txt'),
-    restore: (...more: readonly string[]) => formatCommand('restore', reference, ...ofCluster, ...then, ...more),
+    restore: (...more: readonly string[]) =>
+      formatCommand('restore', reference, ...ofCluster, ...then, ...more),
   };
 }
 

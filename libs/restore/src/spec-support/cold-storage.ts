@@ -29,7 +29,10 @@ export interface ColdStorage {
 }
 
 /** @param classOf returns the storage class of a chunk by name, or undefined if it is immediately readable */
-export function withSimulatedColdStorage(real: Storage, classOf: (name: string) => string | undefined): ColdStorage {
+export function withSimulatedColdStorage(
+  real: Storage,
+  classOf: (name: string) => string | undefined,
+): ColdStorage {
   const states: ColdStorage['states'] = new Map();
   const asked: { name: string; wish: ThawParameters }[] = [];
   const test: ColdStorage = {
@@ -46,7 +49,11 @@ export function withSimulatedColdStorage(real: Storage, classOf: (name: string) 
     }
   };
   storage.get = async (name, ...rest) => {
-    if (name.includes('/chunks/') && readRetrievalState(name).state !== 'hot' && readRetrievalState(name).state !== 'thawed') {
+    if (
+      name.includes('/chunks/') &&
+      readRetrievalState(name).state !== 'hot' &&
+      readRetrievalState(name).state !== 'thawed'
+    ) {
       throw new StorageError('storage.frozen', `${name} is frozen`);
     }
     return real.get(name, ...rest);

@@ -126,7 +126,8 @@ export async function planThaw(
     wanted === 'all' || (wanted.size > 0 && (cold !== undefined || [...wanted.values()].includes(undefined)));
   const listed = new Map<string, ObjectInfo>();
   if (isListed) {
-    for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal })) listed.set(info.name, info);
+    for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))
+      listed.set(info.name, info);
   }
   const named = new Map(
     wanted === 'all'

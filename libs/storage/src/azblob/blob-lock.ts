@@ -1,5 +1,11 @@
 import { notFoundError } from '../http/read-object.ts';
-import { type LockTestResult, type LockProbe, lockReport, newProbeObjectName, testLock } from '../http/probe-lock-enforcement.ts';
+import {
+  type LockTestResult,
+  type LockProbe,
+  lockReport,
+  newProbeObjectName,
+  testLock,
+} from '../http/probe-lock-enforcement.ts';
 import { assertObjectName } from '../object-name.ts';
 import { type LockReport, type LockState, type ObjectLock } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';

@@ -60,7 +60,9 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
       expect(await putAndGet(openWithEnvironment(server.url('container'), environment))).toBe('bytes');
     }
     // A connection string also provides the account and the endpoint.
-    const opening = openWithEnvironment('azblob://container/place', { AZURE_STORAGE_CONNECTION_STRING: connectionString });
+    const opening = openWithEnvironment('azblob://container/place', {
+      AZURE_STORAGE_CONNECTION_STRING: connectionString,
+    });
     expect((await opening).url).toBe(
       `azblob://container/place?account=${AZURE_STORAGE_ACCOUNT}&endpoint=${server.endpoint}`,
     );
@@ -76,10 +78,14 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
     ] as const) {
       const file = path.join(folder, name);
       await writeFile(file, `${text}\n`);
-      expect(await putAndGet(openWithEnvironment(`${server.url('container')}&${name}=${file}`, wrong))).toBe('bytes');
+      expect(await putAndGet(openWithEnvironment(`${server.url('container')}&${name}=${file}`, wrong))).toBe(
+        'bytes',
+      );
     }
     const nowhere = path.join(folder, 'nowhere');
-    await expect(openWithEnvironment(`${server.url('container')}&account-key-file=${nowhere}`)).rejects.toMatchObject({
+    await expect(
+      openWithEnvironment(`${server.url('container')}&account-key-file=${nowhere}`),
+    ).rejects.toMatchObject({
       code: 'storage.bad-credentials',
       message: expect.stringContaining(nowhere) as string,
     });

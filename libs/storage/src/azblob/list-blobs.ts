@@ -117,7 +117,8 @@ export async function listPage(
     );
   }
   const items = answer.segment.blobItems.map((item) => {
-    if (!item.name.startsWith(root + prefix)) throw badListingError(prefix, 'contains names outside the prefix');
+    if (!item.name.startsWith(root + prefix))
+      throw badListingError(prefix, 'contains names outside the prefix');
     return { ...item, name: item.name.slice(root.length) };
   });
   const next = answer.continuationToken || undefined;

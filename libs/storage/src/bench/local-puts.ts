@@ -79,7 +79,8 @@ async function timeListing(storage: Storage): Promise<number> {
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const formatObjectsPerSecond = (ms: number): string => ((objects / ms) * 1000).toFixed(0).padStart(5);
-const formatMegabytesPerSecond = (ms: number): string => ((objects * objectBytes) / 1000 / ms).toFixed(0).padStart(5);
+const formatMegabytesPerSecond = (ms: number): string =>
+  ((objects * objectBytes) / 1000 / ms).toFixed(0).padStart(5);
 
 async function runBenchmark(folder: string, isFlushing: boolean): Promise<void> {
   const flushes: Flushes = { count: 0, waited: 0 };

@@ -141,7 +141,10 @@ interface AdaptiveSlots {
 }
 
 /** @param asksToSlowDown whether an error should lower the limit */
-export function createAdaptiveLimiter(most: number, asksToSlowDown: (error: unknown) => boolean): AdaptiveSlots {
+export function createAdaptiveLimiter(
+  most: number,
+  asksToSlowDown: (error: unknown) => boolean,
+): AdaptiveSlots {
   const slots = new Semaphore(most);
   let successes = 0;
   /** Counts the reductions. Requests that started before the latest one do not affect the limit again. */

@@ -20,7 +20,11 @@ export function createLocalStorage(tree: FileTree): Storage {
   const limit = createLimiter(operationsAtOnce);
 
   /** @param doing the operation, worded to follow "could not" */
-  async function runLimited<T>(doing: string, signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  async function runLimited<T>(
+    doing: string,
+    signal: AbortSignal | undefined,
+    work: () => Promise<T>,
+  ): Promise<T> {
     try {
       return await limit(async () => {
         signal?.throwIfAborted();

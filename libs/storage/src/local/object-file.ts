@@ -71,7 +71,8 @@ export async function getObject(
     const stats = await file.stat();
     if (!stats.isFile()) throw notAnObjectError(tree, name);
     const part = range ?? { offset: 0, length: stats.size };
-    if (!isValidRange(part) || part.offset + part.length > stats.size) throw badRangeError(name, part, stats.size);
+    if (!isValidRange(part) || part.offset + part.length > stats.size)
+      throw badRangeError(name, part, stats.size);
     if (part.length > maxBytes) throw tooLargeError(name, part.length, maxBytes);
     return await readExactly(file, name, part, signal);
   } finally {

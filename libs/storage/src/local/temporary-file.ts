@@ -52,7 +52,10 @@ export async function unlinkIfExists(tree: FileTree, filePath: string): Promise<
 }
 
 /** Closes and removes a temporary file. */
-export async function discardTemporaryFile(tree: FileTree, { file, path: filePath }: TemporaryFile): Promise<void> {
+export async function discardTemporaryFile(
+  tree: FileTree,
+  { file, path: filePath }: TemporaryFile,
+): Promise<void> {
   await Promise.allSettled([file.close()]);
   await tree.disk.unlink(filePath);
 }

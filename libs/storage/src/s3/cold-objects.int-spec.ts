@@ -125,7 +125,9 @@ describe('retrieval from cold storage', () => {
   });
 
   it('fails immediately with advice if there is no expedited capacity', async () => {
-    server.answer((_request, response) => sendS3Error(response, 503, 'GlacierExpeditedRetrievalNotAvailable'));
+    server.answer((_request, response) =>
+      sendS3Error(response, 503, 'GlacierExpeditedRetrievalNotAvailable'),
+    );
     await expect(storage.cold!.thaw('a', { tier: 'expedited', days: 1 })).rejects.toMatchObject({
       code: 'storage.throttled',
       retryable: false,

@@ -122,7 +122,9 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
       refused += 1;
       return refusal(429, 'TooManyRequests', 'Reduce your rate of simultaneous writes to the same object.');
     };
-    storage = openWithCredentials(`s3://slow/place?endpoint=${front.endpoint}`, undefined, { sameNameMs: 110 });
+    storage = openWithCredentials(`s3://slow/place?endpoint=${front.endpoint}`, undefined, {
+      sameNameMs: 110,
+    });
     await storage.put('a', Buffer.from('a'));
     for (const name of ['b', 'c', 'd']) await storage.put(name, Buffer.from(name));
     expect(refused).toBe(1);

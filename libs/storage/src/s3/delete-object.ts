@@ -89,7 +89,11 @@ async function deleteVersion(
  * Deletes an object without listing its versions. It checks first that the bucket is unversioned, because
  * otherwise the delete would only hide the object, which may even be locked.
  */
-async function deleteWithoutListingVersions(s3: S3Connection, key: string, abortSignal: AbortSignal): Promise<void> {
+async function deleteWithoutListingVersions(
+  s3: S3Connection,
+  key: string,
+  abortSignal: AbortSignal,
+): Promise<void> {
   const answer = await headObject(s3, key, undefined, abortSignal);
   if (answer === undefined) return;
   if (answer.VersionId !== undefined) {

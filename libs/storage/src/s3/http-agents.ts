@@ -70,7 +70,9 @@ export function readProxySettings(
   return {
     HTTP_PROXY: readProxyUrl('HTTP_PROXY'),
     HTTPS_PROXY: readProxyUrl('HTTPS_PROXY'),
-    NO_PROXY: [...LOOPBACK, ...readVariable('NO_PROXY').split(/[\s,]+/)].flatMap(expandNoProxyEntry).join(','),
+    NO_PROXY: [...LOOPBACK, ...readVariable('NO_PROXY').split(/[\s,]+/)]
+      .flatMap(expandNoProxyEntry)
+      .join(','),
   };
 }
 

@@ -1,7 +1,11 @@
 import { PutBucketPolicyCommand } from '@aws-sdk/client-s3';
 import { describeWith, requireVersitygw, VersityServer } from '@etcd-kloset/testing';
 import { withRetry } from '../storage-wrappers.ts';
-import { connectWithCredentials, type KeyPair, openWithCredentials } from './testing/open-with-credentials.ts';
+import {
+  connectWithCredentials,
+  type KeyPair,
+  openWithCredentials,
+} from './testing/open-with-credentials.ts';
 
 await describeWith(requireVersitygw(), 'credentials that may only put, get and list', (program) => {
   let server: VersityServer;

@@ -45,11 +45,13 @@ export async function listFolders(
   const start = s3.address.prefix + prefix;
   for await (const page of listObjectPages(s3, prefix, { delimiter: '/' }, signal)) {
     for (const { Prefix: folder } of page.CommonPrefixes ?? []) {
-      if (folder?.startsWith(start) !== true) throw badListingError(prefix, 'contains names outside the prefix');
+      if (folder?.startsWith(start) !== true)
+        throw badListingError(prefix, 'contains names outside the prefix');
       if (last !== undefined && folder <= last) throw badListingError(prefix, 'is not sorted');
       last = folder;
       const name = folder.slice(start.length, -1);
-      if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS) throw badListingError(prefix, 'does not end');
+      if (isNameSegment(name) && folders.push(name) > MAX_FOLDERS)
+        throw badListingError(prefix, 'does not end');
     }
   }
   // Sort again, because the order differs without the trailing slash: `a-b/` sorts before `a/`.

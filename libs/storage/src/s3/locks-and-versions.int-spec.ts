@@ -224,7 +224,9 @@ function describeLocksAndVersions(start: () => Promise<MotoServer | VersityServe
       proxy.slow({ delayMs: 25 });
       // Reading the locks of all versions alone exceeds this timeout. Retries allow for a busy machine.
       const limits = { baseMs: 1000 };
-      const far = withRetry(openWithCredentials(url.replace(port, String(proxy.port)), server.credentials, limits));
+      const far = withRetry(
+        openWithCredentials(url.replace(port, String(proxy.port)), server.credentials, limits),
+      );
       const later = new Date(Math.floor(Date.now() / 1000) * 1000 + 2 * DAY);
       try {
         await far.lock!.extend('a', later);
@@ -363,7 +365,8 @@ describe('a lock that a server reports', () => {
     server.answer((request, response) => {
       const { method, url = '' } = request;
       if (method === 'HEAD') response.writeHead(200, headers).end();
-      else if (method === 'GET') sendS3Error(response, url.includes('versions') ? 501 : 404, 'NotImplemented');
+      else if (method === 'GET')
+        sendS3Error(response, url.includes('versions') ? 501 : 404, 'NotImplemented');
       else {
         const sums = Object.keys(request.headers).filter((name) => /checksum|md5/.test(name));
         changes.push(...sums);

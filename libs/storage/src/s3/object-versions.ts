@@ -213,7 +213,10 @@ async function* listVersionPages(
       marker.KeyMarker !== undefined &&
       (marker.KeyMarker > (from.KeyMarker ?? '') || marker.VersionIdMarker !== from.VersionIdMarker);
     if (!advances)
-      throw badListingError(`below ${JSON.stringify(start)}`, 'has a missing or repeated continuation marker');
+      throw badListingError(
+        `below ${JSON.stringify(start)}`,
+        'has a missing or repeated continuation marker',
+      );
   }
 }
 

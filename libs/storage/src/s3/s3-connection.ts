@@ -11,7 +11,12 @@ import {
 import { type OpenOptions, type StorageServer } from '../storage.ts';
 import { createAgents } from './http-agents.ts';
 import { type AwsProfile } from './aws-profile.ts';
-import { limitResponseSize, addMd5Fallback, trackServerClock, trackActualEndpoint } from './client-middleware.ts';
+import {
+  limitResponseSize,
+  addMd5Fallback,
+  trackServerClock,
+  trackActualEndpoint,
+} from './client-middleware.ts';
 import { createCredentialProvider, ensureHomeVariable, SILENT } from './credentials.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
 import { translateS3Error, findCorrectRegion } from './s3-error.ts';
@@ -47,7 +52,8 @@ export function connectS3(
   trackServerClock(client, clock);
   const comparesBy = addMd5Fallback(client);
   const place = trackActualEndpoint(client, address);
-  const describeCurrentLocation = (): string => describeLocation(address, place.isOverridden ? place.endpoint : undefined);
+  const describeCurrentLocation = (): string =>
+    describeLocation(address, place.isOverridden ? place.endpoint : undefined);
   const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, doing) =>
     translateS3Error(error, doing, address, describeCurrentLocation()),
   );

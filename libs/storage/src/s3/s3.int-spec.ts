@@ -22,7 +22,8 @@ await describeWith(requireVersitygw(), 'on versitygw', (program) => {
     return Promise.resolve({
       address: { url, env: server.credentials },
       // Use retries, because the server occasionally fails under load.
-      open: () => Promise.resolve(withRetry(openWithCredentials(url, server.credentials, { namesPerPage: 15 }))),
+      open: () =>
+        Promise.resolve(withRetry(openWithCredentials(url, server.credentials, { namesPerPage: 15 }))),
       remove: () => Promise.resolve(),
       many: 40,
       crowd: 20,

@@ -121,7 +121,8 @@ function findKeys(text: string, name: string): KnownKeys {
     if (words[0] === '' || words[0]!.startsWith('#')) continue;
     const marker = words[0]!.startsWith('@') ? words.shift() : undefined;
     const [hosts, type, key] = words;
-    if (hosts === undefined || type === undefined || key === undefined || !matchesHostPattern(hosts, name)) continue;
+    if (hosts === undefined || type === undefined || key === undefined || !matchesHostPattern(hosts, name))
+      continue;
     // Host certificates are not supported, so `@cert-authority` lines are ignored.
     if (marker === undefined) trusted.push(Buffer.from(key, 'base64'));
     else if (marker === '@revoked') revoked.push(Buffer.from(key, 'base64'));

@@ -90,7 +90,8 @@ export async function connectSftp(
   /** Restarts the silence timer, on the first pending request and after each response. */
   const restartSilenceTimer = (): void => {
     clearTimeout(silence);
-    silence = waiting.size === 0 ? undefined : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
+    silence =
+      waiting.size === 0 ? undefined : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
   };
 
   const sftp = await openChannel(client, socket, address, limits, markConnectionLost);

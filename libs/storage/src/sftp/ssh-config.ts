@@ -82,7 +82,9 @@ export async function readSshConfig(
           return (variable === undefined ? tokens[token] : process.env[variable]) ?? token;
         }),
       );
-  const isProxied = [firstSettingValue('proxyjump'), firstSettingValue('proxycommand')].some((each) => (each ?? 'none') !== 'none');
+  const isProxied = [firstSettingValue('proxyjump'), firstSettingValue('proxycommand')].some(
+    (each) => (each ?? 'none') !== 'none',
+  );
   return {
     host: firstSettingValue('hostname'),
     user: firstSettingValue('user'),

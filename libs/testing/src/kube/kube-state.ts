@@ -175,7 +175,12 @@ type Make = (
 ) => KubeObject;
 
 function createAppObjects(app: App, make: Make) {
-  const makeNamespacedObject = (kind: Kind, resource: string, name: string, revision = app.revision): KubeObject =>
+  const makeNamespacedObject = (
+    kind: Kind,
+    resource: string,
+    name: string,
+    revision = app.revision,
+  ): KubeObject =>
     make(kind, `/registry/${resource}/${app.namespace}/${name}`, app.namespace, name, app, revision);
   const { name } = app;
   const current = `${name}-${templateHash(app, app.revision)}`;

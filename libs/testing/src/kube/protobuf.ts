@@ -27,7 +27,10 @@ export function mapField(field: number, entries: Readonly<Record<string, string>
 /** The envelope in which Kubernetes keeps built-in objects: a magic prefix, then runtime.Unknown. */
 export function encodeStorageEnvelope(apiVersion: string, kind: string, object: Message): Buffer {
   const type = textField(1, apiVersion) + textField(2, kind);
-  return Buffer.from(`k8s\0${textField(1, type)}${textField(2, object)}${textField(3, '')}${textField(4, '')}`, 'latin1');
+  return Buffer.from(
+    `k8s\0${textField(1, type)}${textField(2, object)}${textField(3, '')}${textField(4, '')}`,
+    'latin1',
+  );
 }
 
 function tag(field: number, wireType: number): Message {

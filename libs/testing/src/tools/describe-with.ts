@@ -17,7 +17,8 @@ export async function describeWith<Tool>(
   try {
     had = await tool;
   } catch (error) {
-    if (error instanceof ToolUnavailableError && process.env['CI'] !== 'true') defineSkippedSuite(title, error);
+    if (error instanceof ToolUnavailableError && process.env['CI'] !== 'true')
+      defineSkippedSuite(title, error);
     else defineFailingSuite(title, error);
     return;
   }

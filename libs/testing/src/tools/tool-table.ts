@@ -184,7 +184,11 @@ export const TOOLS = {
   'python-clients': {
     programs: ['python'],
     sources: [
-      { kind: 'pip', requirements: path.join(pinnedFolder('python-clients'), 'requirements.txt'), modules: {} },
+      {
+        kind: 'pip',
+        requirements: path.join(pinnedFolder('python-clients'), 'requirements.txt'),
+        modules: {},
+      },
     ],
     howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
   },

@@ -66,7 +66,10 @@ export function listOperations({ paths }: Document): Operation[] {
 }
 
 /** Returns the labels of the matching operations as schemathesis reports them, such as `GET /v1/jobs`. */
-export function listOperationLabels({ paths }: Document, wanted: (operation: Operation) => boolean): string[] {
+export function listOperationLabels(
+  { paths }: Document,
+  wanted: (operation: Operation) => boolean,
+): string[] {
   return Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations).flatMap(([method, operation]) =>
       wanted(operation) ? [`${method.toUpperCase()} ${path}`] : [],

@@ -28,9 +28,21 @@ export const HEADERS: readonly Case[] = [
   ['a negative length', '/v1/clusters', post('', { 'Content-Length': -1 }), 400, 'http.malformed'],
   ['a length with chunked encoding', '/v1/clusters', post('0\r\n\r\n', CHUNKED), 400, 'http.malformed'],
   ['an empty Idempotency-Key', backupsPath(), idempotentRequest(''), 400, 'http.bad-parameter'],
-  ['a very long Idempotency-Key', backupsPath(), idempotentRequest('x'.repeat(201)), 400, 'http.bad-parameter'],
+  [
+    'a very long Idempotency-Key',
+    backupsPath(),
+    idempotentRequest('x'.repeat(201)),
+    400,
+    'http.bad-parameter',
+  ],
   ['a non-ASCII Idempotency-Key', backupsPath(), idempotentRequest('é'), 400, 'http.bad-parameter'],
-  ['two Idempotency-Keys', backupsPath(), idempotentRequest('a', { 'idempotency-key': 'b' }), 400, 'http.bad-parameter'],
+  [
+    'two Idempotency-Keys',
+    backupsPath(),
+    idempotentRequest('a', { 'idempotency-key': 'b' }),
+    400,
+    'http.bad-parameter',
+  ],
   ['a non-numeric Last-Event-ID', '/v1/events', lastEventRequest('abc'), 400, 'http.bad-parameter'],
   ['an empty Last-Event-ID', '/v1/events', lastEventRequest(''), 400, 'http.bad-parameter'],
   [
@@ -157,7 +169,13 @@ export const BODIES: readonly Case[] = [
     'a lone surrogate in a label': { a: '\ud800' },
     'a space in the key of a label': { 'a b': '' },
     'too many labels': Object.fromEntries(Array.from({ length: 51 }, (_, at) => [`k${at}`, ''])),
-  }).map(([what, labels]): Case => [what, backupsPath(), post(JSON.stringify({ labels })), 422, 'http.bad-body']),
+  }).map(([what, labels]): Case => [
+    what,
+    backupsPath(),
+    post(JSON.stringify({ labels })),
+    422,
+    'http.bad-body',
+  ]),
   [
     'labels that exceed the job size limit',
     backupsPath(),

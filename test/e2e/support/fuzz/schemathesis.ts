@@ -47,7 +47,15 @@ export async function fuzz(schemathesis: string, options: FuzzRun): Promise<Fuzz
     await run(
       schemathesis,
       [
-        ...['--config-file', pathInFolder('schemathesis.toml'), 'run', pathInFolder('openapi.json'), '--url', url, '--no-color'],
+        ...[
+          '--config-file',
+          pathInFolder('schemathesis.toml'),
+          'run',
+          pathInFolder('openapi.json'),
+          '--url',
+          url,
+          '--no-color',
+        ],
         ...['--mode', mode, '--phases', phases.join(), '--max-examples', String(examples)],
         ...[
           '--seed',

@@ -95,7 +95,10 @@ export class SimulatedHost {
    * Runs `work` with a new client, and retries while etcd is unavailable. @param user needed if
    * authentication is enabled
    */
-  async withClient<T>(work: (client: EtcdClient) => Promise<T>, user?: EtcdClientOptions['user']): Promise<T> {
+  async withClient<T>(
+    work: (client: EtcdClient) => Promise<T>,
+    user?: EtcdClientOptions['user'],
+  ): Promise<T> {
     for (const until = Date.now() + RETRY_TIMEOUT_MS; ;) {
       const client = new EtcdClient(`127.0.0.1:${this.member.clientPort}`, { user });
       try {
@@ -165,7 +168,8 @@ export class SimulatedHost {
     const isWanted = !this.#isOff && existsSync(this.#hostPath(WANTED[this.kind]));
     if (!isWanted && this.#etcd !== undefined) void this.#end('SIGTERM');
     if (isWanted && this.#etcd === undefined) this.#start(this.#command());
-    const hasApiServer = !this.#isOff && existsSync(this.#hostPath('etc/kubernetes/manifests/kube-apiserver.yaml'));
+    const hasApiServer =
+      !this.#isOff && existsSync(this.#hostPath('etc/kubernetes/manifests/kube-apiserver.yaml'));
     if (hasApiServer && !this.#hasApiServer) this.apiServerStarts++;
     this.#hasApiServer = hasApiServer;
   }
@@ -229,7 +233,9 @@ export class SimulatedHost {
 
   #writeManifests(initialCluster: string): void {
     for (const name of ['ca.crt', 'ca.key', 'sa.key', 'sa.pub']) {
-      writeFileSync(this.#hostPath(`etc/kubernetes/pki/${name}`), `${name} of the cluster\n`, { mode: 0o600 });
+      writeFileSync(this.#hostPath(`etc/kubernetes/pki/${name}`), `${name} of the cluster\n`, {
+        mode: 0o600,
+      });
     }
     const pod = (name: string, command: readonly string[]): string =>
       `apiVersion: v1\nkind: Pod\nmetadata:\n  name: ${name}\n  namespace: kube-system\nspec:\n  containers:\n  - name: ${name}\n` +

@@ -7,7 +7,12 @@ import { type ConfigurationInput, newApiKey, type ServiceName } from '@etcd-klos
 import { freePorts, RedisServer, type RedisServerOptions } from '@etcd-kloset/testing';
 import { stringify } from 'yaml';
 import { ServiceProcess } from './service-process.ts';
-import { makeServicesStore, makeStoreWithSameKeys, type ServicesStore, type StorePlace } from './test-store.ts';
+import {
+  makeServicesStore,
+  makeStoreWithSameKeys,
+  type ServicesStore,
+  type StorePlace,
+} from './test-store.ts';
 
 export interface SystemOptions {
   /** The path returned by `requireRedis`. */

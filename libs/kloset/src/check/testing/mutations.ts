@@ -36,7 +36,10 @@ export const mutation: fc.Arbitrary<Mutation> = fc
     (steps) => (bytes) =>
       steps.reduce<Buffer>(
         (changed, [each, early]) =>
-          applyMutation(changed, { ...each, at: early ? (each.at * 24) / Math.max(24, changed.length) : each.at }),
+          applyMutation(changed, {
+            ...each,
+            at: early ? (each.at * 24) / Math.max(24, changed.length) : each.at,
+          }),
         Buffer.from(bytes),
       ),
   );

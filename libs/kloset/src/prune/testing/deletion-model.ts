@@ -423,7 +423,8 @@ function pruneStep(rule: Safeguards, state: State, at: number, visit: Visit): vo
     });
   const finishStep = (): void =>
     step('lists what is not listed', DONE, (next) => {
-      if (next[OBJECT] === 1 && next[at + SEEN] === 0 && next[at + SEEN_LIST] === NEVER) putOnDeletionList(next);
+      if (next[OBJECT] === 1 && next[at + SEEN] === 0 && next[at + SEEN_LIST] === NEVER)
+        putOnDeletionList(next);
       // Remove obsolete lists, whose object is gone or needed again.
       const isRecent = next[at + IDLE]! > 0 && next[at + IDLE]! <= BACKUP + 1;
       if (isRecent && (next[OBJECT] === 0 || next[at + SEEN] !== 0)) {

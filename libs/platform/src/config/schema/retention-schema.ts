@@ -15,7 +15,9 @@ const rules = {
   keepWeekly: keepCountSchema(
     'How many weekly snapshots to keep. Weeks begin on Monday, and weeks without a snapshot are not counted',
   ),
-  keepMonthly: keepCountSchema('How many monthly snapshots to keep. Months without a snapshot are not counted'),
+  keepMonthly: keepCountSchema(
+    'How many monthly snapshots to keep. Months without a snapshot are not counted',
+  ),
   keepYearly: keepCountSchema('How many yearly snapshots to keep. Years without a snapshot are not counted'),
   keepWithin: text({
     pattern: /^(?=.)(?:\d{1,5}y)?(?:\d{1,5}m)?(?:\d{1,6}d)?(?:\d{1,7}h)?$/,

@@ -26,11 +26,15 @@ const s3Schema = z
     sessionTokenFile: filePath()
       .optional()
       .meta({ description: 'A file with the session token. The files are reread every minute.' }),
-    accessKeyIdEnv: variableNameSchema().meta({ description: 'An environment variable with the access key id.' }),
+    accessKeyIdEnv: variableNameSchema().meta({
+      description: 'An environment variable with the access key id.',
+    }),
     secretAccessKeyEnv: variableNameSchema().meta({
       description: 'An environment variable with the secret access key.',
     }),
-    sessionTokenEnv: variableNameSchema().meta({ description: 'An environment variable with the session token.' }),
+    sessionTokenEnv: variableNameSchema().meta({
+      description: 'An environment variable with the session token.',
+    }),
   })
   .meta({
     description:

@@ -112,7 +112,8 @@ function normalizePastedText(text: string): string {
     .replace(/^[^\S\n]*```.*$/gm, '')
     .replace(
       LINE_BEGINNING,
-      (_, indent: string, key = '', colon = '') => `${toPlainSpaces(indent)}${String(key)}${toPlainSpaces(String(colon))}`,
+      (_, indent: string, key = '', colon = '') =>
+        `${toPlainSpaces(indent)}${String(key)}${toPlainSpaces(String(colon))}`,
     );
 }
 

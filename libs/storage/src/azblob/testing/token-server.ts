@@ -45,7 +45,11 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
     const form = new URLSearchParams(Buffer.concat(parts).toString());
     asked.push(form);
     if (form.get('client_assertion') === trusted) {
-      send(response, 200, { token_type: 'Bearer', expires_in: 3600, access_token: createUnsignedToken(3600) });
+      send(response, 200, {
+        token_type: 'Bearer',
+        expires_in: 3600,
+        access_token: createUnsignedToken(3600),
+      });
       return;
     }
     const error_description = 'AADSTS700213: No matching federated identity record found.';
@@ -59,7 +63,8 @@ export async function startTokenServer(tls: CertificateFiles, trusted: string): 
   const machine = createPlainServer((request, response) => {
     const isOurs = request.headers['x-identity-header'] === IDENTITY_HEADER;
     const expires_on = String(Math.floor(Date.now() / 1000) + 3600);
-    if (isOurs) send(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
+    if (isOurs)
+      send(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
     else send(response, 401, {});
   });
   const ports: number[] = [];

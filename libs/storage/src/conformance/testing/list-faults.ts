@@ -61,7 +61,8 @@ export const listFaults: readonly Fault[] = [
   {
     does: 'repeats the last object of a page on the next page',
     foundBy: 'lists many objects',
-    broken: (storage) => withAlteredListings(storage, (infos) => infos.toSpliced(1000, 0, ...infos.slice(999, 1000))),
+    broken: (storage) =>
+      withAlteredListings(storage, (infos) => infos.toSpliced(1000, 0, ...infos.slice(999, 1000))),
   },
   {
     does: 'does not look below the first level',

@@ -30,7 +30,8 @@ export function missingStrace(): string | undefined {
 export function missingMount(): string | undefined {
   const folder = mkdtempSync(path.join(tmpdir(), 'kloset-mount-'));
   try {
-    if (!commandSucceeds('mount', '-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder)) return 'mounting needs root';
+    if (!commandSucceeds('mount', '-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder))
+      return 'mounting needs root';
     commandSucceeds('umount', folder);
     return undefined;
   } finally {

@@ -13,7 +13,11 @@ export interface KeyPair {
 const ANYBODY: KeyPair = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test-secret' };
 
 /** Opens a storage with the given credentials and limits. */
-export function openWithCredentials(url: string, keys: KeyPair = ANYBODY, limits: Partial<HttpLimits> = {}): Storage {
+export function openWithCredentials(
+  url: string,
+  keys: KeyPair = ANYBODY,
+  limits: Partial<HttpLimits> = {},
+): Storage {
   return s3Storage(connectWithCredentials(url, keys, limits));
 }
 

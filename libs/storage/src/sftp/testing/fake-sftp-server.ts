@@ -104,7 +104,11 @@ function acceptIf(isRight: boolean, context: { accept(): void; reject(): void })
   else context.reject();
 }
 
-function serveSftpRequests(sftp: SFTPWrapper, options: FakeSftpServerOptions, asked: Map<string, number>): void {
+function serveSftpRequests(
+  sftp: SFTPWrapper,
+  options: FakeSftpServerOptions,
+  asked: Map<string, number>,
+): void {
   const open = new Map<number, { fd: number } | { names: string[] | undefined; folder: string }>();
   const registerHandle = (entry: { fd: number } | { names: string[]; folder: string }): Buffer => {
     const number = open.size;

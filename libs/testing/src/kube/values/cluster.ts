@@ -44,7 +44,8 @@ export function nodeValue(node: KubeObject): Buffer {
     ],
   });
   const spec =
-    textField(1, `10.244.${choose.between(0, 255)}.0/24`) + textField(3, `cloud:///${zone}/i-${choose.hex(17)}`);
+    textField(1, `10.244.${choose.between(0, 255)}.0/24`) +
+    textField(3, `cloud:///${zone}/i-${choose.hex(17)}`);
   const images = Array.from({ length: choose.between(35, 50) }, () => {
     const name = `registry.example.net/${choose.pick(TEAMS)}/${choose.pick(TEAMS)}-${choose.pick(PARTS)}`;
     const version = `${name}:v2.${choose.between(0, 29)}.${choose.between(1, 9)}`;
@@ -58,7 +59,10 @@ export function nodeValue(node: KubeObject): Buffer {
       textField(1, type) + textField(2, type === 'Ready' ? 'True' : 'False'),
       textField(3, encodeTime(node.changedAt)) + textField(4, encodeTime(node.created)),
       textField(5, `Kubelet${type === 'Ready' ? 'Ready' : `HasSufficient${type.replace('Pressure', '')}`}`),
-      textField(6, type === 'Ready' ? 'kubelet is posting ready status' : `kubelet has no ${type.toLowerCase()}`),
+      textField(
+        6,
+        type === 'Ready' ? 'kubelet is posting ready status' : `kubelet has no ${type.toLowerCase()}`,
+      ),
     ].join(''),
   );
   const info = [
@@ -73,10 +77,15 @@ export function nodeValue(node: KubeObject): Buffer {
   const status = [
     quantities(1, size) + quantities(2, { ...size, cpu: '15890m' }),
     repeatedField(4, conditions),
-    repeatedField(5, [textField(1, 'InternalIP') + textField(2, address), textField(1, 'Hostname') + textField(2, node.name)]),
+    repeatedField(5, [
+      textField(1, 'InternalIP') + textField(2, address),
+      textField(1, 'Hostname') + textField(2, node.name),
+    ]),
     textField(
       7,
-      [choose.hex(32), choose.uuid(), choose.uuid(), ...info].map((fact, at) => textField(at + 1, fact)).join(''),
+      [choose.hex(32), choose.uuid(), choose.uuid(), ...info]
+        .map((fact, at) => textField(at + 1, fact))
+        .join(''),
     ),
     repeatedField(8, images),
   ].join('');
@@ -88,11 +97,18 @@ export function serviceValue(service: KubeObject): Buffer {
   const choose = createRandom(service.seed);
   const ip = `10.96.${choose.between(0, 255)}.${choose.between(1, 254)}`;
   const port = (name: string, from: number): string =>
-    textField(1, name) + textField(2, 'TCP') + varintField(3, from) + textField(4, varintField(1, 1) + varintField(2, 0) + textField(3, name));
+    textField(1, name) +
+    textField(2, 'TCP') +
+    varintField(3, from) +
+    textField(4, varintField(1, 1) + varintField(2, 0) + textField(3, name));
   const spec = [
     repeatedField(1, [port('http', 80), port('metrics', 9090)]),
     mapField(2, { 'app.kubernetes.io/name': service.app.name }),
-    textField(3, ip) + textField(4, 'ClusterIP') + textField(7, 'None') + textField(18, ip) + textField(19, 'IPv4'),
+    textField(3, ip) +
+      textField(4, 'ClusterIP') +
+      textField(7, 'None') +
+      textField(18, ip) +
+      textField(19, 'IPv4'),
     textField(17, 'SingleStack') + textField(22, 'Cluster'),
   ].join('');
   const fields =
@@ -120,7 +136,10 @@ export function endpointSliceValue(slice: KubeObject): Buffer {
     return [
       textField(1, `10.244.${choose.between(0, 255)}.${choose.between(2, 254)}`),
       textField(2, varintField(1, ready) + varintField(2, ready) + varintField(3, 0)),
-      textField(4, textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, choose.uuid())),
+      textField(
+        4,
+        textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, choose.uuid()),
+      ),
       textField(6, `node-${choose.between(1, 80)}`) + textField(7, choose.pick(ZONES)),
     ].join('');
   });
@@ -131,14 +150,20 @@ export function endpointSliceValue(slice: KubeObject): Buffer {
     '{"f:addressType":{},"f:endpoints":{},"f:metadata":{"f:generateName":{},"f:labels":{".":{},' +
     '"f:endpointslice.kubernetes.io/managed-by":{},"f:kubernetes.io/service-name":{}},"f:ownerReferences":{}},"f:ports":{}}';
   const body =
-    textField(1, ownedMeta(slice, 'kube-controller-manager', fields)) + repeatedField(2, endpoints) + repeatedField(3, ports);
+    textField(1, ownedMeta(slice, 'kube-controller-manager', fields)) +
+    repeatedField(2, endpoints) +
+    repeatedField(3, ports);
   return encodeStorageEnvelope('discovery.k8s.io/v1', 'EndpointSlice', body + textField(4, 'IPv4'));
 }
 
 /** core/v1 ServiceAccount. */
 export function serviceAccountValue(account: KubeObject): Buffer {
   const fields = '{"f:metadata":{"f:annotations":{".":{}},"f:labels":{".":{}}}}';
-  return encodeStorageEnvelope('v1', 'ServiceAccount', textField(1, ownedMeta(account, 'helm', fields)) + varintField(4, 1));
+  return encodeStorageEnvelope(
+    'v1',
+    'ServiceAccount',
+    textField(1, ownedMeta(account, 'helm', fields)) + varintField(4, 1),
+  );
 }
 
 /** rbac.authorization.k8s.io/v1 RoleBinding. */
@@ -146,7 +171,10 @@ export function roleBindingValue(binding: KubeObject): Buffer {
   const group = 'rbac.authorization.k8s.io';
   const fields = '{"f:metadata":{"f:labels":{".":{}}},"f:roleRef":{},"f:subjects":{}}';
   const subject =
-    textField(1, 'ServiceAccount') + textField(2, '') + textField(3, binding.app.name) + textField(4, binding.namespace);
+    textField(1, 'ServiceAccount') +
+    textField(2, '') +
+    textField(3, binding.app.name) +
+    textField(4, binding.namespace);
   const role = textField(1, group) + textField(2, 'Role') + textField(3, binding.app.name);
   return encodeStorageEnvelope(
     `${group}/v1`,

@@ -26,7 +26,12 @@ export function configMapValue(configMap: KubeObject): Buffer {
   });
   // Most are small; one in ten is long.
   const lines = choose.oneIn(10) ? choose.between(400, 1600) : choose.between(20, 260);
-  const write = choose.pick([generateSettingsFile, generateProxyConfig, generateAlertRules, generateDashboard]);
+  const write = choose.pick([
+    generateSettingsFile,
+    generateProxyConfig,
+    generateAlertRules,
+    generateDashboard,
+  ]);
   const [file, content] = write(configMap.app, choose, lines);
   const data = mapField(2, { [file]: content, released: isoTime(configMap.changedAt) });
   return encodeStorageEnvelope('v1', 'ConfigMap', textField(1, meta) + data + varintField(4, 0));
@@ -225,7 +230,14 @@ function capitalize(word: string): string {
   return word.slice(0, 1).toUpperCase() + word.slice(1);
 }
 
-const SECRETS = [tlsSecret, tlsSecret, credentialsSecret, registryLoginSecret, helmReleaseSecret, settingsInSecret];
+const SECRETS = [
+  tlsSecret,
+  tlsSecret,
+  credentialsSecret,
+  registryLoginSecret,
+  helmReleaseSecret,
+  settingsInSecret,
+];
 
 /** One authority signs everything in a cluster. */
 const CLUSTER_CA = createRandom(0xca).base64(1_480);

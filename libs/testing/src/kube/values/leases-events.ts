@@ -57,14 +57,19 @@ export function eventValue(event: KubeObject, nodeName: string): Buffer {
     managed: [{ manager: component, apiVersion: 'v1', time: event.created, fields: EVENT_FIELDS }],
   });
   const involved: Message = [
-    textField(1, 'Pod') + textField(2, app.namespace) + textField(3, about) + textField(4, uid(event.seed ^ 3)),
+    textField(1, 'Pod') +
+      textField(2, app.namespace) +
+      textField(3, about) +
+      textField(4, uid(event.seed ^ 3)),
     textField(5, 'v1') + textField(6, String(choose.between(1_000_000, 9_999_999))),
     textField(7, component === 'kubelet' ? `spec.containers{${app.name}}` : ''),
   ].join('');
   const body = [
     textField(1, meta) + textField(2, involved) + textField(3, reason) + textField(4, words),
     textField(5, textField(1, component) + textField(2, source)),
-    textField(6, encodeTime(event.created)) + textField(7, encodeTime(event.created)) + varintField(8, choose.between(1, 9)),
+    textField(6, encodeTime(event.created)) +
+      textField(7, encodeTime(event.created)) +
+      varintField(8, choose.between(1, 9)),
     textField(9, type) + textField(14, component) + textField(15, source),
   ].join('');
   return encodeStorageEnvelope('v1', 'Event', body);

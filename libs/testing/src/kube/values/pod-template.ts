@@ -8,7 +8,13 @@ import { image, quantities } from './common.ts';
 export function podSpec(app: App, revision: number, nodeName?: string, tokenVolume?: string): Message {
   const choose = createRandom(app.seed);
   return [
-    textField(1, encodeVolume('config', textField(19, textField(1, textField(1, `${app.name}-config`)) + varintField(3, 420)))),
+    textField(
+      1,
+      encodeVolume(
+        'config',
+        textField(19, textField(1, textField(1, `${app.name}-config`)) + varintField(3, 420)),
+      ),
+    ),
     textField(1, encodeVolume('tls', textField(6, textField(1, `${app.name}-tls`) + varintField(3, 420)))),
     textField(1, encodeVolume('tmp', textField(2, textField(1, '')))),
     textField(1, tokenVolume && encodeVolume(tokenVolume, projectedToken())),
@@ -20,7 +26,13 @@ export function podSpec(app: App, revision: number, nodeName?: string, tokenVolu
     textField(8, app.name),
     textField(9, app.name),
     textField(10, nodeName),
-    textField(14, varintField(3, 1) + varintField(2, 10_001) + varintField(5, 10_001) + textField(10, textField(1, 'RuntimeDefault'))),
+    textField(
+      14,
+      varintField(3, 1) +
+        varintField(2, 10_001) +
+        varintField(5, 10_001) +
+        textField(10, textField(1, 'RuntimeDefault')),
+    ),
     textField(18, encodeAffinity(app)),
     textField(19, 'default-scheduler'),
     repeatedField(22, nodeName === undefined ? [] : ['not-ready', 'unreachable'].map(encodeToleration)),
@@ -41,7 +53,11 @@ function mainContainer(app: App, revision: number, choose: Random, tokenVolume?:
     textField(1, app.name),
     textField(2, image(app, revision)),
     repeatedField(3, [`/usr/local/bin/${app.name}`]),
-    repeatedField(4, ['serve', '--config=/etc/app/config.yaml', `--log-level=${choose.pick(['info', 'warn'])}`]),
+    repeatedField(4, [
+      'serve',
+      '--config=/etc/app/config.yaml',
+      `--log-level=${choose.pick(['info', 'warn'])}`,
+    ]),
     repeatedField(6, [
       textField(1, 'http') + varintField(2, 0) + varintField(3, 8080) + textField(4, 'TCP'),
       textField(1, 'metrics') + varintField(2, 0) + varintField(3, 9090) + textField(4, 'TCP'),
@@ -63,7 +79,10 @@ function mainContainer(app: App, revision: number, choose: Random, tokenVolume?:
     textField(11, encodeHttpProbe('/readyz', 5)),
     textField(13, '/dev/termination-log'),
     textField(14, 'IfNotPresent'),
-    textField(15, varintField(2, 0) + varintField(6, 1) + varintField(7, 0) + textField(1, repeatedField(2, ['ALL']))),
+    textField(
+      15,
+      varintField(2, 0) + varintField(6, 1) + varintField(7, 0) + textField(1, repeatedField(2, ['ALL'])),
+    ),
     textField(20, 'File'),
   ].join('');
 }
@@ -72,13 +91,25 @@ function proxyContainer(tokenVolume: string | undefined): Message {
   return [
     textField(1, 'mesh-proxy'),
     textField(2, 'registry.example.net/mesh/proxy:1.24.2'),
-    repeatedField(4, ['proxy', 'sidecar', '--domain', '$(POD_NAMESPACE).svc.cluster.local', '--concurrency', '2']),
-    repeatedField(6, [textField(1, 'http-envoy-prom') + varintField(2, 0) + varintField(3, 15090) + textField(4, 'TCP')]),
+    repeatedField(4, [
+      'proxy',
+      'sidecar',
+      '--domain',
+      '$(POD_NAMESPACE).svc.cluster.local',
+      '--concurrency',
+      '2',
+    ]),
+    repeatedField(6, [
+      textField(1, 'http-envoy-prom') + varintField(2, 0) + varintField(3, 15090) + textField(4, 'TCP'),
+    ]),
     repeatedField(
       7,
       ['POD_NAME', 'POD_NAMESPACE', 'INSTANCE_IP', 'HOST_IP', 'ISTIO_CPU_LIMIT'].map(downwardVariable),
     ),
-    textField(8, quantities(1, { cpu: '2', memory: '1Gi' }) + quantities(2, { cpu: '100m', memory: '128Mi' })),
+    textField(
+      8,
+      quantities(1, { cpu: '2', memory: '1Gi' }) + quantities(2, { cpu: '100m', memory: '128Mi' }),
+    ),
     repeatedField(9, tokenVolume === undefined ? [] : [tokenMount(tokenVolume)]),
     textField(11, encodeHttpProbe('/healthz/ready', 15)),
     textField(13, '/dev/termination-log'),
@@ -120,16 +151,34 @@ function tokenMount(name: string): Message {
 function projectedToken(): Message {
   const sources = [
     textField(4, varintField(2, 3607) + textField(3, 'token')),
-    textField(3, textField(1, textField(1, 'kube-root-ca.crt')) + textField(2, textField(1, 'ca.crt') + textField(2, 'ca.crt'))),
-    textField(2, textField(1, textField(1, 'namespace') + textField(2, textField(1, 'v1') + textField(2, 'metadata.namespace')))),
+    textField(
+      3,
+      textField(1, textField(1, 'kube-root-ca.crt')) +
+        textField(2, textField(1, 'ca.crt') + textField(2, 'ca.crt')),
+    ),
+    textField(
+      2,
+      textField(
+        1,
+        textField(1, 'namespace') + textField(2, textField(1, 'v1') + textField(2, 'metadata.namespace')),
+      ),
+    ),
   ];
   return textField(26, repeatedField(1, sources) + varintField(2, 420));
 }
 
 function encodeHttpProbe(path: string, period: number): Message {
-  const get = textField(1, path) + textField(2, varintField(1, 1) + varintField(2, 0) + textField(3, 'http')) + textField(4, 'HTTP');
+  const get =
+    textField(1, path) +
+    textField(2, varintField(1, 1) + varintField(2, 0) + textField(3, 'http')) +
+    textField(4, 'HTTP');
   return (
-    textField(1, textField(2, get)) + varintField(2, 5) + varintField(3, 3) + varintField(4, period) + varintField(5, 1) + varintField(6, 3)
+    textField(1, textField(2, get)) +
+    varintField(2, 5) +
+    varintField(3, 3) +
+    varintField(4, period) +
+    varintField(5, 1) +
+    varintField(6, 3)
   );
 }
 
@@ -137,11 +186,21 @@ function encodeAffinity(app: App): Message {
   const selector = textField(1, textField(1, 'app.kubernetes.io/name') + textField(2, app.name));
   return textField(
     3,
-    textField(2, varintField(1, 100) + textField(2, textField(1, selector) + textField(3, 'topology.kubernetes.io/zone'))),
+    textField(
+      2,
+      varintField(1, 100) +
+        textField(2, textField(1, selector) + textField(3, 'topology.kubernetes.io/zone')),
+    ),
   );
 }
 
 function encodeToleration(condition: string): Message {
   const key = `node.kubernetes.io/${condition}`;
-  return textField(1, key) + textField(2, 'Exists') + textField(3, '') + textField(4, 'NoExecute') + varintField(5, 300);
+  return (
+    textField(1, key) +
+    textField(2, 'Exists') +
+    textField(3, '') +
+    textField(4, 'NoExecute') +
+    varintField(5, 300)
+  );
 }

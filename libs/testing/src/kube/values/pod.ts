@@ -31,7 +31,11 @@ export function podValue(pod: KubeObject, nodeName: string): Buffer {
     managed: listFieldManagers(pod),
   });
   const spec = podSpec(pod.app, pod.revision, nodeName, `kube-api-access-${choose.suffix(5)}`);
-  return encodeStorageEnvelope('v1', 'Pod', textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, choose)));
+  return encodeStorageEnvelope(
+    'v1',
+    'Pod',
+    textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, choose)),
+  );
 }
 
 function encodePodStatus(pod: KubeObject, choose: Random): Message {
@@ -49,12 +53,17 @@ function encodePodStatus(pod: KubeObject, choose: Random): Message {
         const since = changing ? pod.changedAt : pod.created;
         const why = good ? '' : `containers with unready status: [${pod.app.name}]`;
         return [
-          textField(1, type) + textField(2, good ? 'True' : 'False') + textField(3, '') + textField(4, encodeTime(since)),
+          textField(1, type) +
+            textField(2, good ? 'True' : 'False') +
+            textField(3, '') +
+            textField(4, encodeTime(since)),
           textField(5, good ? '' : 'ContainersNotReady') + textField(6, why),
         ].join('');
       }),
     ),
-    textField(3, '') + textField(4, '') + textField(5, `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`),
+    textField(3, '') +
+      textField(4, '') +
+      textField(5, `10.0.${choose.between(0, 7)}.${choose.between(4, 250)}`),
     textField(6, podIp),
     textField(7, encodeTime(pod.created)),
     textField(8, containerStatus(pod, restarts, ready)),
@@ -68,8 +77,12 @@ function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Mes
   const running = textField(2, textField(1, encodeTime(started)));
   const container = `containerd://${createRandom(pod.seed ^ (restarts * 31)).hex(64)}`;
   const terminated = [
-    varintField(1, 137) + varintField(2, 9) + textField(3, 'OOMKilled') + textField(5, encodeTime(pod.created)),
-    textField(6, encodeTime(pod.changedAt)) + textField(7, `containerd://${createRandom(pod.seed ^ (restarts * 37)).hex(64)}`),
+    varintField(1, 137) +
+      varintField(2, 9) +
+      textField(3, 'OOMKilled') +
+      textField(5, encodeTime(pod.created)),
+    textField(6, encodeTime(pod.changedAt)) +
+      textField(7, `containerd://${createRandom(pod.seed ^ (restarts * 37)).hex(64)}`),
   ].join('');
   return [
     textField(1, pod.app.name) + textField(2, running),

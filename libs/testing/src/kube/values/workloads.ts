@@ -1,6 +1,13 @@
 import { type KubeObject } from '../kube-object.ts';
 import { isoTime, objectMeta, encodeTime } from '../metadata.ts';
-import { mapField, type Message, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
+import {
+  mapField,
+  type Message,
+  varintField,
+  encodeStorageEnvelope,
+  textField,
+  repeatedField,
+} from '../protobuf.ts';
 import { appLabels, chartVersion, image, templateHash, uid } from './common.ts';
 import { podTemplate } from './pod-template.ts';
 
@@ -31,7 +38,9 @@ export function deploymentValue(deployment: KubeObject): Buffer {
       },
     ],
   });
-  const strategy = textField(1, 'RollingUpdate') + textField(2, textField(1, varintField(1, 1)) + textField(2, varintField(1, 1)));
+  const strategy =
+    textField(1, 'RollingUpdate') +
+    textField(2, textField(1, varintField(1, 1)) + textField(2, varintField(1, 1)));
   const spec = [
     varintField(1, app.replicas),
     textField(2, mapField(1, { 'app.kubernetes.io/name': app.name })),
@@ -39,7 +48,10 @@ export function deploymentValue(deployment: KubeObject): Buffer {
     textField(4, strategy) + varintField(5, 0) + varintField(6, 10) + varintField(9, 600),
   ].join('');
   const status = [
-    varintField(1, app.revision) + varintField(2, app.replicas) + varintField(3, app.replicas) + varintField(4, app.replicas),
+    varintField(1, app.revision) +
+      varintField(2, app.replicas) +
+      varintField(3, app.replicas) +
+      varintField(4, app.replicas),
     repeatedField(6, [
       condition('Available', 'MinimumReplicasAvailable', 'Deployment has minimum availability.', deployment),
       condition(
@@ -51,7 +63,11 @@ export function deploymentValue(deployment: KubeObject): Buffer {
     ]),
     varintField(7, app.replicas),
   ].join('');
-  return encodeStorageEnvelope('apps/v1', 'Deployment', textField(1, meta) + textField(2, spec) + textField(3, status));
+  return encodeStorageEnvelope(
+    'apps/v1',
+    'Deployment',
+    textField(1, meta) + textField(2, spec) + textField(3, status),
+  );
 }
 
 /** apps/v1 ReplicaSet: either the current one, or an old one that is kept for rollbacks. */
@@ -87,8 +103,16 @@ export function replicaSetValue(set: KubeObject): Buffer {
     textField(2, mapField(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': hash })),
     textField(3, podTemplate(app, revision, objectMeta({ ...EMPTY, labels }))),
   ].join('');
-  const status = varintField(1, replicas) + varintField(2, replicas) + varintField(3, 1 + set.changes) + varintField(4, replicas);
-  return encodeStorageEnvelope('apps/v1', 'ReplicaSet', textField(1, meta) + textField(2, spec) + textField(3, status));
+  const status =
+    varintField(1, replicas) +
+    varintField(2, replicas) +
+    varintField(3, 1 + set.changes) +
+    varintField(4, replicas);
+  return encodeStorageEnvelope(
+    'apps/v1',
+    'ReplicaSet',
+    textField(1, meta) + textField(2, spec) + textField(3, status),
+  );
 }
 
 /** batch/v1 Job, finished. */
@@ -128,10 +152,17 @@ export function jobValue(job: KubeObject): Buffer {
     textField(6, podTemplate(app, job.revision, objectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status = [
-    textField(1, jobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job)),
+    textField(
+      1,
+      jobCondition('Complete', 'CompletionsReached', 'Reached expected number of succeeded pods', job),
+    ),
     textField(2, encodeTime(job.created)) + textField(3, encodeTime(job.created + 95)) + varintField(5, 1),
   ].join('');
-  return encodeStorageEnvelope('batch/v1', 'Job', textField(1, meta) + textField(2, spec) + textField(3, status));
+  return encodeStorageEnvelope(
+    'batch/v1',
+    'Job',
+    textField(1, meta) + textField(2, spec) + textField(3, status),
+  );
 }
 
 const EMPTY = { name: '', uid: '', created: 0 };
