@@ -27,8 +27,8 @@ export class RestoreAccessService {
     scope: SnapshotScope,
   ): Promise<FoundSnapshot | undefined> {
     if (caller.clusters === undefined || scope.cluster === undefined) return undefined;
-    await this.clusterAccess.all();
-    if (this.clusterAccess.knows(scope.cluster)) return undefined;
+    await this.clusterAccess.listAll();
+    if (this.clusterAccess.knowsLabels(scope.cluster)) return undefined;
     const found = await this.finder.find(withoutClusterLimit(caller), snapshot, scope);
     const { store, ring } = await this.boot.stores.open(found.store, 'read');
     const { labels } = await readSummary(clusterByName(store, ring, found.cluster), found.id);

@@ -41,7 +41,7 @@ export class TicketsService {
   ): Promise<TicketView> {
     const { cluster, store, id: snapshot } = await this.access.find(caller, reference, scope);
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
-    await this.redisMonitor.run(() =>
+    await this.redisMonitor.runIfAvailable(() =>
       emitEvent(this.redis, 'ticket.issued', { ...content, purpose, approvedBy }),
     );
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
