@@ -105,4 +105,25 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     await page.getByText('1 deleted, 0 changed, 1 created').waitFor();
     expect(await page.getByRole('combobox', { name: 'To', exact: true }).inputValue()).toBe('now');
   });
+
+  it('create a RestoreRun for a StatefulSet that the controller declared', async () => {
+    const [id] = (await etcd.etcdctl(['member', 'list'])).stdout.split(',');
+    await etcd.etcdctl(['member', 'update', id!, '--peer-urls=https://etcd-0.etcd.payments.svc:2380']);
+    const api = { apiUrl: install.services.address, apiKey: install.services.adminKey };
+    const labels = { 'etcd-kloset.io/declared-by': 'controller' };
+    await bodyOf(
+      clientOf(api).PUT('/v1/clusters/{cluster}', {
+        params: { path: { cluster: 'payments.prod' } },
+        body: { store: 'local', endpoints: [...etcd.endpoints], labels },
+      }),
+    );
+    const declared = await backupThroughApi(api, 'payments.prod');
+    const page = await install.open();
+    await goTo(page, 'clusters/payments.prod');
+    await page.getByRole('link', { name: 'Restore cluster…' }).click();
+    expect(await page.getByText('kind: RestoreRun').innerText()).toContain(
+      `snapshot: "${declared.snapshot}"`,
+    );
+    expect(await page.getByRole('main').innerText()).not.toContain('You need the store’s');
+  });
 });
