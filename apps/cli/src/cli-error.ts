@@ -1,6 +1,8 @@
 import { KlosetError } from '@etcd-kloset/errors';
 
 type CliErrorCode =
+  /** etcd rejects the credentials with which a RestoreRun would verify the restored cluster. */
+  | 'restore-job.no-access'
   /** The Job of a RestoreRun could not download its restore point. */
   | 'restore-job.download-failed'
   /** The data that the Job of a RestoreRun wrote or checked is not the planned one. */

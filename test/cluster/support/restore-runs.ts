@@ -93,7 +93,7 @@ export async function setControllerKilling(cluster: TestCluster, isKilling: bool
   const kubectl = (words: string, input?: string): Promise<string> =>
     cluster.kubectl(`--namespace etcd-kloset ${words}`, input);
   await (isKilling
-    ? kubectl('patch deployment etcd-kloset-controller --patch-file /dev/stdin', patch)
+    ? kubectl('patch deployment etcd-kloset-controller --patch "$(cat)"', patch)
     : kubectl('rollout undo deployment etcd-kloset-controller'));
   await waitFor('one controller', async () => {
     await kubectl('rollout status deployment etcd-kloset-controller --timeout=20s');

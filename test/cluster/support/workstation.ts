@@ -1,8 +1,7 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { provideTool, run } from '@etcd-kloset/testing';
+import { provideTool, run, requireVersitygw } from '@etcd-kloset/testing';
 import { inRepository, text } from '../../shipping/support/repository.ts';
-import { installCondaPackage } from './conda.ts';
 import { type Host, type Hosts } from './hosts.ts';
 import { buildProductImage, buildRedisImage } from './images.ts';
 import { type TestCluster } from './test-cluster.ts';
@@ -44,7 +43,7 @@ export async function prepareWorkstation({ desk, share }: Hosts): Promise<void> 
   const programs = {
     node: process.execPath,
     helm: (await provideTool('helm')).programs['helm']!,
-    weed: path.join(await installCondaPackage('seaweedfs'), 'weed'),
+    versitygw: await requireVersitygw(),
   };
   for (const [name, file] of Object.entries(programs))
     await run('install', ['-D', file, path.join(share, 'bin', name)]);
@@ -54,11 +53,9 @@ export async function prepareWorkstation({ desk, share }: Hosts): Promise<void> 
     '.aws/credentials',
     `[default]\naws_access_key_id = ${id}\naws_secret_access_key = ${secret}\n`,
   );
-  await desk.sh(`mkdir /var/s3; ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/
-    systemd-run --unit s3 --setenv AWS_ACCESS_KEY_ID=${id} --setenv AWS_SECRET_ACCESS_KEY=${secret} \\
-      /share/bin/weed server -dir /var/s3 -ip ${desk.address} -s3 -s3.port 7070 -volume.max 0 -master.volumeSizeLimitMB 64`);
+  await desk.sh(`mkdir -p /var/s3/etcd-backups; ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/
+    systemd-run --unit s3 /share/bin/versitygw --quiet --port ${desk.address}:7070 --access ${id} --secret ${secret} posix /var/s3`);
   await waitFor('the S3 server', () => desk.sh('curl -s desk:7070'));
-  await desk.sh('curl -fsS -X POST desk:8888/buckets/etcd-backups/');
 }
 
 /**

@@ -6,6 +6,7 @@ import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
 import { isRefusal } from '../recover/check-member.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
 import { type JobContext, toConnection } from './job-context.ts';
+import { CliError } from '../cli-error.ts';
 
 /** Creates a member's data directory. A volume that already holds data is refused, not overwritten. */
 export async function fillVolume(task: FillVolumeTask, context: JobContext): Promise<string> {
@@ -28,7 +29,12 @@ async function requireAcceptedCredentials(connection: EtcdConnection): Promise<v
   try {
     (await connectEtcd(connection)).close();
   } catch (error) {
-    if (!(error instanceof EtcdError) || isRefusal(error)) throw error;
+    if (!(error instanceof EtcdError)) throw error;
+    if (!isRefusal(error)) return;
+    throw new CliError('restore-job.no-access', error.message, {
+      advice: 'Give credentials that this etcd accepts in into.tls and into.auth of a new RestoreRun.',
+      cause: error,
+    });
   }
 }
 

@@ -36,6 +36,8 @@ export async function runJob(context: StepContext, description: JobDescription):
       .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
       .at(-1),
   );
+  if (ended === undefined && items.length === 0)
+    return waiting(`The Job ${name} has no pod yet. Its events show why.`);
   if (ended === undefined) return waiting(`The Job ${name} is running. ${detail}`.trim());
   if (ended.type === 'Complete') return done(detail);
   throw new RestoreFailure(
