@@ -311,7 +311,7 @@ spec:
                   x-kubernetes-preserve-unknown-fields: true
                 outcome:
                   type: string
-                  description: 'Which data the destination has: Restored, RolledBack or Unchanged.'
+                  description: 'Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'
                 downtimeSeconds:
                   type: integer
                   description: The time from stopping the clients until they were ready again.

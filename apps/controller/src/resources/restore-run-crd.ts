@@ -166,7 +166,7 @@ const STATUS = object({
     'The volumes that are swapped.',
   ),
   safetyBackup: record('The backup of the shared etcd from before the first write.'),
-  outcome: text('Which data the destination has: Restored, RolledBack or Unchanged.'),
+  outcome: text('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
   downtimeSeconds: integer('The time from stopping the clients until they were ready again.'),
   finishedAt: time(),
   error: object({ code: text(), message: text() }),

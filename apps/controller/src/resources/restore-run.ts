@@ -160,7 +160,7 @@ export interface RestoreStatus {
   /** The backup of a shared etcd that a failed tenant restore is rolled back to. */
   readonly safetyBackup?: Omit<RunStatus, 'conditions'>;
   /** Which data the destination has at the end. */
-  readonly outcome?: 'Restored' | 'RolledBack' | 'Unchanged';
+  readonly outcome?: 'Restored' | 'RolledBack' | 'Unchanged' | 'Abandoned';
   readonly downtimeSeconds?: number | undefined;
   readonly finishedAt?: string;
   readonly error?: { readonly code: string; readonly message: string };

@@ -9,8 +9,13 @@ import { done, type StepResult, waiting } from './steps/step.ts';
 type Failure = NonNullable<RestoreStatus['error']>;
 
 const CANCELLED: Failure = { code: 'restore-run.cancelled', message: 'The RestoreRun was deleted.' };
-/** After the point of no return, only these steps may give up. The others are retried until they succeed. */
-const ABANDONABLE: readonly string[] = ['StartClients', 'KeepOldVolumes'] satisfies StepName[];
+/** When a run cannot be rolled back any more, only these steps may give up. The others are retried until they succeed. */
+const MAY_GIVE_UP: Partial<Record<RestoreStatus['phase'], readonly StepName[]>> = {
+  Running: ['StartClients', 'KeepOldVolumes'],
+  RollingBack: ['KeepNewVolumes', 'DiscardNewVolumes'],
+};
+/** Without these steps, a rollback leaves a mixture of old and restored data. */
+const PUT_BACK: readonly string[] = ['PutBackVolumes', 'PutBackKeys'] satisfies StepName[];
 
 export interface Progress {
   readonly status: RestoreStatus;
@@ -41,8 +46,9 @@ export async function advanceRestore(
     failure = classifyFailure(error);
     // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
     const isTerminating = !canRollBack && isNamespaceTerminating(error);
+    const record = PUT_BACK.includes(current.name) ? ({ outcome: 'Abandoned' } as const) : {};
     result = isTerminating
-      ? done('Skipped, because the namespace is being deleted.')
+      ? done('Skipped, because the namespace is being deleted.', record)
       : waiting(describeError(error));
   }
   const recorded = { ...status, ...result.record };
@@ -52,7 +58,7 @@ export async function advanceRestore(
   if (now().getTime() - Date.parse(current.startedAt) > stepTimeoutSeconds * 1000) {
     const message = `The step ${current.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
     failure ??= { code: 'restore-run.timeout', message };
-    if (status.phase === 'Running' && ABANDONABLE.includes(current.name))
+    if (MAY_GIVE_UP[status.phase]?.includes(current.name as StepName) === true)
       return { status: finishStep({ ...recorded, error: status.error ?? failure }, failure.message, now()) };
   }
   if (failure !== undefined && canRollBack) return { status: beginRollback(recorded, failure, now()) };
@@ -92,12 +98,14 @@ const OUTCOMES = {
   Restored: 'The data is restored.',
   RolledBack: 'The restore was rolled back, and etcd has its old data.',
   Unchanged: 'Nothing was stopped or changed.',
+  Abandoned: 'The restore could not be rolled back, because the namespace is being deleted.',
 } as const;
 
 function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
   const { phase, error, steps = [] } = status;
   const outcome =
-    phase === 'Running' ? 'Restored' : hasStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged';
+    status.outcome ??
+    (phase === 'Running' ? 'Restored' : hasStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged');
   const stoppedAt = steps.find(({ name }) => name === 'StopClients')?.startedAt;
   const startedAt = steps.find(({ name }) => name === 'StartClients')?.finishedAt;
   return {

@@ -116,6 +116,8 @@ export function hasStarted({ steps = [] }: RestoreStatus, step: StepName): boole
 export function listSteps(status: RestoreStatus): readonly StepName[] {
   if (status.phase !== 'RollingBack')
     return status.plan!.destination.volumes === undefined ? TENANT_STEPS : VOLUME_STEPS;
+  // The tenant may be in another namespace, where it would start on a mixture. It stays stopped and paused.
+  if (status.outcome === 'Abandoned' && hasStarted(status, 'WriteKeys')) return ['CancelJobs', 'PutBackKeys'];
   const after = (started: StepName, undo: StepName): StepName[] =>
     hasStarted(status, started) ? [undo] : [];
   return [

@@ -12,7 +12,7 @@ export interface StepResult {
   /** The step's result, or what it waits for. */
   readonly message: string;
   /** Facts that later steps need. They are saved before anything else happens. */
-  readonly record?: Pick<RestoreStatus, 'volumes' | 'safetyBackup'>;
+  readonly record?: Pick<RestoreStatus, 'volumes' | 'safetyBackup' | 'outcome'>;
 }
 
 /**
