@@ -44,10 +44,7 @@ export async function bindVolume(
 
   const pending = waiting(`Binding the volume ${volumeName} to the claim ${name}.`);
   if (claimRef?.name !== name || (claimRef.uid !== undefined && claimRef.uid !== claim?.metadata.uid)) {
-    // A reference without a UID reserves the volume for the next claim of that name.
-    await kube.patch(volumePath(volumeName), {
-      spec: { claimRef: { namespace, name, uid: null, resourceVersion: null } },
-    });
+    await reserveVolume(kube, namespace, volumeName, name);
     return pending;
   }
   if (claim === undefined) {
@@ -55,6 +52,18 @@ export async function bindVolume(
     await kube.create(objectPath('PersistentVolumeClaim', namespace), { ...wanted, spec });
   }
   return claim?.status?.phase === 'Bound' && volume.status?.phase === 'Bound' ? done('') : pending;
+}
+
+/** A reference without a UID reserves the volume for the next claim of that name. */
+export async function reserveVolume(
+  kube: KubeRequests,
+  namespace: string,
+  volumeName: string,
+  name: string,
+): Promise<void> {
+  await kube.patch(volumePath(volumeName), {
+    spec: { claimRef: { namespace, name, uid: null, resourceVersion: null } },
+  });
 }
 
 /** Deletes a claim and keeps its volume. */

@@ -14,7 +14,13 @@ import {
   VOLUME_MOUNT,
 } from '../job-manifest.ts';
 import { RestoreFailure } from '../restore-failure.ts';
-import { bindVolume, type ClaimManifest, releaseClaim, setReclaimPolicy } from './bind-volume.ts';
+import {
+  bindVolume,
+  type ClaimManifest,
+  releaseClaim,
+  reserveVolume,
+  setReclaimPolicy,
+} from './bind-volume.ts';
 import { removeJobs, runJob } from './run-job.ts';
 import {
   combineResults,
@@ -133,10 +139,17 @@ export const putBackVolumes: Step = (context) =>
   moveWhileStopped(context, 'The members have their old volumes.', async (member, { old, restored }) => {
     if (old !== undefined)
       return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
+    // Even a mere reservation must end, or the StatefulSet's next claim would get the restored volume.
+    const claimRef = (await context.kube.find<Volume>(volumePath(restored.name)))?.spec.claimRef;
     const claim = await readClaim(context, member.claim);
-    if (claim?.spec.volumeName !== restored.name) return done('');
-    await releaseClaim(context.kube, claim);
-    return waiting(`Waiting until the claim ${member.claim} is deleted.`);
+    if (claim?.spec.volumeName === restored.name) {
+      await releaseClaim(context.kube, claim);
+      return waiting(`Waiting until the claim ${member.claim} is deleted.`);
+    }
+    if (claimRef?.namespace !== context.namespace || claimRef.name !== member.claim) return done('');
+    const spare = nameSpareClaim(context.plan, member.claim, 'restore');
+    await reserveVolume(context.kube, context.namespace, restored.name, spare);
+    return waiting(`Taking the volume ${restored.name} from the claim ${member.claim}.`);
   });
 
 /** Something else may have scaled etcd or a client up again, so both are stopped before every change. */
