@@ -22,11 +22,10 @@ export async function runJob(context: StepContext, description: JobDescription):
   const ended = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
   );
+  // The Job comes first, because `removeJobs` finds a ticket only through its Job. The pod waits for the Secret.
+  if (job === undefined) await kube.create(objectPath('Job', namespace), buildJob(context, description));
   if (ended === undefined) await provideTicket(context, name, description.download);
-  if (job === undefined) {
-    await kube.create(objectPath('Job', namespace), buildJob(context, description));
-    return waiting(`The Job ${name} is starting.`);
-  }
+  if (job === undefined) return waiting(`The Job ${name} is starting.`);
   const { items } = await kube.list<Pod>(
     objectPath('Pod', namespace),
     `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
