@@ -24,6 +24,7 @@ import { listSteps } from './step-order.ts';
 /** Deleting a run that has this finalizer rolls it back first. */
 const FINALIZER = `${GROUP}/finish-restore`;
 const NO_POLICY = `The ValidatingAdmissionPolicy ${ADMISSION_POLICY} is not enforced. Apply charts/etcd-kloset/files/restore-run.yaml; it needs Kubernetes 1.30 or later.`;
+const NOT_ITS_TURN = 'Another RestoreRun in this namespace has to finish first.';
 
 export interface DriveOptions extends RestoreEnvironment {
   readonly log: Logger;
@@ -78,16 +79,18 @@ export async function driveRestore(options: DriveOptions, known: RestoreRun): Pr
         saveStatus(kube, run!, { phase: 'Pending', ...run!.status, message });
       isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
       if (!isPolicyChecked) return await pause(NO_POLICY);
-      if (run.status?.plan === undefined) return await saveStatus(kube, run, await publishPlan(options, run));
-      const wasHeld = lock.isHeld;
-      if (!(await lock.acquire()))
-        return isRestoreActive(run)
-          ? undefined
-          : await pause('Another RestoreRun in this namespace has to finish first.');
-      // Another controller may have advanced the run until just now.
-      if (!wasHeld) continue;
+      if (run.status?.plan === undefined) {
+        // A plan would mistake what the other run has stopped and paused for the normal state.
+        if (await lock.isAnotherRunActive()) return await pause(NOT_ITS_TURN);
+        return await saveStatus(kube, run, await publishPlan(options, run));
+      }
+      const { heldUntil } = lock;
+      if (!(await lock.acquire())) return isRestoreActive(run) ? undefined : await pause(NOT_ITS_TURN);
+      // Unless the Lease was held throughout, another controller may have advanced the run since it was read.
+      if (Date.now() >= heldUntil) continue;
       if (!(await proceed(options, run, lock).catch(retryAfterConflict))) return await lock.release();
     }
+    await lock.release();
   } finally {
     if (signal.aborted) await lock.release();
   }
@@ -121,7 +124,12 @@ async function proceed(options: DriveOptions, run: RestoreRun, lock: NamespaceLo
   const { status, hasFailed = false } = await advanceRestore({ ...options, kube: lock.guardWrites() }, run);
   await saveStatus(kube, run, status);
   if (status.finishedAt !== undefined)
-    log.info('A restore has ended.', { ...fields, outcome: status.outcome, error: status.error?.message });
+    log.info('A restore has ended.', {
+      ...fields,
+      outcome: status.outcome,
+      error: status.error?.message,
+      safetyBackup: status.safetyBackup?.snapshot,
+    });
   else if (status.steps!.length === run.status!.steps!.length)
     await sleep(hasFailed ? 10 * pollMs : pollMs, undefined, { signal }).catch(() => undefined);
   return true;

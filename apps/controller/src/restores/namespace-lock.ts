@@ -34,16 +34,16 @@ export class NamespaceLock {
     this.#holder = `${this.#runUid}/${controller}`;
   }
 
-  /** Whether it is safe to start a write. */
-  get isHeld(): boolean {
-    return Date.now() < this.#heldUntil - MARGIN_MS;
+  /** The time until which it is safe to start a write. */
+  get heldUntil(): number {
+    return this.#heldUntil - MARGIN_MS;
   }
 
   /** Returns a client that refuses to write once the Lease is about to expire. */
   guardWrites(): KubeRequests {
     const kube = this.#kube;
     const guarded = <Result>(write: () => Promise<Result>): Promise<Result> =>
-      this.isHeld
+      Date.now() < this.heldUntil
         ? write()
         : Promise.reject(
             new ControllerError('controller.lease-expired', 'The Lease has to be renewed first.', {
@@ -70,7 +70,7 @@ export class NamespaceLock {
     const isOwn = lease?.spec?.holderIdentity === this.#holder;
     this.#heldUntil = isOwn ? renewedAt + DURATION_SECONDS * 1000 : 0;
     if (isOwn && now - renewedAt < RENEW_AFTER_MS) return true;
-    if (!isOwn && (now - renewedAt < DURATION_SECONDS * 1000 || (await this.#isAnotherRunActive())))
+    if (!isOwn && (now - renewedAt < DURATION_SECONDS * 1000 || (await this.isAnotherRunActive())))
       return false;
     const renewTime = new Date(now).toISOString().replace('Z', '000Z');
     const renewed = {
@@ -102,7 +102,7 @@ export class NamespaceLock {
   }
 
   /** An active run keeps its turn while its controller is down. */
-  async #isAnotherRunActive(): Promise<boolean> {
+  async isAnotherRunActive(): Promise<boolean> {
     const { items } = await this.#kube.list<RestoreRun>(
       resourcePath('restoreruns', { namespace: this.#namespace }),
     );
