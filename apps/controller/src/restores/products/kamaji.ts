@@ -72,7 +72,27 @@ export async function planKamajiTenantRestore(
     throw unsupported(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  return { ...(await planStop(kube, [tenant])), prefix: `/${setup.schema}/`, endpoints: found.endpoints };
+  await requireOwnPrefix(kube, tenant);
+  return { ...(await planStop(kube, [tenant])), prefix: formatPrefix(tenant), endpoints: found.endpoints };
+}
+
+function formatPrefix({ status }: TenantControlPlane): string {
+  return `/${status?.storage?.setup?.schema ?? ''}/`;
+}
+
+/** Tenants can choose their schema, so one tenant's prefix may contain the keys of another, which keeps running. */
+async function requireOwnPrefix(kube: KubeRequests, tenant: TenantControlPlane): Promise<void> {
+  const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
+  const neighbour = items.find(
+    (other) =>
+      other.metadata.uid !== tenant.metadata.uid &&
+      other.status?.storage?.dataStoreName === tenant.status?.storage?.dataStoreName &&
+      formatPrefix(other).startsWith(formatPrefix(tenant)),
+  )?.metadata;
+  if (neighbour === undefined) return;
+  throw unsupported(
+    `The keys of ${neighbour.namespace!}/${neighbour.name} are also below ${formatPrefix(tenant)}, and would be replaced. To restore both tenants, pause and stop them yourself, and use into.prefix.`,
+  );
 }
 
 /** A tenant's API server and controllers run in one Deployment of the same name. */
