@@ -2,6 +2,7 @@ import { clusterDefinitionSchema } from '@etcd-kloset/platform';
 import { parseAllDocuments } from 'yaml';
 import { readCrdFile } from '../../custom-resources.ts';
 import { customResources } from './custom-resources.ts';
+import { restoreRunResources } from './restore-run-crd.ts';
 
 interface Definition {
   readonly spec: {
@@ -12,11 +13,17 @@ interface Definition {
 }
 
 describe('the CustomResourceDefinitions', () => {
-  it('are up to date in the chart (regenerate with: npx node apps/controller/custom-resources.ts)', () => {
-    expect(parseAllDocuments(readCrdFile()).map((document) => document.toJS() as unknown)).toEqual(
-      JSON.parse(JSON.stringify(customResources())),
-    );
-  });
+  it.each([
+    ['custom-resources.yaml', customResources],
+    ['restore-run.yaml', restoreRunResources],
+  ] as const)(
+    'are up to date in %s (regenerate with: npx node apps/controller/custom-resources.ts)',
+    (file, build) => {
+      expect(parseAllDocuments(readCrdFile(file)).map((document) => document.toJS() as unknown)).toEqual(
+        JSON.parse(JSON.stringify(build())),
+      );
+    },
+  );
 
   it('give a BackupTarget every field of a cluster definition, except those that the controller sets', () => {
     const [target] = customResources() as [Definition];

@@ -1,0 +1,154 @@
+import { type RestoreTask } from '@etcd-kloset/kubernetes';
+import { type KubeObject } from '../../kube/kube-object.ts';
+import {
+  type Claim,
+  type Job,
+  objectPath,
+  type Pod,
+  type StatefulSet,
+  type Volume,
+  volumePath,
+  type Workload,
+} from '../../kube/workloads.ts';
+import { type MemoryKube } from './memory-kube.ts';
+
+export interface JobWithTemplate extends Job {
+  readonly spec: Pick<Workload['spec'], 'template'>;
+}
+
+/** Does the work of a Job's pod. It is called once per round, until it returns a result. */
+export type JobRunner = (task: RestoreTask, pod: Pod) => 'Complete' | 'Failed' | undefined;
+
+/** Keeps a deleted pod for one more round, as its grace period would. */
+const KUBELET = 'test/kubelet';
+
+/** Runs Kubernetes' controllers for pods, workloads, Jobs and storage once. Each makes at most one change per object. */
+export function runControllers(kube: MemoryKube, runJob: JobRunner): void {
+  reconcileVolumes(kube);
+  reconcileClaims(kube);
+  reconcilePods(kube);
+  for (const [path, set] of kube.entries<StatefulSet>('statefulsets')) reconcileStatefulSet(kube, path, set);
+  for (const [path, each] of kube.entries<Workload>('deployments')) reconcileDeployment(kube, path, each);
+  for (const [path, job] of kube.entries<JobWithTemplate>('jobs')) reconcileJob(kube, path, job, runJob);
+}
+
+export function readMountedClaim(kube: MemoryKube, pod: Pod): Claim | undefined {
+  const name = findClaimName(pod);
+  return name === undefined ? undefined : kube.read(claimPath(pod, name));
+}
+
+function findClaimName({ spec }: Pod): string | undefined {
+  return spec.volumes?.find((each) => each.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
+}
+
+function claimPath({ metadata }: KubeObject, name: string): string {
+  return objectPath('PersistentVolumeClaim', metadata.namespace!, name);
+}
+
+function reconcileVolumes(kube: MemoryKube): void {
+  for (const [path, { spec, status }] of kube.entries<Volume>('persistentvolumes')) {
+    const { namespace = '', name, uid } = spec.claimRef ?? {};
+    const claim = kube.read(objectPath('PersistentVolumeClaim', namespace, name));
+    const phase = uid === undefined ? 'Available' : claim?.metadata.uid === uid ? 'Bound' : 'Released';
+    if (phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Delete') kube.delete(path);
+    else if (phase !== status?.phase) kube.apply(path, { status: { phase } });
+  }
+}
+
+function reconcileClaims(kube: MemoryKube): void {
+  for (const [path, claim] of kube.entries<Claim>('persistentvolumeclaims')) {
+    const { namespace, name, uid, deletionTimestamp } = claim.metadata;
+    if (deletionTimestamp !== undefined) {
+      if (!kube.entries<Pod>('pods').some(([, pod]) => readMountedClaim(kube, pod) === claim))
+        kube.apply(path, { metadata: { finalizers: [] } });
+      continue;
+    }
+    if (claim.status?.phase === 'Bound') continue;
+    // A claim gets the volume that it names, else one that is reserved for its name, else a new one.
+    const reserved = kube
+      .entries<Volume>('persistentvolumes')
+      .filter(([, { spec }]) => spec.claimRef?.namespace === namespace && spec.claimRef?.name === name)
+      .filter(([, { spec }]) => spec.claimRef?.uid === undefined)
+      .map(([, { metadata }]) => metadata.name);
+    const volumeName = claim.spec.volumeName ?? reserved[0] ?? `pv-${uid!}`;
+    const isReserved = reserved.includes(volumeName);
+    if (claim.spec.volumeName !== undefined && !isReserved) continue;
+    const provisioned = { persistentVolumeReclaimPolicy: 'Delete', storageClassName: 'fast' };
+    kube.apply(volumePath(volumeName), {
+      spec: { ...(!isReserved && provisioned), claimRef: { namespace, name, uid } },
+    });
+    kube.apply(path, { spec: { volumeName }, status: { phase: 'Bound' } });
+  }
+}
+
+function reconcilePods(kube: MemoryKube): void {
+  for (const [path, pod] of kube.entries<Pod>('pods')) {
+    const { deletionTimestamp } = pod.metadata;
+    if (deletionTimestamp !== undefined) kube.apply(path, { metadata: { finalizers: [] } });
+    else if (pod.status === undefined) {
+      if (findClaimName(pod) === undefined || readMountedClaim(kube, pod)?.status?.phase === 'Bound')
+        kube.apply(path, { status: { phase: 'Running' } });
+    }
+  }
+}
+
+function createPod(kube: MemoryKube, path: string, owner: KubeObject, pod: object): void {
+  if (kube.read(path) !== undefined || kube.terminatingNamespaces.has(owner.metadata.namespace!)) return;
+  const { name, uid } = owner.metadata;
+  kube.apply(path, { metadata: { finalizers: [KUBELET], ownerReferences: [{ name, uid }] } });
+  kube.apply(path, pod);
+}
+
+function reconcileStatefulSet(kube: MemoryKube, path: string, set: StatefulSet): void {
+  const { namespace = '', name, generation } = set.metadata;
+  const { replicas, template, volumeClaimTemplates: [claimTemplate] = [] } = set.spec;
+  for (let index = 0; index < 3; index++) {
+    const podPath = objectPath('Pod', namespace, `${name}-${index}`);
+    if (index >= replicas) kube.delete(podPath);
+    if (index >= replicas || kube.terminatingNamespaces.has(namespace)) continue;
+    const claimName = `${claimTemplate!.metadata.name}-${name}-${index}`;
+    const claim =
+      kube.read(claimPath(set, claimName)) ??
+      kube.apply(claimPath(set, claimName), { spec: claimTemplate!.spec });
+    const spec = { containers: [], volumes: [{ persistentVolumeClaim: { claimName } }] };
+    if (claim.metadata.deletionTimestamp === undefined)
+      createPod(kube, podPath, set, { metadata: template.metadata, spec });
+  }
+  if (set.status?.observedGeneration !== generation)
+    kube.apply(path, { status: { observedGeneration: generation } });
+}
+
+/** One pod stands for all replicas of a Deployment. */
+function reconcileDeployment(kube: MemoryKube, path: string, { metadata, spec, status }: Workload): void {
+  const replicaSet = { metadata: { ...metadata, name: `${metadata.name}-5d8f`, uid: 'replica-set' } };
+  const podPath = objectPath('Pod', metadata.namespace!, `${replicaSet.metadata.name}-x`);
+  const labels = { ...spec.template.metadata?.labels, 'pod-template-hash': '5d8f' };
+  if (spec.replicas === 0) kube.delete(podPath);
+  else createPod(kube, podPath, replicaSet, { metadata: { labels }, spec: { containers: [] } });
+  const readyReplicas = kube.read<Pod>(podPath)?.status?.phase === 'Running' ? spec.replicas : 0;
+  if (status?.observedGeneration !== metadata.generation || status?.readyReplicas !== readyReplicas)
+    kube.apply(path, { status: { observedGeneration: metadata.generation, readyReplicas } });
+}
+
+function reconcileJob(kube: MemoryKube, path: string, job: JobWithTemplate, runJob: JobRunner): void {
+  const { namespace = '', name, uid, deletionTimestamp } = job.metadata;
+  const podPath = objectPath('Pod', namespace, `${name}-x`);
+  const pod = kube.read<Pod>(podPath);
+  const { metadata, spec } = job.spec.template;
+  if (deletionTimestamp !== undefined) {
+    if (pod === undefined) kube.apply(path, { metadata: { finalizers: [] } });
+    return kube.delete(podPath);
+  }
+  const labels = { ...metadata?.labels, 'batch.kubernetes.io/controller-uid': uid };
+  if (pod === undefined) return createPod(kube, podPath, job, { metadata: { labels }, spec });
+  const type = pod.status?.phase === 'Running' ? runJob(readTask(pod), pod) : undefined;
+  if (type === undefined) return;
+  const terminated = type === 'Complete' ? { exitCode: 0 } : { exitCode: 1, message: 'the disk is full' };
+  const phase = type === 'Complete' ? 'Succeeded' : 'Failed';
+  kube.apply(podPath, { status: { phase, containerStatuses: [{ state: { terminated } }] } });
+  kube.apply(path, { status: { conditions: [{ type, status: 'True' }] } });
+}
+
+export function readTask({ spec }: Pick<Pod, 'spec'>): RestoreTask {
+  return JSON.parse(spec.containers[0]!.command!.at(-1)!) as RestoreTask;
+}
