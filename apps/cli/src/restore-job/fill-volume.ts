@@ -13,6 +13,8 @@ export async function fillVolume(task: FillVolumeTask, context: JobContext): Pro
   const { report, signal } = context;
   await requireAcceptedCredentials({ ...(await toConnection(task.etcd, context)), signal });
   const created = await mkdir(task.dataDir, { recursive: true });
+  // A second attempt of the Job would find these folders, and could not tell them from the volume's own.
+  if (task.shareFiles && created !== undefined) await shareTree(created);
   const plan = await planFileRestore({ ...task, signal });
   const file = await downloadWithTicket(task.source, context);
   await restoreFileToDataDir({ file, hasChecksum: true }, plan, {
@@ -20,7 +22,7 @@ export async function fillVolume(task: FillVolumeTask, context: JobContext): Pro
     warn: report.warn,
     signal,
   });
-  if (task.shareFiles) await shareTree(created ?? path.join(task.dataDir, 'member'));
+  if (task.shareFiles) await shareTree(path.join(task.dataDir, 'member'));
   return `${plan.tool.program} ${plan.tool.version} created the data directory of ${task.name}`;
 }
 

@@ -37,6 +37,8 @@ import { type ViewOptions } from './view-snapshot.ts';
 interface ViewFileOptions extends ViewOptions {
   /** Called if the file does not match its trailing checksum. */
   readonly warn?: ((sentence: string) => void) | undefined;
+  /** Also calls `warn` if the file has no checksum. */
+  readonly needsChecksum?: boolean;
 }
 
 /** A database is a multiple of this size, so the file size shows whether a checksum is appended. */
@@ -247,8 +249,9 @@ class Database {
    * Warns if the file ends with a SHA-256, as those of `etcdctl snapshot save` do, that does not match its
    * content.
    */
-  async warnOnBadChecksum({ warn, signal }: ViewFileOptions): Promise<void> {
-    if (this.#size % ALIGNMENT !== TRAILER_BYTES) return;
+  async warnOnBadChecksum({ needsChecksum, warn, signal }: ViewFileOptions): Promise<void> {
+    if (this.#size % ALIGNMENT !== TRAILER_BYTES)
+      return needsChecksum === true ? warn?.(`${this.#file} ends before its checksum`) : undefined;
     const hash = createHash('sha256');
     const end = this.#size - TRAILER_BYTES;
     const parts = this.#handle.createReadStream({ start: 0, end: end - 1, autoClose: false, signal });

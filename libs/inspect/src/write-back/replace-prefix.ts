@@ -35,7 +35,10 @@ export async function replacePrefix(
   prefix: Uint8Array,
   { dryRun = false, signal }: ReplaceOptions = {},
 ): Promise<Replaced> {
-  const source = file === undefined ? NO_KEYS : await viewFile(file, { signal, warn: refuseCorruptFile });
+  const source =
+    file === undefined
+      ? NO_KEYS
+      : await viewFile(file, { signal, needsChecksum: true, warn: refuseCorruptFile });
   try {
     const written = await findDifferences(source, connection, prefix, signal);
     if (dryRun) return { written, differing: [] };
