@@ -61,7 +61,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     await writeFile(file, await response.bytes());
     const view = await viewFile(file, { warn: (warning) => expect(warning).toBeUndefined() });
     try {
-      return (await Array.fromAsync(view.entries())).flat().map(({ latin1 }) => latin1);
+      const found: string[] = [];
+      for await (const block of view.entries()) found.push(...block.map(({ latin1 }) => latin1));
+      return found;
     } finally {
       await view.close();
     }

@@ -109,7 +109,7 @@ function reconcileStatefulSet(kube: MemoryKube, path: string, set: StatefulSet):
     const claimName = `${claimTemplate!.metadata.name}-${name}-${index}`;
     const claim =
       kube.read(claimPath(set, claimName)) ??
-      kube.apply(claimPath(set, claimName), { spec: claimTemplate!.spec });
+      kube.apply<Claim>(claimPath(set, claimName), { spec: claimTemplate!.spec });
     const spec = { containers: [], volumes: [{ persistentVolumeClaim: { claimName } }] };
     if (claim.metadata.deletionTimestamp === undefined)
       createPod(kube, podPath, set, { metadata: template.metadata, spec });
