@@ -64,9 +64,20 @@ describe('the commands of the Kubernetes installation page', () => {
     });
   });
 
+  it('fail, and create no second store, when a reinstallation names the wrong store', async () => {
+    await sh('helm uninstall etcd-kloset --namespace etcd-kloset --wait --cascade foreground');
+    const url = fillPlaceholders('s3://etcd-backups/mistyped?region=eu-central-1');
+    // The Secrets still exist, so the services become ready. Only the setup job fails.
+    await expect(sh(`${install.trim()} --set 'config.stores.main.url=${url}' --timeout 90s`)).rejects.toThrow(
+      /deadline exceeded|timed out/,
+    );
+    const [readLog] = readCommands(PAGE, 'Upgrade, uninstall and reinstall');
+    await waitFor('the cause in the log', async () => (await sh(readLog!)).includes('There is no store in'));
+    expect(await sh(`! ${test}`)).toMatch(/^FAILED +Backup of kubernetes: .*mistyped/m);
+  });
+
   it('keep the keys and the store through upgrade, uninstall and reinstall', async () => {
     const before = await countSnapshots();
-    await sh('helm uninstall etcd-kloset --namespace etcd-kloset --wait --cascade foreground');
     await sh(install);
     expect(await sh(test)).toMatch(VERIFIED);
     expect(await readSecrets()).toBe(secrets);

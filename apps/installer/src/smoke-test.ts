@@ -3,11 +3,15 @@ import { ApiProblem, bodyOf, type KlosetClient } from '@etcd-kloset/client';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
+/** The services retry for an hour while a store is unavailable, which is too long for a test. */
+const RETRY_TIMEOUT_MS = 60_000;
 
 export interface SmokeTest {
   readonly clusters: readonly string[];
   readonly webhooks: readonly string[];
   readonly log: (line: string) => void;
+  /** How long a backup may keep failing before the test reports its error. */
+  readonly retryTimeoutMs?: number;
 }
 
 interface Outcome {
@@ -22,13 +26,16 @@ interface Outcome {
  */
 export async function runSmokeTest(
   client: KlosetClient,
-  { clusters, webhooks, log }: SmokeTest,
+  { clusters, webhooks, log, retryTimeoutMs = RETRY_TIMEOUT_MS }: SmokeTest,
 ): Promise<boolean> {
   await waitForApi(client);
   log('ok      The API accepts the admin key.');
   if (clusters.length === 0) log('skipped No backup was tested, because the configuration has no cluster.');
   const checks = [
-    ...clusters.map((name) => ({ subject: `Backup of ${name}`, run: () => backUp(client, name) })),
+    ...clusters.map((name) => ({
+      subject: `Backup of ${name}`,
+      run: () => backUp(client, name, retryTimeoutMs),
+    })),
     ...webhooks.map((name) => ({ subject: `Notification to ${name}`, run: () => notify(client, name) })),
   ];
   let allPassed = true;
@@ -53,10 +60,11 @@ async function waitForApi(client: KlosetClient): Promise<void> {
   }
 }
 
-async function backUp(client: KlosetClient, cluster: string): Promise<Outcome> {
+async function backUp(client: KlosetClient, cluster: string, retryTimeoutMs: number): Promise<Outcome> {
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );
+  let deadline: number | undefined;
   for (;;) {
     const { state, result, error } = await bodyOf(
       client.GET('/v1/jobs/{job}', { params: { path: { job: job.id } } }),
@@ -68,8 +76,10 @@ async function backUp(client: KlosetClient, cluster: string): Promise<Outcome> {
         detail: `snapshot ${snapshot}, revision ${revision}, proof: ${proof}`,
       };
     }
-    if (state === 'failed' || state === 'cancelled')
-      return { passed: false, detail: error?.message ?? state };
+    if (error !== undefined) deadline ??= Date.now() + retryTimeoutMs;
+    const keepsFailing = state === 'delayed' && Date.now() >= (deadline ?? Infinity);
+    if (state === 'failed' || state === 'cancelled' || keepsFailing)
+      return { passed: false, detail: describeFailure(error) ?? state };
     await sleep(POLL_MS);
   }
 }
@@ -78,5 +88,11 @@ async function notify(client: KlosetClient, webhook: string): Promise<Outcome> {
   const { delivered, error } = await bodyOf(
     client.POST('/v1/webhooks/{webhook}/test', { params: { path: { webhook } } }),
   );
-  return { passed: delivered, detail: error?.message ?? 'delivered' };
+  return { passed: delivered, detail: describeFailure(error) ?? 'delivered' };
+}
+
+function describeFailure(
+  error: { readonly message: string; readonly advice?: string } | undefined,
+): string | undefined {
+  return error && [error.message, error.advice].filter(Boolean).join(' ');
 }

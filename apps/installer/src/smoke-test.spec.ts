@@ -1,0 +1,47 @@
+import { createClient } from '@etcd-kloset/client';
+import { runSmokeTest } from './smoke-test.ts';
+
+const error = { message: 'The store is unavailable.', advice: 'Check its URL.' };
+const committed = (proof: string): object => ({
+  state: 'committed',
+  result: { snapshot: 's1', revision: 7, proof },
+});
+
+/** Runs the smoke test against an API whose job goes through these states. The cluster tests use the real API. */
+async function runWithJob(
+  states: object[],
+  retryTimeoutMs = Infinity,
+): Promise<[passed: boolean, lastLine: string]> {
+  const fetch = (request: Request | URL | string): Promise<Response> => {
+    const isJob = (request as Request).url.includes('/jobs/');
+    return Promise.resolve(Response.json(isJob ? states.shift() : { job: { id: 'j1' } }));
+  };
+  const lines: string[] = [];
+  const options = {
+    clusters: ['prod'],
+    webhooks: [],
+    retryTimeoutMs,
+    log: (line: string) => void lines.push(line),
+  };
+  return [await runSmokeTest(createClient({ url: 'http://api.invalid', fetch }), options), lines.at(-1)!];
+}
+
+describe('the smoke test', () => {
+  it('passes when a retry yields a verified backup', async () => {
+    expect(await runWithJob([{ state: 'delayed', error }, committed('proven')])).toEqual([
+      true,
+      'ok      Backup of prod: snapshot s1, revision 7, proof: proven',
+    ]);
+  });
+
+  it('fails for an unverified backup', async () => {
+    expect(await runWithJob([committed('unproven')])).toEqual([false, expect.stringMatching(/^FAILED /)]);
+  });
+
+  it.each(['failed', 'delayed'])('fails with the cause when the job stays %s', async (state) => {
+    expect(await runWithJob([{ state, error }], 0)).toEqual([
+      false,
+      'FAILED  Backup of prod: The store is unavailable. Check its URL.',
+    ]);
+  });
+});
