@@ -11,7 +11,17 @@ set -eu
 umask 077
 
 if [ ! -e "$OWNER/identity.txt" ]; then
-  etcd-kloset init "$STORE" --generate-identity "$OWNER/identity.txt"
+  # The key gets its final name only when its store exists, so that the next run repeats a failed attempt.
+  NEW=$OWNER/new-identity.txt
+  if [ ! -e "$NEW.pub" ]; then
+    rm -f "$NEW"
+    etcd-kloset keys generate --output "$NEW" > /dev/null
+  fi
+  # An interrupted run may have created the store already.
+  etcd-kloset init "$STORE" --recipient "$(cat "$NEW.pub")" ||
+    etcd-kloset snapshots --store "$STORE" --identity-file "$NEW" --retry-timeout 5s > /dev/null 2>&1
+  mv "$NEW" "$OWNER/identity.txt"
+  rm "$NEW.pub"
 fi
 if [ ! -e "$KEYS/writer.key" ]; then
   etcd-kloset keys writer --store "$STORE" --identity-file "$OWNER/identity.txt" --output "$KEYS/writer.key"

@@ -1,36 +1,48 @@
 # Replaces the demo in docker-compose.yml by your own etcd and your own S3 bucket. The settings are in .env: see own-cluster.env.
 
 x-settings: &settings
+  ETCD_KLOSET_CONFIG: /etc/etcd-kloset/config/etcd-kloset.yaml
   ETCD_ENDPOINT: ${ETCD_ENDPOINT:?}
   STORE: ${STORE:?}
   SCHEDULE: ${SCHEDULE:?}
   RPO: ${RPO:?}
 
+# The settings are not named AWS_*, because Compose would prefer the credentials of the user's shell to those in .env.
 x-s3-credentials: &s3-credentials
-  AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}
-  AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:-}
+  AWS_ACCESS_KEY_ID: ${S3_ACCESS_KEY_ID:-}
+  AWS_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY:-}
+
+# The folder is mounted, because a container would not see a single mounted file that an editor replaces.
+x-config: &config
+  type: bind
+  source: ${CONFIG_FOLDER:?}
+  target: /etc/etcd-kloset/config
+  read_only: true
 
 x-store-client: &store-client
-  environment: { <<: [*settings, *s3-credentials] }
+  environment: &store-environment { <<: [*settings, *s3-credentials] }
+  volumes: [*config]
 
 x-etcd-client: &etcd-client
   <<: *store-client
-  volumes: ['certificates:/etc/etcd-kloset/secrets/clusters:ro']
-  depends_on: &after-certificates
-    certificates: { condition: service_completed_successfully }
+  volumes: [*config, &certificates 'certificates:/etc/etcd-kloset/secrets/clusters:ro']
+  depends_on:
+    copy-secrets: { condition: service_completed_successfully }
 
 x-demo: &demo
   profiles: [demo]
 
 services:
-  api: *etcd-client
+  api:
+    <<: *etcd-client
+    volumes: [*config, *certificates, 'webhooks:/etc/etcd-kloset/webhooks:ro']
   snapshot-worker: *etcd-client
   follower: *etcd-client
-  chunk-worker: { environment: *settings }
+  chunk-worker: { environment: *settings, volumes: [*config] }
   storage-writer: *store-client
   store-keeper: *store-client
   drill-worker: *store-client
-  store-init: *store-client
+  store-init: { environment: *store-environment }
 
   cli:
     environment:
@@ -40,11 +52,10 @@ services:
       ETCDCTL_CACERT: /etc/etcd-kloset/secrets/clusters/ca.crt
       ETCDCTL_CERT: /etc/etcd-kloset/secrets/clusters/client.crt
       ETCDCTL_KEY: /etc/etcd-kloset/secrets/clusters/client.key
-    volumes: ['certificates:/etc/etcd-kloset/secrets/clusters:ro']
-    depends_on: *after-certificates
+    volumes: [*certificates]
 
-  # The services run as uid 65532 and cannot read your private key. This job copies the files for them at each `up`.
-  certificates:
+  # The services run as uid 65532 and cannot read your secrets. This job copies the files for them at each `up`.
+  copy-secrets:
     image: etcd-kloset:0.2.0
     pull_policy: never
     user: '0:65532'
@@ -53,21 +64,20 @@ services:
     cap_add: [DAC_OVERRIDE]
     security_opt: ['no-new-privileges:true']
     network_mode: none
-    entrypoint:
-      [
-        install,
-        -m,
-        '0440',
-        /from/ca.crt,
-        /from/client.crt,
-        /from/client.key,
-        /etc/etcd-kloset/secrets/clusters,
-      ]
+    entrypoint: [/bin/sh, -ec]
+    command:
+      - |
+        install -m 0440 /from/ca.crt /from/client.crt /from/client.key /etc/etcd-kloset/secrets/clusters
+        for file in /etc/etcd-kloset/config/webhooks/*; do
+          [ ! -e "$$file" ] || install -m 0440 "$$file" /etc/etcd-kloset/webhooks
+        done
     volumes:
+      - *config
       - { type: bind, source: '${ETCD_CACERT:?}', target: /from/ca.crt, read_only: true }
       - { type: bind, source: '${ETCD_CERT:?}', target: /from/client.crt, read_only: true }
       - { type: bind, source: '${ETCD_KEY:?}', target: /from/client.key, read_only: true }
       - certificates:/etc/etcd-kloset/secrets/clusters
+      - webhooks:/etc/etcd-kloset/webhooks
 
   etcd-1: *demo
   etcd-2: *demo
@@ -76,6 +86,4 @@ services:
 
 volumes:
   certificates:
-
-configs:
-  etcd-kloset: { file: '${CONFIG_FILE:?}' }
+  webhooks:

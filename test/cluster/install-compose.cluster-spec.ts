@@ -11,13 +11,16 @@ import {
   readCommands,
   runInRepository,
   S3_CREDENTIALS,
+  startWorkstationServers,
 } from './support/workstation.ts';
 
 const PAGE = 'docs/services/compose.md';
+const VERIFIED = /^ok +Backup of prod: snapshot \S+, revision \d+, proof: proven$/m;
 const findImage = (name: string): string =>
   new RegExp(`image: (\\S*${name}:\\S+)`).exec(text('docker-compose.yml'))![1]!;
 
 // Docker runs on a blank host. The cluster provides an etcd with TLS. `docker compose build` is replaced by `docker load`.
+// The tests build on each other, in the order of the page.
 describe('the commands of the Compose installation page', () => {
   const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
   const sh = (script: string): Promise<string> => runInRepository(cluster().hosts.host('w1'), script);
@@ -44,54 +47,98 @@ describe('the commands of the Compose installation page', () => {
     for (const archive of archives) await sh(`docker load --input ${archive}`);
   }
 
-  async function waitForSnapshot(): Promise<unknown> {
-    return waitFor(
-      'a snapshot',
-      async () => {
-        const [snapshot] = JSON.parse(
-          await sh('docker compose run --rm -T cli snapshots --json'),
-        ) as object[];
-        return snapshot ?? false;
-      },
-      5000,
-    );
-  }
+  const listSnapshots = async (): Promise<object[]> =>
+    JSON.parse(await sh('docker compose run --rm -T cli snapshots --json')) as object[];
 
   it('back up and restore the demo, which has data', async () => {
     await prepareWorkstation(cluster().hosts);
     await startDocker();
     const [start, restore] = readCommands(PAGE, 'Try the demo') as [string, string];
     await sh(start);
-    expect(await waitForSnapshot()).toMatchObject({ cluster: 'demo', proof: 'proven' });
+    expect(await waitFor('a snapshot', async () => (await listSnapshots())[0] ?? false, 5000)).toMatchObject({
+      cluster: 'demo',
+      proof: 'proven',
+    });
     await sh(restore);
     expect(await sh('grep -ac /shop/orders/0500 out/snapshot.db')).toBe('1');
     await sh('docker compose down');
     expect(await sh('docker volume ls --quiet --filter label=com.docker.volume.anonymous')).toBe('');
   });
 
-  it("back up the user's own TLS etcd to the user's own S3", async () => {
-    const [etcdHost] = cluster().controlPlanes;
-    const [copySettings, start] = readCommands(PAGE, 'Back up your own etcd') as [string, string];
-    await etcdHost!.sh('cp -a /etc/kubernetes/pki/etcd /share/pki');
+  const [copySettings, startOwn, backUp] = readCommands(PAGE, 'Back up your own etcd') as [
+    string,
+    string,
+    string,
+  ];
+  const callApi = (route: string, options = ''): Promise<string> =>
+    sh(`KEY=$(docker compose run --rm -T --entrypoint cat cli /etc/etcd-kloset/owner/api-key.txt)
+      curl -fsS -H "Authorization: Bearer $KEY" ${options} 'http://127.0.0.1:8080/v1/${route}'`);
+
+  async function writeSettings(overrides: Readonly<Record<string, string>> = {}): Promise<void> {
     await sh(copySettings);
-    const settings = {
-      ...S3_CREDENTIALS,
-      ETCD_ENDPOINT: `https://${etcdHost!.address}:2379`,
+    const settings: Record<string, string> = {
+      S3_ACCESS_KEY_ID: S3_CREDENTIALS.AWS_ACCESS_KEY_ID,
+      S3_SECRET_ACCESS_KEY: S3_CREDENTIALS.AWS_SECRET_ACCESS_KEY,
+      ETCD_ENDPOINT: `https://${cluster().controlPlanes[0]!.address}:2379`,
       ETCD_CACERT: '/share/pki/ca.crt',
       ETCD_CERT: '/share/pki/healthcheck-client.crt',
       ETCD_KEY: '/share/pki/healthcheck-client.key',
+      ...overrides,
     };
     const edited = fillPlaceholders(await sh('cat .env')).replaceAll(/^(\w+)=.*$/gm, (line, name: string) =>
-      name in settings ? `${name}=${settings[name as keyof typeof settings]}` : line,
+      name in settings ? `${name}=${settings[name]!}` : line,
     );
-    await etcdHost!.writeFile('/share/repository/.env', `${edited}\n`);
-    await sh(start);
-    expect(await waitForSnapshot()).toMatchObject({ cluster: 'prod', proof: 'proven' });
+    await cluster().desk.writeFile('/share/repository/.env', `${edited}\n`);
+  }
+
+  it('fail with the cause in the log when the S3 credentials are wrong, even if the shell has valid ones', async () => {
+    await cluster().controlPlanes[0]!.sh('cp -a /etc/kubernetes/pki/etcd /share/pki');
+    await writeSettings({ S3_SECRET_ACCESS_KEY: 'wrong' });
+    await expect(sh(startOwn)).rejects.toThrow(/"store-init" didn't complete successfully/);
+    expect(await sh('docker compose logs store-init')).toContain('the secret key is wrong');
+  });
+
+  it("back up the user's own TLS etcd to the user's own S3", async () => {
+    await writeSettings();
+    await sh(startOwn);
+    expect(await sh(backUp)).toMatch(VERIFIED);
     expect(await sh('docker compose ps --services')).not.toContain('etcd-1');
     const store = fillPlaceholders("'s3://etcd-backups/prod?region=eu-central-1'");
     await cluster().desk.writeFile('/root/etcd-owner.key', await sh('cat ~/etcd-owner.key'));
     await cluster().desk.sh(
-      `etcd-kloset restore latest --store ${store} --key-file etcd-owner.key --output snapshot.db`,
+      `chmod 600 etcd-owner.key; etcd-kloset restore latest --store ${store} --key-file etcd-owner.key --output snapshot.db`,
     );
+  });
+
+  it('add a Slack channel, and reload a configuration file that an editor has replaced', async () => {
+    await startWorkstationServers(cluster().hosts);
+    expect(await sh(readCommands(PAGE, 'Add notifications')[0]!)).toMatch(/^sent +slack$/m);
+    await sh("sed -i 's/name: slack/name: renamed/' ~/etcd-kloset/etcd-kloset.yaml");
+    const result = await waitFor('the reload', () => callApi('webhooks/renamed/test', '-X POST'));
+    expect(JSON.parse(result)).toMatchObject({ delivered: true });
+    expect(await cluster().desk.sh('grep -c blocks slack.jsonl')).toBe('2');
+  });
+
+  it('continue with the store after all volumes are lost, and enable drills and downloads', async () => {
+    const before = (await listSnapshots()).length;
+    await sh(`docker compose --profile '*' down --volumes
+      sed -i '/^COMPOSE_FILE=/s|$|:docker/compose/downloads.yml|' .env`);
+    await sh(readCommands(PAGE, 'Use an existing store')[0]!);
+    expect(await sh(backUp)).toMatch(VERIFIED);
+    expect((await listSnapshots()).length).toBeGreaterThan(before);
+
+    await callApi('snapshots/latest/download?cluster=prod', '-o ~/downloaded.db');
+    await sh(
+      'grep -q /registry/namespaces/kube-system ~/downloaded.db; docker compose --profile drill up --wait',
+    );
+    const report = await waitFor(
+      'the scheduled drill',
+      async () => {
+        const { items } = JSON.parse(await callApi('clusters/prod/drills')) as { items: object[] };
+        return items[0] ?? false;
+      },
+      5000,
+    );
+    expect(report).toMatchObject({ passed: true });
   });
 });

@@ -136,8 +136,8 @@ await describeWith(readCompose(), 'docker-compose.yml', ({ services, configs, ne
   it("replaces the demo by the user's cluster with the settings of own-cluster.env", async () => {
     const own = (await readCompose(['--env-file', 'docker/compose/own-cluster.env'])).services;
     const running = SERVICES.filter((name) => name !== 'drill-worker');
-    expect(Object.keys(own).sort()).toEqual([...running, 'certificates', 'redis', 'store-init'].sort());
-    const used = [...text('docker/compose/own-cluster-config.yaml').matchAll(/\$\{(\w+)\}/g)].map(
+    expect(Object.keys(own).sort()).toEqual([...running, 'copy-secrets', 'redis', 'store-init'].sort());
+    const used = [...text('docker/compose/own-cluster/etcd-kloset.yaml').matchAll(/\$\{(\w+)\}/g)].map(
       ([, name]) => name!,
     );
     for (const name of running) {

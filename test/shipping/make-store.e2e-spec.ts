@@ -30,8 +30,10 @@ describe('make-store.sh', () => {
     await makeStore();
   });
 
-  async function makeStore(): Promise<void> {
-    await run('/bin/sh', [inRepository('docker/compose/make-store.sh')], { env: environment() });
+  async function makeStore(overrides: NodeJS.ProcessEnv = {}): Promise<void> {
+    await run('/bin/sh', [inRepository('docker/compose/make-store.sh')], {
+      env: { ...environment(), ...overrides },
+    });
   }
   const environment = (): NodeJS.ProcessEnv => ({
     PATH: [at('bin'), path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
@@ -91,6 +93,29 @@ describe('make-store.sh', () => {
       ['owner/identity.txt', 'owner/api-key.txt', 'access/api-key.hash'].map((file) => read(file)),
     ).toEqual(before);
     expect(existsSync(at('keys/writer.key'))).toBe(true);
+  });
+
+  it('repeats a failed creation of the store, and continues after an interrupted one', async () => {
+    const names = { STORE: 'store', OWNER: 'owner', KEYS: 'keys' };
+    const folders = Object.fromEntries(Object.entries(names).map(([key, name]) => [key, at('second', name)]));
+    for (const each of Object.values(folders)) mkdirSync(each, { recursive: true });
+    const overrides = { ...folders, SIGNING: '', KEEPER: '' };
+    // This file makes the first write to the store fail.
+    writeFileSync(at('second/store/keys'), '');
+    await expect(makeStore(overrides)).rejects.toThrow();
+    rmSync(at('second/store/keys'));
+    cpSync(at('second/owner'), at('second/interrupted'), { recursive: true });
+    await makeStore(overrides);
+    expect(existsSync(at('second/keys/writer.key'))).toBe(true);
+
+    await makeStore({ ...overrides, OWNER: at('second/interrupted') });
+    expect(read('second/interrupted/identity.txt')).toBe(read('second/owner/identity.txt'));
+  });
+
+  it('refuses an existing store whose owner key it lacks', async () => {
+    mkdirSync(at('stranger'));
+    await expect(makeStore({ OWNER: at('stranger') })).rejects.toThrow(/there is a store in .* already/);
+    expect(existsSync(at('stranger/identity.txt'))).toBe(false);
   });
 
   it('creates a store that can be copied elsewhere before its first backup', async () => {

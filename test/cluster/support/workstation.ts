@@ -62,16 +62,18 @@ export async function prepareWorkstation({ desk, share }: Hosts): Promise<void> 
  * Prepares a cluster for `helm install`: the images on every node, the workstation, DNS for Services, and a Slack receiver that
  * appends each message to /root/slack.jsonl on the workstation. Network policies are not enforced.
  */
-export async function prepareForChart({ hosts, desk, controlPlanes, workers }: TestCluster): Promise<void> {
+export async function prepareForChart({ hosts, controlPlanes, workers }: TestCluster): Promise<void> {
   await prepareWorkstation(hosts);
   const archives = [await buildProductImage(hosts), await buildRedisImage(hosts)];
   for (const node of [...controlPlanes, ...workers]) {
     for (const archive of archives) await node.importImage(archive);
   }
-  copyFileSync(
-    path.join(import.meta.dirname, 'workstation-servers.mjs'),
-    path.join(hosts.share, 'servers.mjs'),
-  );
+  await startWorkstationServers(hosts);
+}
+
+/** Starts the DNS server for Services and the Slack receiver. */
+export async function startWorkstationServers({ desk, share }: Hosts): Promise<void> {
+  copyFileSync(path.join(import.meta.dirname, 'workstation-servers.mjs'), path.join(share, 'servers.mjs'));
   // The nodes route the DNS address to the workstation, because no Service claims it.
   await desk.sh(`ip address add 10.96.0.10/32 dev lo
     systemd-run --unit servers --setenv KUBECONFIG="$KUBECONFIG" --setenv HOME=/root /share/bin/node /share/servers.mjs`);

@@ -1,4 +1,4 @@
-# yaml-language-server: $schema=../../docs/etcd-kloset.schema.json
+# yaml-language-server: $schema=../../../docs/etcd-kloset.schema.json
 # The configuration of the services under own-cluster.yml. The variables come from .env.
 redis:
   url: redis://redis:6379
