@@ -13,6 +13,8 @@ export interface ServiceOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** The folder of another release. Default: this one. */
   readonly release?: string | undefined;
+  /** A command that prepares the process and then executes its remaining arguments. */
+  readonly launcher?: readonly string[];
 }
 
 interface LogLine {
@@ -43,10 +45,11 @@ export class ServiceProcess {
     return started;
   }
 
-  constructor(service: ProgramName, { configFile, env = {}, release = '.' }: ServiceOptions) {
+  constructor(service: ProgramName, { configFile, env = {}, release = '.', launcher = [] }: ServiceOptions) {
     this.service = service;
     const main = path.resolve(release, `apps/${service}/dist/main.js`);
-    this.#child = spawn(process.execPath, [main, '--config', configFile], {
+    const [program, ...args] = [...launcher, process.execPath, main, '--config', configFile];
+    this.#child = spawn(program, args, {
       env: { ...process.env, ETCD_KLOSET_OPS_PORT: '0', ETCD_KLOSET_LOG_LEVEL: 'debug', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
