@@ -59,7 +59,7 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
         whenBehind();
         return revision;
       },
-      snapshot: (member: Member, ...rest: [never, never]) => {
+      streamSnapshot: (member: Member, ...rest: [never, never]) => {
         streams.push(member.name);
         return client.streamSnapshot(member, ...rest);
       },
