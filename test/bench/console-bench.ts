@@ -22,7 +22,7 @@ import { newApiKey } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { type BrowserContext } from 'playwright-core';
 import { freePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
-import { openBrowser, signIn, visit } from '../console/support/browser.ts';
+import { openBrowser, signIn, openConsole } from '../console/support/browser.ts';
 import { median } from './measured-run.ts';
 import { numberOption, printMeasurement } from './report.ts';
 
@@ -102,7 +102,7 @@ async function bench(): Promise<void> {
   const browser = await openBrowser(chromium);
   try {
     while (!(await storeHas('scannedAt', address, token))) await sleep(500);
-    const visitor = await visit(browser, address);
+    const visitor = await openConsole(browser, address);
     await signIn(visitor.page, token);
     const storageState = await visitor.page.context().storageState();
     await visitor.close();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type CloudEvent, type EventData, keys, lastRuns } from '@etcd-kloset/jobs';
 import { clusterByName, listSnapshots, type SnapshotSummary, readTimelines } from '@etcd-kloset/kloset';
 import { listRestoreRanges } from '@etcd-kloset/catalog';
-import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV } from '@etcd-kloset/restore';
+import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV } from '@etcd-kloset/restore';
 import { createStorePool, loadConfiguration, type OpenedStore, type StorePool } from '@etcd-kloset/platform';
 import {
   describeWith,
@@ -230,7 +230,7 @@ await describeWith(
         const moment = await deriveSnapshotAtRevision(snapshot, at);
         const compacted = Math.max(0, Number(compactRevision));
         const summary = { ...moment.summary, compactRevision: compacted };
-        expect({ at, hash: (await restoredHashKV({ ...moment, summary }, 0)).hash }).toEqual({ at, hash });
+        expect({ at, hash: (await computeExpectedHashKV({ ...moment, summary }, 0)).hash }).toEqual({ at, hash });
         compared++;
       }
       expect(compared).toBeGreaterThan(seen.length / 4);

@@ -55,7 +55,7 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
     expect(await readMarker(cluster)).toBe('backed up');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);
     const secrets = `-e ${await cluster.desk.sh('grep AGE-SECRET identity.txt')} -e secret-of-the-bucket`;
-    const search = await cp2.attempt(
+    const search = await cp2.trySh(
       `grep -rlF ${secrets} /etc /root /home /tmp /var/tmp /var/log /var/lib/etcd-kloset`,
     );
     expect(search).toMatchObject({ code: 1, stdout: '' });

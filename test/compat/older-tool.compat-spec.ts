@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { backupCluster } from '@etcd-kloset/backup';
-import { openSnapshot, planDataDir, restoreToFile, storedState } from '@etcd-kloset/restore';
+import { openSnapshot, planDataDir, restoreToFile, readAlarmsAndAuthState } from '@etcd-kloset/restore';
 import { describeWith, EtcdCluster, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
 import { makeTestStore } from '../e2e/support/test-store.ts';
 
@@ -15,7 +15,7 @@ await describeWith(both, 'a snapshot of etcd 3.7', ([older]) => {
       const connection = { endpoints: cluster.endpoints };
       const { id } = await backupCluster({ store: at.store, ring: at.owner, cluster: 'new', connection });
       const snapshot = await openSnapshot(at.store, at.owner, id);
-      const { clusterVersion } = await storedState(snapshot);
+      const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
       expect(clusterVersion).toBe('3.7.0');
 
       const before = await readdir(at.folder);

@@ -6,7 +6,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Page } from 'playwright-core';
-import { goTo, openBrowser, signIn, visit } from './support/browser.ts';
+import { goTo, openBrowser, signIn, openConsole } from './support/browser.ts';
 import { requirePrograms, startDemo } from './support/services.ts';
 
 const FOLDER = 'docs/pictures';
@@ -103,7 +103,7 @@ try {
     (picture) => wanted.length === 0 || wanted.includes(picture.name),
   ))
     for (const colorScheme of schemes) {
-      const visitor = await visit(browser, demo.address, {
+      const visitor = await openConsole(browser, demo.address, {
         colorScheme,
         viewport: { ...SIZE, height },
         deviceScaleFactor: 1.5,

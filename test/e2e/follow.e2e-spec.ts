@@ -10,7 +10,7 @@ import {
   readSegment,
   writeCredentialFile,
 } from '@etcd-kloset/kloset';
-import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV } from '@etcd-kloset/restore';
+import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV } from '@etcd-kloset/restore';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { runCommand, type RunningCommand, startCommand } from './support/command.ts';
 import { putMismatchingSegment } from './support/damage.ts';
@@ -81,7 +81,7 @@ await describeWith(requireEtcd(), 'the follow command', () => {
       [before + 1, before + 3],
     ]);
     const snapshot = await openSnapshot(at.store, at.owner, 'latest', 'prod');
-    const { hash } = await restoredHashKV(await deriveSnapshotAtRevision(snapshot, before + 3), 0);
+    const { hash } = await computeExpectedHashKV(await deriveSnapshotAtRevision(snapshot, before + 3), 0);
     expect(hash).toBe((await writer.hashKV()).hash);
 
     const passphrase = path.join(at.folder, 'passphrase');

@@ -21,7 +21,7 @@ import {
   openStore,
   requireHarmlessRules,
   STORE_FILE,
-  wrapBundle,
+  encryptMasterKeys,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { InstallerError } from './errors.ts';
@@ -103,7 +103,7 @@ async function generateKeys({ recipients }: StoreSetup): Promise<Journal> {
   const keyFiles = [];
   for (const recipient of recipients) {
     await checkRecipient(recipient);
-    const bytes = await wrapBundle(bundle, { recipient });
+    const bytes = await encryptMasterKeys(bundle, { recipient });
     const name = KEY_FOLDER + keyFileName(`recipient-${recipient.slice(-6)}`, bytes);
     keyFiles.push({ name, base64: Buffer.from(bytes).toString('base64') });
   }

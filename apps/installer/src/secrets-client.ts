@@ -38,7 +38,7 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
   const token = await readAccountFile('token');
 
   /** @returns the response body, or undefined if the response has the status `tolerated` */
-  async function call(
+  async function callSecretsApi(
     method: string,
     name: string,
     tolerated: number,
@@ -63,7 +63,7 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
 
   return {
     async read(name) {
-      const answer = await call('GET', name, 404);
+      const answer = await callSecretsApi('GET', name, 404);
       if (answer === undefined) return undefined;
       const { data = {} } = JSON.parse(answer) as { data?: SecretData };
       return Object.fromEntries(
@@ -72,10 +72,10 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
     },
     async create(name, stringData) {
       const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name, labels: LABELS }, stringData };
-      return (await call('POST', name, 409, secret)) !== undefined;
+      return (await callSecretsApi('POST', name, 409, secret)) !== undefined;
     },
     async remove(name) {
-      await call('DELETE', name, 404);
+      await callSecretsApi('DELETE', name, 404);
     },
   };
 }

@@ -26,7 +26,7 @@ export async function setUp(
   log: (line: string) => void,
 ): Promise<void> {
   const { values } = parseArgs({ args: [...argv], options: OPTIONS });
-  const required = (name: Exclude<keyof typeof OPTIONS, 'recipient'>): string => {
+  const requireOption = (name: Exclude<keyof typeof OPTIONS, 'recipient'>): string => {
     const value = values[name];
     if (value === undefined) throw new InstallerError('installer.usage', `--${name} is required.`);
     return value;
@@ -38,24 +38,24 @@ export async function setUp(
 
   const redisAddress = values['redis-address'];
   if (redisAddress !== undefined)
-    await ensureSecret(required('redis-secret'), generateRedisSecret(redisAddress));
+    await ensureSecret(requireOption('redis-secret'), generateRedisSecret(redisAddress));
   const apiKey = generateApiKeySecret();
-  await ensureSecret(required('api-keys-secret'), apiKey);
-  await ensureSecret(required('definitions-secret'), generateDefinitionsSecret());
+  await ensureSecret(requireOption('api-keys-secret'), apiKey);
+  await ensureSecret(requireOption('definitions-secret'), generateDefinitionsSecret());
 
   // The configuration refers to Secrets that this pod cannot mount before they exist. The setup uses neither value.
   const placeholders = { REDIS_URL: 'rediss://unused', ADMIN_KEY_HASH: apiKey['admin-hash'] };
-  const store = loadConfiguration(undefined, { ...env, ...placeholders }).stores[required('store')];
+  const store = loadConfiguration(undefined, { ...env, ...placeholders }).stores[requireOption('store')];
   if (store === undefined)
-    throw new InstallerError('installer.usage', `The configuration has no store named ${required('store')}.`);
+    throw new InstallerError('installer.usage', `The configuration has no store named ${requireOption('store')}.`);
   const storage = await openConfiguredStorage(store, { create: true });
   try {
     await initializeStore(storage, secrets, {
       recipients: values.recipient ?? [],
       secretNames: {
-        writer: required('writer-secret'),
-        keeper: required('keeper-secret'),
-        journal: required('journal-secret'),
+        writer: requireOption('writer-secret'),
+        keeper: requireOption('keeper-secret'),
+        journal: requireOption('journal-secret'),
       },
       log,
     });

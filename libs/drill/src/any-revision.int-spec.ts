@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
 import { type KeyEntry, viewFile } from '@etcd-kloset/inspect';
-import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
+import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   makeTestStore,
@@ -164,7 +164,7 @@ for (const version of testedEtcdVersions()) {
           } finally {
             await served.stop();
           }
-          expect(await restoredHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
+          expect(await computeExpectedHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
         }
       });
     },

@@ -32,7 +32,7 @@ import {
   restoreNotices,
   restoreToFile,
   runTool,
-  storedState,
+  readAlarmsAndAuthState,
 } from '@etcd-kloset/restore';
 import {
   comparableRevision,
@@ -357,7 +357,7 @@ async function queryEtcd(
 
 /** Repeats the warnings that a real restore of this snapshot would print. */
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
-  const { alarms } = await storedState(snapshot);
+  const { alarms } = await readAlarmsAndAuthState(snapshot);
   for (const sentence of restoreNotices(snapshot, { alarms, authEnabled: false }).warnings) warn?.(sentence);
   const doubt = await findNameAmbiguity(snapshot);
   if (doubt !== undefined) warn?.(doubt);

@@ -46,7 +46,7 @@ export async function findApiServerPod(
 /** Describes an API server from its flags. */
 export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
   const last = new Map(options);
-  const place = (option: string): string | undefined => {
+  const optionHostPath = (option: string): string | undefined => {
     const value = last.get(option);
     return value === undefined ? undefined : onHost(value);
   };
@@ -55,9 +55,9 @@ export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
   return {
     url: `https://${address.includes(':') ? `[${address}]` : address}:${last.get('secure-port') ?? 6443}`,
     etcdPrefix: last.get('etcd-prefix'),
-    encryptionConfig: place('encryption-provider-config'),
+    encryptionConfig: optionHostPath('encryption-provider-config'),
     etcdServers: (last.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
-    clientTls: toTlsList(place('etcd-cafile'), place('etcd-certfile'), place('etcd-keyfile')),
+    clientTls: toTlsList(optionHostPath('etcd-cafile'), optionHostPath('etcd-certfile'), optionHostPath('etcd-keyfile')),
     reads: options.flatMap(([name, value]) =>
       FILE_FLAG.test(name) && value.startsWith('/') && !isUnresolved(value) ? (onHost(value) ?? []) : [],
     ),

@@ -25,29 +25,29 @@ export async function parseContainerRun(
     const [name, value] = splitPair(word);
     if (!SWITCHES.test(word)) options.push([name, value ?? args.shift() ?? '']);
   }
-  const valuesOf = (...names: string[]): string[] =>
+  const optionValues = (...names: string[]): string[] =>
     options.filter(([name]) => names.includes(name)).map(([, value]) => value);
   const [image, ...command] = args;
   if (image === undefined) return undefined;
 
   const lines: string[] = [];
-  for (const file of valuesOf('--env-file'))
+  for (const file of optionValues('--env-file'))
     lines.push(...((await readHostText(files, file)) ?? '').split('\n'));
   const variables = new Map<string, string>();
-  for (const [name, value = outer.get(name)] of [...lines, ...valuesOf('-e', '--env')].map(splitPair)) {
+  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(splitPair)) {
     if (value !== undefined) variables.set(name.trim(), value);
   }
   const mounts = [
-    ...valuesOf('-v', '--volume').map((text) => text.split(':')),
-    ...valuesOf('--mount').map(parseMount),
+    ...optionValues('-v', '--volume').map((text) => text.split(':')),
+    ...optionValues('--mount').map(parseMount),
   ];
   return {
-    name: valuesOf('--name').at(-1) ?? '',
+    name: optionValues('--name').at(-1) ?? '',
     image,
-    words: [...valuesOf('--entrypoint').slice(-1), ...command],
+    words: [...optionValues('--entrypoint').slice(-1), ...command],
     variables,
     onHost: (file) => resolveMount(mounts, file),
-    runAs: parseUser(valuesOf('-u', '--user').at(-1)),
+    runAs: parseUser(optionValues('-u', '--user').at(-1)),
   };
 }
 

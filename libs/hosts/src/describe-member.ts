@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type ApiServer } from './api-server.ts';
 import { type EtcdStart } from './etcd-settings.ts';
-import { type HostFiles, resolveHostPath, isOnHost } from './host-files.ts';
+import { type HostFiles, resolveHostPath, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostMember, type HostTls, toTlsList } from './host-member.ts';
 import { isUnresolved } from './shell-commands.ts';
 
@@ -21,20 +21,20 @@ export async function describeMember(
 ): Promise<Pick<FoundHost, 'missing' | 'warnings'> & { readonly member: HostMember }> {
   const warnings: string[] = [];
   /** Returns a setting, unless it is empty or depends on a value that is only known at run time. */
-  const known = (flag: string): string | undefined => {
+  const readKnownSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
     return value === undefined || value === '' || isUnresolved(value) ? undefined : value;
   };
   /** Like `known`, with a warning for a setting that a restore requires. */
-  const needed = (flag: string): string | undefined => {
+  const readRequiredSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
     if (value !== undefined && isUnresolved(value)) {
       warnings.push(`${start.toldBy} sets --${flag} to ${value}, whose value is only known when etcd runs.`);
     }
-    return known(flag);
+    return readKnownSetting(flag);
   };
   const isSet = (flag: string): boolean => start.settings.has(flag);
-  const placed = (flag: string, value: string | undefined): string | undefined => {
+  const resolveSettingPath = (flag: string, value: string | undefined): string | undefined => {
     if (value === undefined) return undefined;
     const place = start.onHost(value);
     try {
@@ -48,13 +48,13 @@ export async function describeMember(
 
   // If the configuration file could not be read, etcd's defaults cannot be assumed.
   const isKnown = !isSet('config-file') || isSet('name') || isSet('data-dir');
-  const name = needed('name') ?? (isSet('name') || !isKnown ? undefined : DEFAULTS.name);
-  const peers = needed('initial-advertise-peer-urls');
+  const name = readRequiredSetting('name') ?? (isSet('name') || !isKnown ? undefined : DEFAULTS.name);
+  const peers = readRequiredSetting('initial-advertise-peer-urls');
   const peerUrls = isSet('initial-advertise-peer-urls') || !isKnown ? splitUrls(peers) : [DEFAULTS.peerUrl];
   const ownFolder = isSet('data-dir') || name === undefined ? undefined : `${name}.etcd`;
-  const dataDir = placed('data-dir', needed('data-dir') ?? ownFolder);
+  const dataDir = resolveSettingPath('data-dir', readRequiredSetting('data-dir') ?? ownFolder);
   const listen =
-    known('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
+    readKnownSetting('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
   const missing: FoundHost['missing'][number][] = [];
   if (name === undefined) missing.push('name');
   if (peerUrls.length === 0) missing.push('peerUrls');
@@ -67,15 +67,15 @@ export async function describeMember(
       toldBy: start.toldBy,
       name,
       peerUrls,
-      token: known('initial-cluster-token'),
-      clientUrls: clientUrls(listen, known('advertise-client-urls')),
+      token: readKnownSetting('initial-cluster-token'),
+      clientUrls: clientUrls(listen, readKnownSetting('advertise-client-urls')),
       tls: await findUsableTls(files, [
         ...start.clientTls,
         ...(apiServer?.clientTls ?? []),
         ...memberTls(start),
       ]),
       dataDir,
-      walDir: placed('wal-dir', known('wal-dir')),
+      walDir: resolveSettingPath('wal-dir', readKnownSetting('wal-dir')),
       owner: (dataDir === undefined ? undefined : await readDataOwner(files, dataDir)) ?? start.runAs,
       version: start.version,
       manifests: start.manifests,
@@ -102,11 +102,11 @@ function listPeerFlags({ settings, onHost }: EtcdStart): string[] {
 
 /** Returns the member's server certificate. It is usually valid as a client certificate too. */
 function memberTls({ settings, onHost }: EtcdStart): HostTls[] {
-  const place = (flag: string): string | undefined => {
+  const settingHostPath = (flag: string): string | undefined => {
     const value = settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : onHost(path.posix.normalize(value));
   };
-  return toTlsList(place('trusted-ca-file'), place('cert-file'), place('key-file'));
+  return toTlsList(settingHostPath('trusted-ca-file'), settingHostPath('cert-file'), settingHostPath('key-file'));
 }
 
 /** Wildcard listen addresses, and the loopback addresses that replace them. */
@@ -150,7 +150,7 @@ async function readDataOwner(files: HostFiles, dataDir: string): Promise<HostMem
 async function findUsableTls(files: HostFiles, offered: readonly HostTls[]): Promise<HostTls | undefined> {
   for (const tls of offered) {
     const there = await Promise.all(
-      [tls.caFile, tls.certFile, tls.keyFile].map((file) => isOnHost(files, file)),
+      [tls.caFile, tls.certFile, tls.keyFile].map((file) => existsOnHost(files, file)),
     );
     if (there.every(Boolean)) return tls;
   }

@@ -49,17 +49,17 @@ async function parseEtcdService(
     .map((words) => findEtcdCommand(words, service.variables))
     .find((found) => found !== undefined);
   if (command === undefined) return findContainerStart(files, unit, service);
-  const onHost = (file: string): string => path.posix.resolve(service.folder, file);
+  const toHostPath = (file: string): string => path.posix.resolve(service.folder, file);
   return {
     kind: 'systemd',
     toldBy: unit.file,
-    settings: await effectiveSettings(files, command, onHost),
-    onHost,
+    settings: await effectiveSettings(files, command, toHostPath),
+    onHost: toHostPath,
     runAs: await lookUpAccount(files, service.user, service.group),
     version: (await installedVersion(files, command.program)) ?? readImageTagVersion(service),
     manifests: [],
     unit: unit.name,
-    clientTls: etcdctlTls(service.variables, onHost),
+    clientTls: etcdctlTls(service.variables, toHostPath),
   };
 }
 

@@ -92,9 +92,9 @@ export function parseConfigFile(text: string, file: string): EtcdSettings {
  * Returns the client certificate in the `ETCDCTL_*` variables, which some installers set beside etcd's own.
  */
 export function etcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): HostTls[] {
-  const place = (name: string): string | undefined => {
+  const variableHostPath = (name: string): string | undefined => {
     const file = variables.get(name);
     return file === undefined ? undefined : onHost(file);
   };
-  return toTlsList(place('ETCDCTL_CACERT'), place('ETCDCTL_CERT'), place('ETCDCTL_KEY'));
+  return toTlsList(variableHostPath('ETCDCTL_CACERT'), variableHostPath('ETCDCTL_CERT'), variableHostPath('ETCDCTL_KEY'));
 }

@@ -4,7 +4,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
-import { hasOpen, readFileIdentity, readProcessName, listProcesses } from './processes.ts';
+import { hasAnyFileOpen, readFileIdentity, readProcessName, listProcesses } from './processes.ts';
 
 export interface EtcdTool {
   /** The path at which this process can run it. */
@@ -37,17 +37,17 @@ const HOST_FOLDERS = ['/usr/sbin', '/sbin', '/opt/bin', '/etc/kubernetes/static-
  */
 export async function findTools(files: HostFiles, dataDir: string | undefined): Promise<EtcdTool[]> {
   const tools = new Map<string, EtcdTool>();
-  const look = async (root: string, folders: readonly string[], from: EtcdTool['from']): Promise<void> => {
+  const searchFolders = async (root: string, folders: readonly string[], from: EtcdTool['from']): Promise<void> => {
     for (const folder of folders) {
       for (const tool of await findToolsInFolder(root, folder, from)) {
         if (!tools.has(tool.path)) tools.set(tool.path, tool);
       }
     }
   };
-  await look(files.root, [...listPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS], 'host');
+  await searchFolders(files.root, [...listPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS], 'host');
   const running = dataDir === undefined ? [] : await findMemberContainerRoots(files, dataDir);
-  for (const root of running) await look(root, IMAGE_FOLDERS, 'container');
-  for (const root of await imageLayers(files)) await look(root, IMAGE_FOLDERS, 'image');
+  for (const root of running) await searchFolders(root, IMAGE_FOLDERS, 'container');
+  for (const root of await imageLayers(files)) await searchFolders(root, IMAGE_FOLDERS, 'image');
   return [...tools.values()].sort(
     (a, b) =>
       PROGRAMS.indexOf(a.program) - PROGRAMS.indexOf(b.program) ||
@@ -96,7 +96,7 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
   const seen = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
   for (const each of await listProcesses(files)) {
-    if ((await readProcessName(each)) !== 'etcd' || !(await hasOpen(each, new Set([database])))) continue;
+    if ((await readProcessName(each)) !== 'etcd' || !(await hasAnyFileOpen(each, new Set([database])))) continue;
     const root = path.join(each.folder, 'root');
     const own = await readFileIdentity(root);
     if (!seen.has(own)) roots.push(root);

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { findHost } from './find-host.ts';
+import { detectEtcdMember } from './find-host.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_ETCD, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
@@ -12,10 +12,10 @@ const { [ETCD]: _, ...WITHOUT_ETCD } = KUBEADM_HOST;
 
 async function found(files: Readonly<Record<string, TestHostFile>>): Promise<FoundHost> {
   using host = createTestHost(files);
-  return await findHost(host);
+  return await detectEtcdMember(host);
 }
 
-describe('findHost on an unusual or broken host', () => {
+describe('detectEtcdMember on an unusual or broken host', () => {
   it('lists the searched folders when it finds no member', async () => {
     const nothing = await found({});
     expect(nothing.member).toBeUndefined();

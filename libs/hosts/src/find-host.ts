@@ -4,10 +4,10 @@ import { collectProblems, HostError } from './errors.ts';
 import { findEtcdPods, findMovedEtcdPods, listEtcdClientManifests } from './etcd-pods.ts';
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
-import { type HostFiles, isOnHost } from './host-files.ts';
+import { type HostFiles, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostKind } from './host-member.ts';
 import { findEmbeddedEtcd, readServerSettings } from './rancher.ts';
-import { kubeletFolder, readManifest, readManifestFolder } from './static-pods.ts';
+import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
 
 export interface GivenHost {
@@ -23,7 +23,7 @@ export interface GivenHost {
  * one is not among them. If there is no member: `host.no-etcd`, or the first file that could not be read or
  * parsed
  */
-export async function findHost(files: HostFiles, given: GivenHost = {}): Promise<FoundHost> {
+export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}): Promise<FoundHost> {
   const { used, unused, apiServer, kubeletFolder, problems, ...host } = await scanHost(files);
   const looked = [...host.looked];
   const warnings: string[] = [];
@@ -39,7 +39,7 @@ export async function findHost(files: HostFiles, given: GivenHost = {}): Promise
   }
   if (starts.length === 0) starts = unused.filter(isWanted);
 
-  const start = chooseStart(starts, given.member);
+  const start = chooseMemberStart(starts, given.member);
   if (start === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
     if (problems.length > 0) throw problems[0]!;
@@ -48,7 +48,7 @@ export async function findHost(files: HostFiles, given: GivenHost = {}): Promise
     return { member: undefined, looked, missing: [], warnings };
   }
   // The manifest of the API server may have been moved away together with etcd's.
-  const beside = async (): Promise<ApiServer | undefined> => {
+  const findApiServerBesideEtcd = async (): Promise<ApiServer | undefined> => {
     const manifests = await Promise.all(
       start.manifests.map((file) => collectProblems([], () => readManifest(files, file))),
     );
@@ -58,7 +58,7 @@ export async function findHost(files: HostFiles, given: GivenHost = {}): Promise
       [],
     );
   };
-  const described = await describeMember(files, start, start.apiServer ?? apiServer ?? (await beside()));
+  const described = await describeMember(files, start, start.apiServer ?? apiServer ?? (await findApiServerBesideEtcd()));
   return {
     ...described,
     member: { ...described.member, manifestFolder: kubeletFolder },
@@ -88,7 +88,7 @@ interface HostScan {
 /** Finds all members that have a unit, or a manifest in the kubelet's folder. */
 async function scanHost(files: HostFiles): Promise<HostScan> {
   const problems: HostError[] = [];
-  const folder = (await collectProblems(problems, () => kubeletFolder(files))) ?? '/etc/kubernetes/manifests';
+  const folder = (await collectProblems(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
   const used = [...((await collectProblems(problems, () => findEtcdPods(files, manifests))) ?? [])];
   const unused: EtcdStart[] = [];
@@ -121,14 +121,14 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
 
 async function hasData(files: HostFiles, { settings, onHost }: EtcdStart): Promise<boolean> {
   const folder = onHost(settings.get('data-dir') ?? '');
-  return folder !== undefined && (await isOnHost(files, `${folder}/member`));
+  return folder !== undefined && (await existsOnHost(files, `${folder}/member`));
 }
 
 /**
  * Selects the member to use. It never guesses between several, because restoring the wrong one would lose its
  * data.
  */
-function chooseStart(starts: readonly EtcdStart[], named: string | undefined): EtcdStart | undefined {
+function chooseMemberStart(starts: readonly EtcdStart[], named: string | undefined): EtcdStart | undefined {
   const fitting =
     named === undefined
       ? starts

@@ -110,18 +110,18 @@ export async function listHostFolder(files: HostFiles, wanted: string): Promise<
 }
 
 /** Whether a path exists on the host. An inaccessible path counts as existing. */
-export async function isOnHost(files: HostFiles, wanted: string): Promise<boolean> {
+export async function existsOnHost(files: HostFiles, wanted: string): Promise<boolean> {
   try {
     await stat(resolveHostPath(files, wanted).here);
     return true;
   } catch (error) {
-    return !isAbsent(error);
+    return !isNotFoundError(error);
   }
 }
 
 /** Accepts the error of a missing file, and throws a HostError for any other. */
 function rethrowUnlessMissing(error: unknown, wanted: string): void {
-  if (isAbsent(error)) return;
+  if (isNotFoundError(error)) return;
   const { code } = error as NodeJS.ErrnoException;
   throw new HostError('host.unreadable', `${wanted} cannot be read (${code ?? 'unknown error'}).`, {
     advice:
@@ -133,7 +133,7 @@ function rethrowUnlessMissing(error: unknown, wanted: string): void {
   });
 }
 
-function isAbsent(error: unknown): boolean {
+function isNotFoundError(error: unknown): boolean {
   return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
 

@@ -7,8 +7,8 @@ export { findApiServerPod } from './api-server.ts';
 export { HostError } from './errors.ts';
 export { type EtcdContainer, findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
-export { findApiServer, findHost } from './find-host.ts';
-export { type HostFiles, resolveHostPath, isOnHost, listHostFolder } from './host-files.ts';
+export { findApiServer, detectEtcdMember } from './find-host.ts';
+export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder } from './host-files.ts';
 export { type HostKind, type HostMember, type HostTls } from './host-member.ts';
 export { type KubeCredentials, readKubeconfig } from './kubeconfig.ts';
 export {
@@ -18,4 +18,4 @@ export {
 } from './processes.ts';
 export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './rancher.ts';
 export { isUnresolved } from './shell-commands.ts';
-export { kubeletFolder, readManifestFolder } from './static-pods.ts';
+export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';

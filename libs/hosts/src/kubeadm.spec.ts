@@ -1,4 +1,4 @@
-import { findHost } from './find-host.ts';
+import { detectEtcdMember } from './find-host.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_ETCD, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
@@ -7,14 +7,14 @@ const ETCD = '/etc/kubernetes/manifests/etcd.yaml';
 
 async function found(files: Readonly<Record<string, TestHostFile>>): Promise<FoundHost> {
   using host = createTestHost(files);
-  return await findHost(host);
+  return await detectEtcdMember(host);
 }
 
 function withEtcd(manifest: TestHostFile): Record<string, TestHostFile> {
   return { ...KUBEADM_HOST, [ETCD]: manifest };
 }
 
-describe('findHost on a kubeadm host', () => {
+describe('detectEtcdMember on a kubeadm host', () => {
   it('detects everything that a restore needs', async () => {
     const owner = { uid: process.getuid!(), gid: process.getgid!() };
     expect(await found(KUBEADM_HOST)).toMatchObject({

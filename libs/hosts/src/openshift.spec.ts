@@ -1,12 +1,12 @@
-import { findHost } from './find-host.ts';
+import { detectEtcdMember } from './find-host.ts';
 import { createTestHost } from './spec-support/test-host.ts';
 import { OPENSHIFT_HOST } from './spec-support/openshift-files.ts';
 
-describe('findHost on an OpenShift host', () => {
+describe('detectEtcdMember on an OpenShift host', () => {
   it('detects an etcd that a script starts, with its settings from variables', async () => {
     using host = createTestHost(OPENSHIFT_HOST);
     const resources = '/etc/kubernetes/static-pod-resources';
-    expect(await findHost(host)).toMatchObject({
+    expect(await detectEtcdMember(host)).toMatchObject({
       missing: [],
       warnings: [],
       member: {

@@ -38,11 +38,11 @@ export async function describeProcessesUsing(files: HostFiles, wanted: readonly 
   const identities = new Set(await Promise.all(wanted.map(readFileIdentity)));
   identities.delete(undefined);
   if (identities.size === 0) return [];
-  return (await findProcesses(files, (each) => hasOpen(each, identities))).map(formatProcess);
+  return (await findProcesses(files, (each) => hasAnyFileOpen(each, identities))).map(formatProcess);
 }
 
 /** Whether a process has one of these files open. See {@link readFileIdentity}. */
-export async function hasOpen(
+export async function hasAnyFileOpen(
   { folder }: HostProcess,
   identities: ReadonlySet<string | undefined>,
 ): Promise<boolean> {

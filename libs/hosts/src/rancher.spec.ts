@@ -1,11 +1,11 @@
-import { findHost } from './find-host.ts';
+import { detectEtcdMember } from './find-host.ts';
 import { type FoundHost } from './host-member.ts';
 import { readServerSettings } from './rancher.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
 
 async function found(files: Readonly<Record<string, TestHostFile>>): Promise<FoundHost> {
   using host = createTestHost(files);
-  return await findHost(host);
+  return await detectEtcdMember(host);
 }
 
 /** The configuration that K3s and RKE2 write for their etcd. */
@@ -38,7 +38,7 @@ const MEMBER = {
   clientUrls: ['https://127.0.0.1:2379', 'https://10.0.0.1:2379'],
 };
 
-describe('findHost on a K3s host', () => {
+describe('detectEtcdMember on a K3s host', () => {
   it('detects the embedded etcd', async () => {
     const server = '/var/lib/rancher/k3s/server';
     expect(await found(etcd(server))).toMatchObject({
@@ -135,7 +135,7 @@ describe('findHost on a K3s host', () => {
   });
 });
 
-describe('findHost on an RKE2 host', () => {
+describe('detectEtcdMember on an RKE2 host', () => {
   it('detects etcd in its static pod', async () => {
     const folder = '/var/lib/rancher/rke2';
     const manifest = `${folder}/agent/pod-manifests/etcd.yaml`;

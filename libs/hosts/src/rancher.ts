@@ -3,7 +3,7 @@ import { describeApiServer } from './api-server.ts';
 import { collectProblems, HostError } from './errors.ts';
 import { findEtcdPods } from './etcd-pods.ts';
 import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
-import { type HostFiles, isOnHost, listHostFolder, readHostText } from './host-files.ts';
+import { type HostFiles, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 import { type HostKind } from './host-member.ts';
 import { parseGoFlags, findCommand } from './started-command.ts';
 import { readManifestFolder } from './static-pods.ts';
@@ -111,7 +111,7 @@ export async function findEmbeddedEtcd(
 ): Promise<EtcdStart | undefined> {
   const server = `${folder}/server`;
   const etcd = `${server}/db/etcd`;
-  if (!(await isOnHost(files, server))) return undefined;
+  if (!(await existsOnHost(files, server))) return undefined;
   const other = await findOtherDatastore(files, kind, { folder, datastore });
   if (other !== undefined) {
     problems.push(other);
@@ -142,7 +142,7 @@ export async function findEmbeddedEtcd(
     ],
     apiServer: {
       etcdPrefix: undefined,
-      encryptionConfig: (await isOnHost(files, encryption)) ? encryption : undefined,
+      encryptionConfig: (await existsOnHost(files, encryption)) ? encryption : undefined,
       etcdServers: [],
       clientTls: [],
       reads: [],
@@ -166,10 +166,10 @@ async function findOtherDatastore(
   kind: Distribution,
   { folder, datastore }: Pick<ServerSettings, 'folder' | 'datastore'>,
 ): Promise<HostError | undefined> {
-  if (await isOnHost(files, `${folder}/server/db/etcd/member`)) return undefined;
+  if (await existsOnHost(files, `${folder}/server/db/etcd/member`)) return undefined;
   if (datastore !== undefined) return noEtcdError(kind, undefined);
   const sqlite = `${folder}/server/db/state.db`;
-  return (await isOnHost(files, sqlite)) ? noEtcdError(kind, sqlite) : undefined;
+  return (await existsOnHost(files, sqlite)) ? noEtcdError(kind, sqlite) : undefined;
 }
 
 /**

@@ -53,7 +53,7 @@ export function* parseShellCommands(
     } else if (/[\n;&|()]/.test(char)) {
       endWord();
       if (words.length > 0) {
-        assign(words, variables);
+        applyAssignments(words, variables);
         yield words;
       }
       words = [];
@@ -71,7 +71,7 @@ export function* parseShellCommands(
 }
 
 /** Applies `NAME=value` and `export NAME=value`. */
-function assign(words: readonly string[], variables: Map<string, string>): void {
+function applyAssignments(words: readonly string[], variables: Map<string, string>): void {
   const assigned = words[0] === 'export' ? words.slice(1) : words;
   const pairs = assigned.map((word) => /^([A-Za-z_]\w*)=(.*)$/s.exec(word));
   // Assignments before a command apply only to that command.

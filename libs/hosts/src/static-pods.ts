@@ -36,7 +36,7 @@ const CONFIGURATION = '/var/lib/kubelet/config.yaml';
 const OPTIONS = ['/var/lib/kubelet/kubeadm-flags.env', '/etc/default/kubelet', '/etc/sysconfig/kubelet'];
 
 /** Returns the kubelet's manifest folder. `--pod-manifest-path` overrides `staticPodPath`. */
-export async function kubeletFolder(files: HostFiles): Promise<string> {
+export async function findStaticPodFolder(files: HostFiles): Promise<string> {
   for (const file of OPTIONS) {
     const option = /--pod-manifest-path[= ]["']?([^\s"']+)/.exec((await readHostText(files, file)) ?? '');
     if (option !== null) return option[1]!;
@@ -96,7 +96,7 @@ function parseContainer(pod: unknown, container: unknown): Container {
   return {
     name: asString(getField(container, 'name')) ?? '',
     image: asString(getField(container, 'image')) ?? '',
-    words: words.map((word) => expand(asString(word) ?? '', variables)),
+    words: words.map((word) => expandVariables(asString(word) ?? '', variables)),
     variables,
     onHost: createMountResolver(pod, container),
     runAs: parseRunAs(pod, container),
@@ -118,13 +118,13 @@ function parseVariables(container: unknown): Variables {
   for (const entry of asList(getField(container, 'env'))) {
     const name = asString(getField(entry, 'name'));
     const value = asString(getField(entry, 'value'));
-    if (name !== undefined && value !== undefined) variables.set(name, expand(value, variables));
+    if (name !== undefined && value !== undefined) variables.set(name, expandVariables(value, variables));
   }
   return variables;
 }
 
 /** Expands `$(NAME)` as Kubernetes does: `$$` is a dollar sign, and an unknown name is kept. */
-function expand(text: string, variables: Variables): string {
+function expandVariables(text: string, variables: Variables): string {
   return text.replace(/\$\$|\$\(([\w.-]+)\)/g, (whole, name: string | undefined) =>
     name === undefined ? '$' : (variables.get(name) ?? whole),
   );
@@ -137,9 +137,9 @@ function createMountResolver(pod: unknown, container: unknown): (path: string) =
     const hostPath = asString(getField(volume, 'hostPath', 'path'));
     const subPath = asString(getField(mount, 'subPath'));
     return {
-      inside: trim(asString(getField(mount, 'mountPath')) ?? ''),
+      inside: trimTrailingSlashes(asString(getField(mount, 'mountPath')) ?? ''),
       outside:
-        hostPath === undefined ? undefined : trim(hostPath) + (subPath === undefined ? '' : `/${subPath}`),
+        hostPath === undefined ? undefined : trimTrailingSlashes(hostPath) + (subPath === undefined ? '' : `/${subPath}`),
     };
   });
   // The innermost mount takes precedence.
@@ -147,12 +147,12 @@ function createMountResolver(pod: unknown, container: unknown): (path: string) =
   return (path) => {
     const mount = mounts.find(({ inside }) => path === inside || path.startsWith(`${inside}/`));
     if (mount?.outside === undefined) return undefined;
-    return mount.outside + trim(path.slice(mount.inside.length)) || '/';
+    return mount.outside + trimTrailingSlashes(path.slice(mount.inside.length)) || '/';
   };
 }
 
 /** Removes trailing slashes, so the root becomes the empty string. */
-function trim(path: string): string {
+function trimTrailingSlashes(path: string): string {
   return path.replace(/\/+$/, '');
 }
 

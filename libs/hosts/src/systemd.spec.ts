@@ -1,4 +1,4 @@
-import { findHost, type GivenHost } from './find-host.ts';
+import { detectEtcdMember, type GivenHost } from './find-host.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_API_SERVER, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
@@ -7,7 +7,7 @@ type Files = Readonly<Record<string, TestHostFile>>;
 
 async function found(files: Files, given?: GivenHost): Promise<FoundHost> {
   using host = createTestHost(files);
-  return await findHost(host, given);
+  return await detectEtcdMember(host, given);
 }
 
 const ACCOUNTS = {
@@ -81,7 +81,7 @@ function unit(service: string): Files {
   return { '/etc/systemd/system/etcd.service': `[Service]\n${service}\n`, '/srv/etcd/member/': '' };
 }
 
-describe('findHost with etcd under systemd', () => {
+describe('detectEtcdMember with etcd under systemd', () => {
   it("reads a package's unit and its environment file", async () => {
     expect(await found(DEBIAN)).toMatchObject({
       missing: [],

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { type HostFiles, resolveHostPath, isOnHost, listHostFolder, readHostText } from './host-files.ts';
+import { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 import { type HostMember } from './host-member.ts';
 import { type Variables } from './shell-commands.ts';
 
@@ -70,7 +70,7 @@ async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
   for (const folder of UNIT_FOLDERS) {
     for (const name of new Set(names)) {
       const own = path.posix.join(folder, `${name}.d`);
-      if (!(await isOnHost(files, own))) continue;
+      if (!(await existsOnHost(files, own))) continue;
       for (const entry of await listHostFolder(files, own)) {
         if (entry.endsWith('.conf') && !found.has(entry)) found.set(entry, path.posix.join(own, entry));
       }
@@ -107,7 +107,7 @@ export async function readService(
 ): Promise<Service> {
   const expand = await createSpecifierExpander(files, unit.name);
   const settings = unit.texts.flatMap((text) => serviceSettings(text));
-  const last = (key: string): string | undefined => {
+  const lastSettingValue = (key: string): string | undefined => {
     const value = listSettingValues(settings, key).at(-1);
     return value === undefined ? undefined : expand(value);
   };
@@ -124,12 +124,12 @@ export async function readService(
       }
     }
   }
-  const folder = (last('WorkingDirectory') ?? '/').replace(/^-/, '');
+  const folder = (lastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
   return {
     commands: listSettingValues(settings, 'ExecStart').map((text) => parseExecStart(expand(text), variables)),
     variables,
-    user: last('User'),
-    group: last('Group'),
+    user: lastSettingValue('User'),
+    group: lastSettingValue('Group'),
     folder: folder === '~' ? '/root' : folder,
   };
 }

@@ -34,17 +34,17 @@ function convertDocuments<T>(text: string, file: string, convert: (document: Doc
   const error = all.flatMap((document) => document.errors)[0];
   if (error !== undefined) {
     const { line } = lineCounter.linePos(error.pos[0]);
-    throw malformed(file, `line ${line}: ${error.message}`, error);
+    throw malformedYamlError(file, `line ${line}: ${error.message}`, error);
   }
   try {
     return all.map(convert);
   } catch (cause) {
     // An unresolved or excessively expanding alias is detected only during conversion.
-    throw malformed(file, cause instanceof Error ? cause.message : 'an alias cannot be resolved', cause);
+    throw malformedYamlError(file, cause instanceof Error ? cause.message : 'an alias cannot be resolved', cause);
   }
 }
 
-function malformed(file: string, why: string, cause: unknown): HostError {
+function malformedYamlError(file: string, why: string, cause: unknown): HostError {
   return new HostError('host.malformed', `${file} is not valid YAML: ${why}`, {
     advice: 'Correct the file, or replace it with a valid copy.',
     context: { path: file },

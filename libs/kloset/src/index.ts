@@ -268,7 +268,7 @@ export {
   decryptMasterKeys,
   openKeyFiles,
   type OwnerSecrets,
-  wrapBundle,
+  encryptMasterKeys,
 } from './keys/key-file.ts';
 export {
   describeRole,

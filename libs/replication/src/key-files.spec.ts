@@ -8,7 +8,7 @@ import {
   removeKeyFiles,
   rotateKeys,
   STORE_FILE,
-  wrapBundle,
+  encryptMasterKeys,
 } from '@etcd-kloset/kloset';
 import { bindStorageMethods, makeTestStore } from '@etcd-kloset/pipeline/testing';
 import { type CopiedStores, makeCopiedStores, readAllObjects } from './spec-support/copied-stores.ts';
@@ -19,7 +19,7 @@ beforeEach(async () => (stores = await makeCopiedStores()));
 afterEach(() => stores.remove());
 
 async function addKey(to: 'from' | 'to', label: string): Promise<string> {
-  const bytes = await wrapBundle(stores.test.bundle, { passphrase: label, workFactor: 4 });
+  const bytes = await encryptMasterKeys(stores.test.bundle, { passphrase: label, workFactor: 4 });
   const name = keyFileName(label, bytes);
   await stores[to].storage.put(KEY_FOLDER + name, bytes);
   return name;

@@ -49,15 +49,15 @@ export {
   type StoredAlarm,
   parseLeaseTtls,
   storedLeases,
-  storedMembers,
+  readStoredMembers,
   type StoredState,
-  storedState,
+  readAlarmsAndAuthState,
   decodeUtf8,
 } from './data-dir/read-members-and-alarms.ts';
 export { buildGenericEtcdutlCommand, defaultCommandBump, buildEtcdutlCommands } from './etcdutl-commands.ts';
 export { chownContents, withOpenFolder, removeTree, syncFolder } from './folders.ts';
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
-export { type Handover, buildHandover } from './instructions/distribution-procedures.ts';
+export { type Handover, buildDistributionProcedure } from './instructions/distribution-procedures.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
 export { buildRestoreRunManifest } from './instructions/restore-run.ts';
 export {
@@ -89,10 +89,10 @@ export {
 } from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
-export { restoredHashKV } from './restored-hash-kv.ts';
+export { computeExpectedHashKV } from './restored-hash-kv.ts';
 export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './safe-bump.ts';
 export { streamThroughSpool } from './stream-through-spool.ts';
-export { type SnapshotStream, streamOpened, type StreamOptions, streamSnapshot } from './stream-snapshot.ts';
+export { type SnapshotStream, streamOpenedSnapshot, type StreamOptions, streamSnapshot } from './stream-snapshot.ts';
 export {
   AWS_LIST,
   estimateThaw,
@@ -109,7 +109,7 @@ export {
   chunksOfSnapshot,
   chunksToRead,
   type ColdChunk,
-  isReady,
+  isThawComplete,
   mergePlans,
   planThaw,
   type ThawPlan,

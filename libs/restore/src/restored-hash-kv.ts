@@ -47,7 +47,7 @@ interface RestoredHashKV {
  * @param bumpRevision the bump that was applied in the file or by `etcdutl`, or 0
  * @throws KlosetStoreError; PipelineError `restore.opaque`, `restore.bad-bump`; the signal's reason
  */
-export async function restoredHashKV(
+export async function computeExpectedHashKV(
   snapshot: OpenedSnapshot,
   bumpRevision: number,
   signal?: AbortSignal,

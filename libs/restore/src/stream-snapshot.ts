@@ -60,11 +60,11 @@ export async function streamSnapshot(
     const then = revision === undefined ? whole : await deriveSnapshotAtRevision(whole, revision, signal);
     return partOf === undefined ? then : partOf(then);
   };
-  return streamOpened(open, signal, options);
+  return streamOpenedSnapshot(open, signal, options);
 }
 
 /** As {@link streamSnapshot}, for a caller that opens the snapshot itself. */
-export async function streamOpened(
+export async function streamOpenedSnapshot(
   open: () => Promise<OpenedSnapshot>,
   signal?: AbortSignal,
   options: FileOptions = {},

@@ -75,7 +75,7 @@ export class Backups {
 
   /** Runs a script on the workstation, with the store and the owner's key in its environment. */
   script(script: string): Promise<ShellResult> {
-    return this.#desk.attempt(`. operator.env; ${script}`);
+    return this.#desk.trySh(`. operator.env; ${script}`);
   }
 
   run(words: string): Promise<ShellResult> {

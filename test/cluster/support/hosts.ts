@@ -36,7 +36,7 @@ export class Host {
   }
 
   /** Runs a bash script whose failure is a result. */
-  async attempt(script: string): Promise<ShellResult> {
+  async trySh(script: string): Promise<ShellResult> {
     try {
       return { code: 0, ...(await this.#hosts.run(['exec', this.name, 'bash', '-c', script])) };
     } catch (error) {
@@ -84,7 +84,7 @@ export class Hosts {
 
   /** Builds the layers if they are not cached. No host runs yet. */
   static async create(etcd: EtcdVersion): Promise<Hosts> {
-    await requireMachine();
+    await requireMachineSupport();
     const programs = path.dirname((await requireEtcd(etcd)).etcd);
     const { stdout } = await run(path.join(SCRIPTS, 'layers.sh'), ['build', CLUSTER_CACHE, programs]);
     // Disks must be on the file system of the cache to share its hard links.
@@ -132,7 +132,7 @@ export class Hosts {
   }
 }
 
-async function requireMachine(): Promise<void> {
+async function requireMachineSupport(): Promise<void> {
   const missing = [
     ...(process.getuid?.() === 0 ? [] : ['root']),
     ...(existsSync('/sys/fs/cgroup/memory') ? [] : ['Linux with cgroup v1']),

@@ -61,7 +61,7 @@ export async function expectOneWorkingCluster(cluster: TestCluster, members: rea
   for (const other of cluster.controlPlanes.filter(
     ({ name }) => !members.some((host) => host.name === name),
   )) {
-    expect((await cluster.desk.attempt(`timeout 5 bash -c '</dev/tcp/${other.address}/2379'`)).code).not.toBe(
+    expect((await cluster.desk.trySh(`timeout 5 bash -c '</dev/tcp/${other.address}/2379'`)).code).not.toBe(
       0,
     );
   }

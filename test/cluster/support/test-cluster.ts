@@ -25,11 +25,11 @@ export class TestCluster {
   #deployments = 0;
 
   private constructor(hosts: Hosts, { controlPlanes, workers = 0 }: ClusterLayout) {
-    const named = (prefix: string, length: number): Host[] =>
+    const numberedHosts = (prefix: string, length: number): Host[] =>
       Array.from({ length }, (_, at) => hosts.host(`${prefix}${at + 1}`));
     this.hosts = hosts;
-    this.controlPlanes = named('cp', controlPlanes);
-    this.workers = named('w', workers);
+    this.controlPlanes = numberedHosts('cp', controlPlanes);
+    this.workers = numberedHosts('w', workers);
   }
 
   /** No host runs before {@link reset}. */
@@ -44,7 +44,7 @@ export class TestCluster {
 
   /** Boots all hosts from the disks of a freshly installed cluster, and waits until the API server answers. */
   async reset(): Promise<void> {
-    const disks = await buildOnce(this.#nameDisks(), (folder) => this.#install(folder), CLUSTER_CACHE);
+    const disks = await buildOnce(this.#diskCacheName(), (folder) => this.#install(folder), CLUSTER_CACHE);
     await this.hosts.control(['load', disks]);
     for (const host of this.controlPlanes) {
       await waitFor(`the API server on ${host.name}`, () =>
@@ -93,7 +93,7 @@ export class TestCluster {
   }
 
   /** The name changes with the installation scripts, and every year, before kubeadm's certificates expire. */
-  #nameDisks(): string {
+  #diskCacheName(): string {
     const scripts = [path.join(SCRIPTS, 'hosts.sh'), path.join(import.meta.dirname, 'kubeadm.ts')];
     const inputs = [
       this.hosts.layers,

@@ -18,7 +18,7 @@ export function openBrowser(executablePath: string): Promise<Browser> {
 }
 
 /** Opens the console in a new browser profile. */
-export async function visit(
+export async function openConsole(
   browser: Browser,
   address: string,
   options?: BrowserContextOptions,

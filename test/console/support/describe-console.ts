@@ -2,7 +2,7 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describeWith, temporaryFolder } from '@etcd-kloset/testing';
 import { type BrowserContextOptions, type Browser, type Page } from 'playwright-core';
-import { openBrowser, signIn, visit, type Visitor } from './browser.ts';
+import { openBrowser, signIn, openConsole, type Visitor } from './browser.ts';
 import {
   type Demo,
   type Programs,
@@ -28,7 +28,7 @@ function useBrowser({
   return async (address, key, options) => {
     // Chromium starts after the suite's servers, and again if it has crashed during an earlier test.
     if (browser?.isConnected() !== true) browser = await openBrowser(chromium);
-    const visitor = await visit(browser, address, options);
+    const visitor = await openConsole(browser, address, options);
     visitors.push(visitor);
     if (key !== undefined) await signIn(visitor.page, key);
     return visitor.page;

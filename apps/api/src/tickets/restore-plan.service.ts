@@ -10,8 +10,8 @@ import {
   openSnapshot,
   restoreNotices,
   revisionRange,
-  storedState,
-  streamOpened,
+  readAlarmsAndAuthState,
+  streamOpenedSnapshot,
   verifyState,
 } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
@@ -52,13 +52,13 @@ export class RestorePlanService {
       const { prefix, aboveRevision = 0 } = query;
       const snapshot =
         prefix === undefined ? whole : await narrowToPrefix(whole, Buffer.from(prefix), signal);
-      const file = await streamOpened(() => Promise.resolve(snapshot), signal);
+      const file = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
       await file.close();
 
       const verification = await verifyState(whole);
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
       const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
-      const state = prefix === undefined ? await storedState(whole) : { alarms: [], authEnabled: false };
+      const state = prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
       return {
         ...{ cluster, store, snapshot: found.id, snapshotTime: base.summary.time, revision },
         writtenAt: point.at?.written.toISOString(),

@@ -17,7 +17,7 @@ import {
   removeKeyFiles,
   rotateKeys,
   type Store,
-  wrapBundle,
+  encryptMasterKeys,
 } from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
@@ -156,7 +156,7 @@ async function planRemainingOwners({
     else {
       owners.push({
         async make(next) {
-          const bytes = await wrapBundle(next, own);
+          const bytes = await encryptMasterKeys(next, own);
           return { name: KEY_FOLDER + keyFileName(label, bytes), bytes };
         },
       });

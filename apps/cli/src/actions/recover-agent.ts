@@ -32,13 +32,13 @@ export const recoverAgent: Action<typeof agentOptions> = async ({ options, repor
   const ending = new AbortController();
   const signal = AbortSignal.any([interrupt, ending.signal]);
   const ignore = (): void => undefined;
-  const needsStore = (): never => {
+  const throwNoStore = (): never => {
     throw new Error('the agent has no store');
   };
   const operations: Record<string, (argument: never) => Promise<unknown>> = createHostOperations({
     files: { root: path.resolve(options.hostRoot ?? '/') },
     report: { ...report, note: ignore, progress: ignore, warn: (warning) => send({ warning }) },
-    ...{ signal, requireStore: needsStore, openSnapshot: needsStore },
+    ...{ signal, requireStore: throwNoStore, openSnapshot: throwNoStore },
   });
 
   const reader = new FrameReader(process.stdin);

@@ -13,7 +13,7 @@ import { CliError } from '../cli-error.ts';
 import { type ExitCode } from '../commands/command.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { confirmPlan, formatSteps } from '../recover/confirmation.ts';
-import { chooseTools, keepTools } from '../recover/choose-tools.ts';
+import { chooseTools, copyToolsOutOfContainer } from '../recover/choose-tools.ts';
 import {
   chooseRecoverySource,
   findLiveRevision,
@@ -36,7 +36,7 @@ import { listExcludedMembers, chooseNewMembers, findOldMembers, requireStopped }
 import { describeNewCluster, listOtherHostNotes } from '../recover/other-hosts.ts';
 import {
   countRestoredBytes,
-  requireFirstUse,
+  requirePlanNotYetUsed,
   requireNoNestedMounts,
   requireSpace,
   requireThawed,
@@ -150,7 +150,7 @@ export async function beginRecovery(
   await confirmPlan(invocation, [...elsewhere, ...lines, formatSteps(steps)].join('\n'));
   await requireStopped(files, member, left);
   // Programs inside etcd's container disappear when it stops, so they are copied first.
-  const begun = await writeJournal(files, { ...journal, tools: await keepTools(files, tools) });
+  const begun = await writeJournal(files, { ...journal, tools: await copyToolsOutOfContainer(files, tools) });
   return finishRecovery(invocation, context, begun, steps);
 }
 
@@ -168,7 +168,7 @@ export async function chooseRestorePoint(
   const chosen = plan === undefined ? await offerNewestWrite(typed, context) : typed;
   const isEarlier = chosen.options.time !== undefined || chosen.options.revision !== undefined;
   const invocation = isEarlier ? await resolveTimeOption(chosen, context) : chosen;
-  if (plan !== undefined) requireFirstUse(plan, last);
+  if (plan !== undefined) requirePlanNotYetUsed(plan, last);
   return { invocation, plan, snapshot: await openChosenSnapshot(invocation, context, plan) };
 }
 
@@ -271,7 +271,7 @@ export async function chooseSourceForCommand(
   const { options, report, ask, words, isPointOffered = false } = invocation;
   const [reference] = invocation.arguments;
   const kept = words.filter((word) => word !== reference && word !== '--from-member');
-  const again = (more: string, from = kept): string => shellCommand([PROGRAM, ...from, more]);
+  const formatRerunCommand = (more: string, from = kept): string => shellCommand([PROGRAM, ...from, more]);
   const withoutRevision = kept.filter(
     (word, at) => !/^--(revision|time)(=|$)/.test(word) && !/^--(revision|time)$/.test(kept[at - 1] ?? ''),
   );
@@ -283,8 +283,8 @@ export async function chooseSourceForCommand(
     isEarlier: snapshot?.whole !== undefined,
     others: options.dropOtherMembers === true ? [] : listUnresponsiveVoters(situation, members),
     commands: {
-      member: again('--from-member', withoutRevision),
-      snapshot: isPointOffered ? again('--time=now') : again(snapshot?.summary.id ?? 'latest'),
+      member: formatRerunCommand('--from-member', withoutRevision),
+      snapshot: isPointOffered ? formatRerunCommand('--time=now') : formatRerunCommand(snapshot?.summary.id ?? 'latest'),
     },
     ask: options.yes === true ? undefined : ask,
     tell: report.explain,

@@ -1,6 +1,6 @@
 import { CliError } from '../cli-error.ts';
 import { type ExitCode } from '../commands/command.ts';
-import { formatChecks, listNames } from '../recover/checks/check.ts';
+import { formatChecks, formatNameList } from '../recover/checks/check.ts';
 import { type CheckedHost } from '../recover/checks/run-checks.ts';
 import { chooseExitCode, verifyCluster } from '../recover/checks/verify-cluster.ts';
 import { parseJournalPlan } from '../recover/journal.ts';
@@ -18,7 +18,7 @@ export async function checkHosts(
   if (hosts.every(({ role }) => role !== 'member' && role !== 'api-server')) {
     throw new CliError(
       'recover.no-member',
-      `found neither etcd nor an API server on ${listNames(hosts.map(({ name }) => name))}`,
+      `found neither etcd nor an API server on ${formatNameList(hosts.map(({ name }) => name))}`,
       {
         advice: 'Run this on a control-plane host, or name such hosts with --ssh.',
       },

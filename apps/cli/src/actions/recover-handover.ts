@@ -1,12 +1,12 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { resolveHostPath, isOnHost } from '@etcd-kloset/hosts';
+import { resolveHostPath, existsOnHost } from '@etcd-kloset/hosts';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   defaultCommandBump,
   findRevisionToExceed,
   type Handover,
-  buildHandover,
+  buildDistributionProcedure,
   withOpenFolder,
   listBumpWarnings,
   readAttachments,
@@ -127,7 +127,7 @@ async function planHandover(
   bumpRevision: number,
 ): Promise<HandoverPlan> {
   const { files, report, signal } = context;
-  const way = (await buildHandover(member, snapshot.summary, (file) => isOnHost(files, file)))!;
+  const way = (await buildDistributionProcedure(member, snapshot.summary, (file) => existsOnHost(files, file)))!;
   const folder = member === 'talos' ? path.resolve(way.folder) : resolveHostPath(files, way.folder).here;
   const file = path.join(folder, way.file);
   const back =

@@ -7,13 +7,13 @@ import {
   type KnownMember,
   listBumpWarnings,
   requireCompatibleTool,
-  storedState,
+  readAlarmsAndAuthState,
 } from '@etcd-kloset/restore';
 import { collectPlanChoices, chooseSourceForCommand } from './recover-begin.ts';
 import { formatTable } from '../output/table.ts';
 import { UsageError } from '../usage-error.ts';
 import { type NewHostSetup } from '../recover/blank-host.ts';
-import { listNames } from '../recover/checks/check.ts';
+import { formatNameList } from '../recover/checks/check.ts';
 import {
   formatMemberData,
   findLiveRevision,
@@ -93,7 +93,7 @@ export async function planRecovery(
   const version = (plan && snapshot!.summary.etcd.version) ?? source.member.version;
   const provided = await provideRestoreTools(invocation, inspected, version);
   if (plan !== undefined) {
-    const { clusterVersion } = await storedState(snapshot!);
+    const { clusterVersion } = await readAlarmsAndAuthState(snapshot!);
     for (const { restoreTool } of provided)
       requireCompatibleTool(snapshot!.summary, clusterVersion, restoreTool);
     listBumpWarnings(snapshot!.summary, options, highestRevision).forEach(report.warn);
@@ -150,11 +150,11 @@ function chooseNewestHost(
   hosts: readonly InspectedHost[],
   snapshot: OpenedSnapshot | undefined,
 ): InspectedHost {
-  const rank = ({ state }: InspectedHost): number => {
+  const rankByDataFreshness = ({ state }: InspectedHost): number => {
     if (typeof state.data === 'string') return 0;
     return hasLostData(state, snapshot?.summary) ? 1 : 2 + state.data.revision;
   };
-  return hosts.reduce((best, host) => (rank(host) > rank(best) ? host : best));
+  return hosts.reduce((best, host) => (rankByDataFreshness(host) > rankByDataFreshness(best) ? host : best));
 }
 
 function listMembers(hosts: readonly InspectedHost[]): InitialCluster {
@@ -162,7 +162,7 @@ function listMembers(hosts: readonly InspectedHost[]): InitialCluster {
     const twin = hosts.slice(0, at).find(({ member }) => isSameMember(member, host.member));
     if (twin === undefined) continue;
     throw new UsageError(
-      `The members on ${listNames([twin.name, host.name])} have the same name or peer URL.`,
+      `The members on ${formatNameList([twin.name, host.name])} have the same name or peer URL.`,
       'Name only the hosts of one cluster.',
     );
   }

@@ -1,7 +1,7 @@
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import { isSameRecovery, warnIfTimeIsIgnored } from './recover-resume.ts';
 import { CliError } from '../cli-error.ts';
-import { listNames } from '../recover/checks/check.ts';
+import { formatNameList } from '../recover/checks/check.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from '../recover/journal.ts';
 import { describeNewCluster } from '../recover/other-hosts.ts';
 import { parsePeerAddress } from '../recover/peers.ts';
@@ -30,29 +30,29 @@ export async function resumeRecovery(
   begun: Journal,
 ): Promise<Recovery> {
   const { report, signal } = invocation;
-  const refuse = (why: string, advice: string): CliError =>
+  const cannotResumeError = (why: string, advice: string): CliError =>
     new CliError(
       'recover.under-way',
       `the recovery that began at ${begun.startedAt} was interrupted, and ${why}`,
       { advice },
     );
   if (!(await isSameRecovery(invocation, begun))) {
-    throw refuse(
+    throw cannotResumeError(
       'this command asks for a different recovery',
       `To finish it, repeat the command that began it. ${UNDO}`,
     );
   }
   warnIfTimeIsIgnored(invocation, begun);
-  const belongs = ({ journal }: RemoteHost): boolean => journal?.id === begun.id;
+  const belongsToRecovery = ({ journal }: RemoteHost): boolean => journal?.id === begun.id;
   const other = hosts.find((host) =>
-    belongs(host) ? host.journal!.state === 'undone' : host.journal?.state === 'under way',
+    belongsToRecovery(host) ? host.journal!.state === 'undone' : host.journal?.state === 'under way',
   );
-  if (other !== undefined) throw refuse(`${other.name} has since undone it or begun another one`, UNDO);
+  if (other !== undefined) throw cannotResumeError(`${other.name} has since undone it or begun another one`, UNDO);
 
   // With --from-member only some hosts may have received the plan.
-  const plan = hosts.find((host) => belongs(host) && host.journal!.plan !== undefined)?.journal!.plan;
+  const plan = hosts.find((host) => belongsToRecovery(host) && host.journal!.plan !== undefined)?.journal!.plan;
   const needsSnapshot =
-    plan !== undefined && hosts.some((host) => !belongs(host) || !host.journal!.done.includes('files'));
+    plan !== undefined && hosts.some((host) => !belongsToRecovery(host) || !host.journal!.done.includes('files'));
   const decided = needsSnapshot ? parseJournalPlan({ plan }) : undefined;
   const whole = decided && (await context.openSnapshot(decided.snapshot, decided.cluster));
   const snapshot =
@@ -62,7 +62,7 @@ export async function resumeRecovery(
 
   const participants = await runOnAll(hosts, report, async (host): Promise<Participant> => {
     const { name, run } = host;
-    if (belongs(host))
+    if (belongsToRecovery(host))
       return { name, run, journal: { ...host.journal!, ...(plan && { plan }) }, hasJournal: true };
     // The interruption came before this host's journal was written.
     if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
@@ -72,7 +72,7 @@ export async function resumeRecovery(
         ? await attached.planBlankHost(host, planned === undefined ? [] : [parsePeerAddress(planned)])
         : { member: host.member, newHost: undefined };
     if (!members.has(member.name))
-      throw refuse(`${name} is not part of it`, `Remove ${name} from --ssh. ${UNDO}`);
+      throw cannotResumeError(`${name} is not part of it`, `Remove ${name} from --ssh. ${UNDO}`);
     const [provided] = await provideRestoreTools(
       invocation,
       [{ name, run, member }],
@@ -94,8 +94,8 @@ export async function resumeRecovery(
   );
   if (absent.length > 0) {
     const reasons = unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}\n`).join('');
-    throw refuse(
-      `it needs ${listNames(absent)}`,
+    throw cannotResumeError(
+      `it needs ${formatNameList(absent)}`,
       `${reasons}Name all of its hosts in --ssh. If one is permanently lost, add --undo --drop-other-members, then recover without it.`,
     );
   }

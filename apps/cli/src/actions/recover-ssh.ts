@@ -1,11 +1,11 @@
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { defaultCommandBump, findRevisionToExceed, type Handover, buildHandover } from '@etcd-kloset/restore';
+import { defaultCommandBump, findRevisionToExceed, type Handover, buildDistributionProcedure } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type ExitCode } from '../commands/command.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { confirmPlan } from '../recover/confirmation.ts';
-import { type Check, formatChecks, listNames } from '../recover/checks/check.ts';
+import { type Check, formatChecks, formatNameList } from '../recover/checks/check.ts';
 import { chooseExitCode, verifyCluster } from '../recover/checks/verify-cluster.ts';
 import { type RecoveryContext, parseJournalPlan } from '../recover/journal.ts';
 import { recoveryFolderNames } from '../recover/member-folders.ts';
@@ -55,7 +55,7 @@ export async function recoverHosts(
     return confirmAndRunRecovery(typed, context, await resumeRecovery(typed, context, remote, begun));
   const { invocation, snapshot } = await chooseRestorePoint(typed, context);
   const managed = hosts.find(({ member }) => member !== undefined && hasOwnRestoreCommand(member));
-  if (managed !== undefined) return printOwnProcedure(invocation, managed, snapshot);
+  if (managed !== undefined) return printDistributionProcedure(invocation, managed, snapshot);
   return confirmAndRunRecovery(
     invocation,
     context,
@@ -121,7 +121,7 @@ async function confirmAndRunRecovery(
   // --json: with --ssh
   report.answer({ ...describe(), checks, next }, () =>
     [
-      `recovered ${listNames(names)} from snapshot ${snapshot}`,
+      `recovered ${formatNameList(names)} from snapshot ${snapshot}`,
       '',
       formatChecks(checks),
       '',
@@ -167,7 +167,7 @@ async function formatPlan(
   ];
   if (behind.length > 0) {
     lines.push(
-      `${listNames(behind)} will not be in the new cluster. With their old data they could form a second cluster that accepts writes.`,
+      `${formatNameList(behind)} will not be in the new cluster. With their old data they could form a second cluster that accepts writes.`,
       'Keep them off and out of the load balancer. They can return later with --rejoin.',
     );
   }
@@ -186,7 +186,7 @@ async function formatPlan(
 }
 
 /** k3s, RKE2 and OpenShift restore etcd with their own commands, which need a snapshot file on the first host. */
-async function printOwnProcedure(
+async function printDistributionProcedure(
   { options, report, signal }: RecoverInvocation,
   { name, member, run }: RemoteHost,
   snapshot: OpenedSnapshot | undefined,
@@ -201,7 +201,7 @@ async function printOwnProcedure(
     );
   }
   const { id, cluster } = snapshot.summary;
-  const way = (await buildHandover(member!, snapshot.summary, (file) => run.hasFile(file)))!;
+  const way = (await buildDistributionProcedure(member!, snapshot.summary, (file) => run.hasFile(file)))!;
   const { data } = await run.inspectMember(member!);
   const highest = Math.max(
     await findRevisionToExceed(snapshot, options, signal),

@@ -32,7 +32,7 @@ export async function undoLocalRecovery(
   const { files } = context;
   if (journal === undefined || journal.state === 'undone') {
     const [away] = listFileRemovalSteps(context, undefined);
-    if (away !== undefined) return undoFiles(invocation, away);
+    if (away !== undefined) return removeRestoredFiles(invocation, away);
     throw new CliError('recover.nothing-there', 'there is no recovery to undo on this host');
   }
   await requireOldData(context, journal);
@@ -180,7 +180,7 @@ async function findRestoredData(
  * Removes restored attachments when there is no journal: the recovery was cancelled, or the distribution's
  * own command did it.
  */
-async function undoFiles(
+async function removeRestoredFiles(
   invocation: Invocation<typeof recoverOptions>,
   away: { readonly what: string; readonly act: () => Promise<unknown> },
 ): Promise<ExitCode> {

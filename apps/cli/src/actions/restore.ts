@@ -19,7 +19,7 @@ import {
   restoreNotices,
   restoreToDataDir,
   restoreToFile,
-  storedState,
+  readAlarmsAndAuthState,
   type StoredState,
   writeAttachments,
 } from '@etcd-kloset/restore';
@@ -202,7 +202,7 @@ async function prepareRestore(snapshot: OpenedSnapshot, invocation: RestoreInvoc
   report.note(`snapshot of ${snapshot.summary.cluster}: ${describeSnapshotOrigin(snapshot.summary)}`);
   const isDatabaseWanted = options.output !== undefined || options.dataDir !== undefined;
   const state: StoredState = isDatabaseWanted
-    ? await storedState(snapshot)
+    ? await readAlarmsAndAuthState(snapshot)
     : { alarms: [], authEnabled: false, clusterVersion: undefined };
   const { warnings, notes } = isDatabaseWanted
     ? restoreNotices(snapshot, state)

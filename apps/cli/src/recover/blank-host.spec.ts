@@ -1,11 +1,11 @@
-import { adaptFiles } from './blank-host.ts';
+import { adaptFilesToNewHost } from './blank-host.ts';
 
 const file = (name: string, text = '') => ({ name, mode: 0o600, bytes: Buffer.from(text), wholePath: true });
 
 it("gives a blank host the old host's files with its own name and address, and none of the old host's keys", () => {
   const manifest = (name: string, address: string): string =>
     `- --name=${name}\n- --initial-cluster=cp10=https://10.0.0.10:2380,${name}=https://${address}:2380\n- --listen=https://${address}:2379\n`;
-  const { files } = adaptFiles(
+  const { files } = adaptFilesToNewHost(
     [
       file('etc/kubernetes/etcd-kloset-held-manifests/etcd.yaml', manifest('cp1', '10.0.0.1')),
       file('etc/kubernetes/pki/ca.key', '10.0.0.1'),

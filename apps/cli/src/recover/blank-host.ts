@@ -8,7 +8,7 @@ import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findHost, type HostFiles, readKubeconfig } from '@etcd-kloset/hosts';
+import { detectEtcdMember, type HostFiles, readKubeconfig } from '@etcd-kloset/hosts';
 import { type AttachedFile, removeTree } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { ADMIN_KUBECONFIG } from './checks/host-probes.ts';
@@ -48,7 +48,7 @@ export async function findMemberInFiles(
         /manifests\/|^var\/lib\/kubelet\/[^/]+$/.test(name) ? bytes : '',
       );
     }
-    const { member, missing } = await findHost({ root });
+    const { member, missing } = await detectEtcdMember({ root });
     return member === undefined || missing.length > 0 ? undefined : (member as RecoverableMember);
   } finally {
     await removeTree(root);
@@ -56,7 +56,7 @@ export async function findMemberInFiles(
 }
 
 /** Rewrites the old host's files for a host with another name or address. */
-export function adaptFiles(
+export function adaptFilesToNewHost(
   files: readonly AttachedFile[],
   old: HostIdentity,
   next: HostIdentity,
@@ -66,7 +66,7 @@ export function adaptFiles(
     `(--(?:name|hostname-override)=|--initial-cluster=(?:\\S*,)?)${escapeRegExp(old.name)}(?![\\w.-])`,
     'g',
   );
-  const adapt = (bytes: Uint8Array): Buffer =>
+  const replaceNameAndAddress = (bytes: Uint8Array): Buffer =>
     Buffer.from(
       Buffer.from(bytes)
         .toString()
@@ -80,7 +80,7 @@ export function adaptFiles(
     files: files
       .filter((file) => !HOST_SPECIFIC_FILES.test(file.name))
       .map((file) =>
-        FILES_WITH_HOST_IDENTITY.test(file.name) ? { ...file, bytes: adapt(file.bytes) } : file,
+        FILES_WITH_HOST_IDENTITY.test(file.name) ? { ...file, bytes: replaceNameAndAddress(file.bytes) } : file,
       ),
     setup: { ...next, certSans: certSans.filter((san) => san !== old.name && san !== old.address) },
   };

@@ -134,8 +134,8 @@ async function findRecoveredMembers(
       return { name, is: found.clusterId === own.clusterId ? 'recovered' : 'old' };
     }),
   );
-  const those = (is: string): string[] => answers.flatMap((each) => (each.is === is ? [each.name] : []));
-  return { recovered: those('recovered'), unknown: those('unknown') };
+  const namesWithState = (is: string): string[] => answers.flatMap((each) => (each.is === is ? [each.name] : []));
+  return { recovered: namesWithState('recovered'), unknown: namesWithState('unknown') };
 }
 
 async function verifyServingMember(
@@ -293,11 +293,11 @@ export async function disarmRestoredAlarms(
   report: Pick<Report, 'warn' | 'note'>,
 ): Promise<readonly string[]> {
   if (came.length === 0) return [];
-  const isOld = ({ memberId }: Alarm): boolean => !members.some(({ id }) => id === memberId);
+  const isFromRemovedMember = ({ memberId }: Alarm): boolean => !members.some(({ id }) => id === memberId);
   try {
-    const back = (await client.alarms()).filter(isOld);
+    const back = (await client.alarms()).filter(isFromRemovedMember);
     const full = back.filter(({ type }) => type === 'NOSPACE');
-    for (const alarm of full) await client.disarm(alarm);
+    for (const alarm of full) await client.disarmAlarm(alarm);
     if (full.length > 0) {
       report.note(
         'the restored NOSPACE alarm is disarmed, so etcd accepts writes. Unless the old database was only fragmented, raise --quota-backend-bytes',

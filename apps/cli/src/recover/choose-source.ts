@@ -5,7 +5,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ClusterProbe, probeCluster } from '@etcd-kloset/backup';
 import { type MemberData } from '@etcd-kloset/inspect';
 import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { encryptionNotes, restoreNotices, stateWarnings, storedState } from '@etcd-kloset/restore';
+import { encryptionNotes, restoreNotices, stateWarnings, readAlarmsAndAuthState } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -262,6 +262,6 @@ export async function warnAboutRestoredState(
     stateWarnings({ ...data.state, alarms: raised ?? data.state.alarms }, 'member').forEach(report.warn);
     return;
   }
-  restoreNotices(snapshot!, await storedState(snapshot!)).warnings.forEach(report.warn);
+  restoreNotices(snapshot!, await readAlarmsAndAuthState(snapshot!)).warnings.forEach(report.warn);
   encryptionNotes(snapshot!.summary).forEach(report.note);
 }

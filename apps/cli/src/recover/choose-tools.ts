@@ -1,10 +1,10 @@
 import { copyFile, mkdir, mkdtemp, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type EtcdTool, findHost, findTools, HostError, type HostFiles } from '@etcd-kloset/hosts';
+import { type EtcdTool, detectEtcdMember, findTools, HostError, type HostFiles } from '@etcd-kloset/hosts';
 import { findRestoreTool } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { isOwnHost, runOnHost } from './host-programs.ts';
+import { runsOnHostItself, runOnHost } from './host-programs.ts';
 import { type ChosenTools, type RecoveryContext, STATE_FOLDER } from './journal.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
@@ -19,7 +19,7 @@ export async function findRestoreToolOnHost(
   files: HostFiles,
   version: string | undefined,
 ): Promise<RestoreTools> {
-  const { member } = await findHost(files).catch((error: unknown) => {
+  const { member } = await detectEtcdMember(files).catch((error: unknown) => {
     // The host has several members or none, so no container is trusted.
     if (error instanceof HostError) return { member: undefined };
     throw error;
@@ -82,7 +82,7 @@ export async function findHostTools(
  * container. That image is as trustworthy as the container.
  */
 async function copyToolsOfImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
-  if (image === undefined || !isOwnHost(files)) return [];
+  if (image === undefined || !runsOnHostItself(files)) return [];
   const mount = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
   const ctr = (...words: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...words]);
   try {
@@ -124,11 +124,11 @@ export async function chooseTools(
  * Copies programs that are inside a container to the state folder, because they disappear when the container
  * stops.
  */
-export async function keepTools(files: HostFiles, { restore, etcd }: ChosenTools): Promise<ChosenTools> {
-  return { restore: await keepTool(files, restore), etcd: etcd && (await keepTool(files, etcd)) };
+export async function copyToolsOutOfContainer(files: HostFiles, { restore, etcd }: ChosenTools): Promise<ChosenTools> {
+  return { restore: await copyToolIfInContainer(files, restore), etcd: etcd && (await copyToolIfInContainer(files, etcd)) };
 }
 
-export async function keepTool(files: HostFiles, program: string): Promise<string> {
+export async function copyToolIfInContainer(files: HostFiles, program: string): Promise<string> {
   return /\/proc\/\d+\/root\//.test(program) ? copyTool(files, program) : program;
 }
 
@@ -175,13 +175,13 @@ export function selectBestTool(
   const wanted = parseMinor(version);
   // Order: the nearest minor version, with older ones last; the host's own program; etcdutl before etcdctl;
   // the newest patch.
-  const distance = (tool: EtcdTool): number => {
+  const versionDistance = (tool: EtcdTool): number => {
     const by = parseMinor(tool.version) - wanted;
     return by < 0 ? 1000 - by : by;
   };
   return [...tools].sort(
     (a, b) =>
-      distance(a) - distance(b) ||
+      versionDistance(a) - versionDistance(b) ||
       Number(isCapableHostTool(b)) - Number(isCapableHostTool(a)) ||
       Number(b.program === 'etcdutl') - Number(a.program === 'etcdutl') ||
       parsePatch(b.version) - parsePatch(a.version),

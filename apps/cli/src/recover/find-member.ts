@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { findHost, type HostFiles, type HostKind, isOnHost } from '@etcd-kloset/hosts';
+import { detectEtcdMember, type HostFiles, type HostKind, existsOnHost } from '@etcd-kloset/hosts';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { findRestoreTool } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
@@ -10,7 +10,7 @@ import { findNewestSnapshot } from '../store/open-snapshot.ts';
 import { confirmPlan, formatSteps } from './confirmation.ts';
 import { findMemberInFiles } from './blank-host.ts';
 import { chooseTools } from './choose-tools.ts';
-import { isOwnHost } from './host-programs.ts';
+import { runsOnHostItself } from './host-programs.ts';
 import { type RecoveryContext } from './journal.ts';
 import { listMemberFolders, type RecoverableMember } from './member-folders.ts';
 import { listOwnAddresses, parsePeerAddress } from './peers.ts';
@@ -42,7 +42,7 @@ export async function findOrSetUpMember(
     return await findMember(invocation, context.files, kind);
   } catch (error) {
     const isWithout = error instanceof CliError && error.code === 'recover.no-member';
-    if (!isWithout || (await isOnHost(context.files, MICROK8S))) throw error;
+    if (!isWithout || (await existsOnHost(context.files, MICROK8S))) throw error;
     const withFiles = snapshot && (await findSnapshotWithHostFiles(context, snapshot));
     if (withFiles === undefined) throw error;
     const back = await planAttachmentRestore(context, withFiles, undefined);
@@ -73,7 +73,7 @@ async function requireBlankHostReady(
   await requireSpace(listMemberFolders(context.files, member)[0]!, countRestoredBytes(snapshot.summary));
   await requireThawed(snapshot, invocation);
   const address = parsePeerAddress(member.peerUrls);
-  if (isOwnHost(context.files) && isIP(address) !== 0 && !listOwnAddresses().includes(address)) {
+  if (runsOnHostItself(context.files) && isIP(address) !== 0 && !listOwnAddresses().includes(address)) {
     context.report.warn(
       `the attached files are for the address ${address}, which this host does not have. \`recover --ssh\` adapts them to a new address`,
     );
@@ -89,7 +89,7 @@ export async function explainMissingMember(
 ): Promise<string | undefined> {
   const byHand =
     'stop it, make a data directory with `restore --data-dir`, move that into place, and start it again.';
-  if (await isOnHost(files, MICROK8S)) {
+  if (await existsOnHost(files, MICROK8S)) {
     return `This host runs MicroK8s, whose snap starts its datastore from a script that \`recover\` cannot control. If that datastore is etcd and not dqlite, ${byHand}`;
   }
   if (distribution === undefined && member === undefined) return undefined;
@@ -134,7 +134,7 @@ export async function findMember(
   files: HostFiles,
   kind: HostKind | undefined,
 ): Promise<RecoverableMember> {
-  const { member, looked, missing, warnings } = await findHost(files, { kind, member: options.member });
+  const { member, looked, missing, warnings } = await detectEtcdMember(files, { kind, member: options.member });
   warnings.forEach(report.warn);
   if (member === undefined) {
     throw new CliError('recover.no-member', `found no etcd on this host; searched ${looked.join(', ')}`, {

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/hosts';
 import { OWN_PREFIX } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { isOwnHost, runOnHost } from './host-programs.ts';
+import { runsOnHostItself, runOnHost } from './host-programs.ts';
 import { isFolder, type RecoverableMember } from './member-folders.ts';
 
 /** The kubelet scans its manifest folder every 20 seconds, and gives a pod another 30 to stop. */
@@ -36,9 +36,9 @@ interface HostContext {
  * @throws CliError `recover.still-runs`, `recover.host-failed`
  */
 export async function stopHost({ files, member, signal }: HostContext): Promise<void> {
-  for (const manifest of member.manifests) await holdManifest(files, member, manifest);
+  for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
   if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
-  const held = member.manifests.map((manifest) => heldManifestPath(files, member, manifest));
+  const held = member.manifests.map((manifest) => disabledManifestPath(files, member, manifest));
   const start = Date.now();
   for (;;) {
     const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
@@ -51,7 +51,7 @@ export async function stopHost({ files, member, signal }: HostContext): Promise<
     }
     // The pause lets the kubelet notice that the manifests are gone, so that it restarts nothing.
     await sleep(POLL_MS, undefined, { signal });
-    await endProcesses(files, held, Date.now() > start + ETCD_GRACE_MS);
+    await terminateStaticPodProcesses(files, held, Date.now() > start + ETCD_GRACE_MS);
   }
 }
 
@@ -62,12 +62,12 @@ const STATELESS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
  * Ends the processes of the held manifests without waiting for the kubelet. The kubelet gives an API server whose etcd is gone 30 s to
  * end. And a kubelet that has not reached an API server since it started, as after a reboot without a quorum, stops no pod at all.
  */
-async function endProcesses(
+async function terminateStaticPodProcesses(
   files: HostFiles,
   manifests: readonly string[],
   isEtcdOverdue: boolean,
 ): Promise<void> {
-  if (!isOwnHost(files)) return;
+  if (!runsOnHostItself(files)) return;
   for (const { pid, name } of await findProcessesStartedFrom(files, manifests)) {
     try {
       if (STATELESS.includes(name)) process.kill(pid, 'SIGKILL');
@@ -102,16 +102,16 @@ export async function startEtcd({ files, member, signal }: HostContext): Promise
   }
   // etcd's own manifest is the last in the list.
   const own = member.unit === undefined ? member.manifests.at(-1) : undefined;
-  if (own !== undefined) await releaseManifest(files, member, own);
+  if (own !== undefined) await enableStaticPod(files, member, own);
   // A kubelet remembers crashes of the old pods, and would delay their start by up to five minutes.
-  if (member.manifests.length > 0 && isOwnHost(files))
+  if (member.manifests.length > 0 && runsOnHostItself(files))
     await runOnHost('systemctl', ['restart', 'kubelet'], signal);
   if (member.unit !== undefined) await startUnit(files, member.unit, signal);
 }
 
 /** Starts the static pods that use etcd. */
-export async function startClients({ files, member }: Pick<HostContext, 'files' | 'member'>): Promise<void> {
-  for (const manifest of member.manifests) await releaseManifest(files, member, manifest);
+export async function startControlPlanePods({ files, member }: Pick<HostContext, 'files' | 'member'>): Promise<void> {
+  for (const manifest of member.manifests) await enableStaticPod(files, member, manifest);
 }
 
 export async function hasData(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
@@ -122,7 +122,7 @@ export async function hasData(files: HostFiles, { dataDir }: RecoverableMember):
 export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
 
 /** Stops a static pod by moving its manifest out of the kubelet's folder. */
-async function holdManifest(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
+async function disableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
   const { used, now, held } = resolveManifestPaths(files, member, manifest);
   // A manifest that the operator had already moved away is held too, and later started with the others.
   const from = (await exists(used)) ? used : now;
@@ -136,7 +136,7 @@ async function holdManifest(files: HostFiles, member: RecoverableMember, manifes
 }
 
 /** Starts a static pod by moving its manifest back into the kubelet's folder. */
-async function releaseManifest(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
+async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
   const { used, held } = resolveManifestPaths(files, member, manifest);
   // Never overwrite a manifest that the operator has put there in the meantime.
   if (!(await exists(held)) || (await exists(used))) return;
@@ -147,7 +147,7 @@ async function releaseManifest(files: HostFiles, member: RecoverableMember, mani
 }
 
 /** Returns the path of a manifest while its pod is stopped. */
-function heldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
+function disabledManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
   return resolveManifestPaths(files, member, manifest).held;
 }
 

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { type HostFiles } from '@etcd-kloset/hosts';
 
 /** Whether this process runs on the host itself, and so shares its processes and its systemd. With `--host-root` it may not. */
-export function isOwnHost({ root }: HostFiles): boolean {
+export function runsOnHostItself({ root }: HostFiles): boolean {
   return root === '/';
 }
 

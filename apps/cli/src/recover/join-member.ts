@@ -12,7 +12,7 @@ import { stopHost } from './host-control.ts';
 import { type RecoveryContext, STATE_FOLDER, writeStateFile } from './journal.ts';
 import {
   listMemberFolders,
-  inSubfolder,
+  withDataInSubfolder,
   moveIntoSubfolder,
   moveOutOfSubfolder,
   recoveryFolderNames,
@@ -65,27 +65,27 @@ export async function retireOldMember({ files, signal }: HostContext, state: Joi
  * Runs etcd once as the new learner, until it has the cluster's data. A member with data ignores `--initial-cluster`, so the host's own
  * manifest or unit can then start it unchanged.
  */
-export async function fetchAsLearner(
+export async function syncDataAsLearner(
   { files, signal }: HostContext,
   state: JoinState,
   members: string,
 ): Promise<JoinState> {
   const { host, id, etcd } = state;
   const { ready } = recoveryFolderNames(id);
-  const staged = inSubfolder(host, ready);
-  const here = (file: string): string => resolveHostPath(files, file).here;
+  const staged = withDataInSubfolder(host, ready);
+  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
   const folders = listMemberFolders(files, host);
   for (const folder of folders) {
     await removeTree(path.join(folder, ready));
     await mkdir(path.join(folder, ready), { recursive: true, mode: 0o700 });
   }
   const flags = [
-    ...[`--name=${host.name}`, `--data-dir=${here(staged.dataDir)}`],
-    ...(staged.walDir === undefined ? [] : [`--wal-dir=${here(staged.walDir)}`]),
+    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(staged.dataDir)}`],
+    ...(staged.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(staged.walDir)}`]),
     ...[`--initial-cluster=${members}`, '--initial-cluster-state=existing'],
     `--initial-advertise-peer-urls=${host.peerUrls.join(',')}`,
     `--advertise-client-urls=${host.clientUrls.at(-1)!}`,
-    ...(host.peerFlags ?? []).map((flag) => flag.replace(/(?<=-file=).*/, here)),
+    ...(host.peerFlags ?? []).map((flag) => flag.replace(/(?<=-file=).*/, toLocalPath)),
   ];
   const failure = await runEtcdUntilReady(etcd, flags, signal);
   if (failure !== undefined) {
@@ -98,7 +98,7 @@ export async function fetchAsLearner(
   return writeJoinState(files, { ...state, stage: 'fetched' });
 }
 
-export async function placeFetchedData({ files }: HostContext, { host, id }: JoinState): Promise<void> {
+export async function moveSyncedDataIntoPlace({ files }: HostContext, { host, id }: JoinState): Promise<void> {
   for (const folder of listMemberFolders(files, host).reverse())
     await moveOutOfSubfolder(folder, recoveryFolderNames(id).ready);
 }
@@ -122,9 +122,9 @@ export function addLearner(
       await client.removeMember(stale);
     await client.addLearner(joining.peerUrls);
     const members = await client.members();
-    const nameOf = (member: Member): string =>
+    const memberName = (member: Member): string =>
       isSameMember(member, joining) ? joining.name : member.name || member.id;
-    return formatInitialCluster(new Map(members.map((member) => [nameOf(member), member.peerUrls])));
+    return formatInitialCluster(new Map(members.map((member) => [memberName(member), member.peerUrls])));
   });
 }
 

@@ -11,13 +11,13 @@ export type RecoverableMember = HostMember & { readonly name: string; readonly d
 export function recoveryFolderNames(
   id: string,
 ): Record<'ready' | 'before' | 'undone' | 'saved' | 'bumped', string> {
-  const named = (what: string): string => `${OWN_PREFIX}${what}-${id}`;
+  const folderName = (what: string): string => `${OWN_PREFIX}${what}-${id}`;
   return {
-    ready: named('ready'),
-    before: named('before'),
-    undone: named('undone'),
-    saved: named('saved'),
-    bumped: named('bumped'),
+    ready: folderName('ready'),
+    before: folderName('before'),
+    undone: folderName('undone'),
+    saved: folderName('saved'),
+    bumped: folderName('bumped'),
   };
 }
 
@@ -33,7 +33,7 @@ export async function readHostMemberData(
 }
 
 /** Returns the member as if its data directory were the subfolder `name`, in which a recovery keeps data. */
-export function inSubfolder(member: RecoverableMember, name: string): RecoverableMember {
+export function withDataInSubfolder(member: RecoverableMember, name: string): RecoverableMember {
   const { dataDir, walDir } = member;
   const moved = path.join(dataDir, name);
   if (walDir === undefined) return { ...member, dataDir: moved };
@@ -68,7 +68,7 @@ export async function moveIntoSubfolder(folder: string, name: string): Promise<b
     await withOpenFolder(path.join(place, name), async (inner) => {
       for (const entry of await listEtcdEntries(place)) {
         // If the entry was moved before, this one comes from an etcd that was started in the meantime.
-        if (await exists(path.join(inner, entry))) await moveStray(place, entry);
+        if (await exists(path.join(inner, entry))) await moveStrayEntryAside(place, entry);
         else await rename(path.join(place, entry), path.join(inner, entry));
       }
       // The journal may be on another disk. After a power cut it must not record a move that this disk has
@@ -90,7 +90,7 @@ export async function moveOutOfSubfolder(folder: string, name: string): Promise<
   await withOpenFolder(folder, async (place) => {
     await withOpenFolder(path.join(place, name), async (inner) => {
       for (const entry of await listEtcdEntries(inner)) {
-        if (await exists(path.join(place, entry))) await moveStray(place, entry);
+        if (await exists(path.join(place, entry))) await moveStrayEntryAside(place, entry);
         await rename(path.join(inner, entry), path.join(place, entry));
       }
     });
@@ -103,7 +103,7 @@ export async function isFolder(at: string): Promise<boolean> {
   return (await stat(at).catch(() => undefined))?.isDirectory() === true;
 }
 
-async function moveStray(folder: string, entry: string): Promise<void> {
+async function moveStrayEntryAside(folder: string, entry: string): Promise<void> {
   const aside = await mkdtemp(path.join(folder, `${OWN_PREFIX}stray-`));
   await withOpenFolder(aside, (place) => rename(path.join(folder, entry), path.join(place, entry)));
 }

@@ -7,7 +7,7 @@ import {
   formatInitialCluster,
   type KnownMember,
   parseInitialCluster,
-  storedMembers,
+  readStoredMembers,
 } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { findNewestSnapshot } from '../store/open-snapshot.ts';
@@ -66,16 +66,16 @@ export async function findOldMembers(
   // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
   const voterIds = new Set(all.filter(({ learner }) => !learner).map(({ id }) => id));
   // A member that was planned but never started has no name in the cluster.
-  const corrected = (members: readonly KnownMember[]): readonly KnownMember[] =>
+  const withKnownNames = (members: readonly KnownMember[]): readonly KnownMember[] =>
     members.map((member) => ({
       ...member,
       name: member.name || (named.find((each) => isSameMember(each, member))?.name ?? ''),
       learner: member.learner && !voterIds.has(member.id),
     }));
   return {
-    inDatabase: corrected(inDatabase),
-    last: corrected(isLater || saved.length === 0 ? inDatabase : saved),
-    all: uniqueMembers(corrected(all)),
+    inDatabase: withKnownNames(inDatabase),
+    last: withKnownNames(isLater || saved.length === 0 ? inDatabase : saved),
+    all: uniqueMembers(withKnownNames(all)),
   };
 }
 
@@ -84,7 +84,7 @@ export async function findOldMembers(
  * snapshot of an earlier release lists only one member, and a database of etcd 3.5 or older may lack names.
  */
 async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
-  const members = 'recovered-from' in snapshot.summary.labels ? [] : await storedMembers(snapshot);
+  const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
   // A file has no raft log that could correct a stale learner flag, and leaving a voter out is worse than promoting a learner.
   return members.every(({ name }) => name !== '') ? members.map((each) => ({ ...each, learner: false })) : [];
 }

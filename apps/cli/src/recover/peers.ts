@@ -92,8 +92,8 @@ export async function isListening(peerUrls: readonly string[]): Promise<boolean>
 /** Translates the host's paths of a client certificate to paths of this process. */
 export function resolveTlsPaths(files: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
   if (tls === undefined) return undefined;
-  const here = (file: string): string => resolveHostPath(files, file).here;
-  return { caFile: here(tls.caFile), certFile: here(tls.certFile), keyFile: here(tls.keyFile) };
+  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
+  return { caFile: toLocalPath(tls.caFile), certFile: toLocalPath(tls.certFile), keyFile: toLocalPath(tls.keyFile) };
 }
 
 /** Returns the host part of a member's first peer URL. */

@@ -5,7 +5,7 @@ import {
   withHostLock,
   countRestoredBytes,
   parseMountPoints,
-  requireFirstUse,
+  requirePlanNotYetUsed,
   requireSpace,
 } from './preconditions.ts';
 import { serializePlan, type RecoveryPlan } from './recovery-plan.ts';
@@ -34,14 +34,14 @@ it.each([
   ['a host that undid a different recovery', last('undone', ['start'], 'other')],
   ['a host that undid this recovery before etcd had started', last('undone', ['stop'])],
 ])('accepts a plan on %s', (_, journal) => {
-  expect(() => requireFirstUse(plan, journal)).not.toThrow();
+  expect(() => requirePlanNotYetUsed(plan, journal)).not.toThrow();
 });
 
 it.each([
   ['was already recovered with this plan', last('done', ['start'])],
   ['cannot use the plan again', last('undone', ['start'])],
 ])('rejects a plan if the host %s', (message, journal) => {
-  expect(() => requireFirstUse(plan, journal)).toThrow(message);
+  expect(() => requirePlanNotYetUsed(plan, journal)).toThrow(message);
 });
 
 it('parses mount points, including those with spaces', () => {

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { type HostFiles } from '@etcd-kloset/hosts';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { chunksOfSnapshot, isReady, planThaw } from '@etcd-kloset/restore';
+import { chunksOfSnapshot, isThawComplete, planThaw } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { formatBytes } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
@@ -66,7 +66,7 @@ const REPLACE =
  * @param last the journal of this host's previous recovery
  * @throws CliError `recover.nothing-there`
  */
-export function requireFirstUse({ token, madeOn }: RecoveryPlan, last: Journal | undefined): void {
+export function requirePlanNotYetUsed({ token, madeOn }: RecoveryPlan, last: Journal | undefined): void {
   if (last?.plan === undefined || parseJournalPlan(last).token !== token || !last.done.includes('start'))
     return;
   if (last.state === 'done') {
@@ -160,7 +160,7 @@ export async function requireThawed(
   }: { readonly signal: AbortSignal; readonly options: { readonly store: string | undefined } },
 ): Promise<void> {
   const chunks = chunksOfSnapshot(snapshot, { database: true, attachments: true });
-  if (isReady(await planThaw(snapshot.cluster, chunks, { signal }))) return;
+  if (isThawComplete(await planThaw(snapshot.cluster, chunks, { signal }))) return;
   const { id } = snapshot.summary;
   const store = [...storeArguments(options.store), '--key-file', 'FILE'];
   const words = [PROGRAM, 'restore', id, ...revisionArguments(snapshot), ...store];

@@ -11,10 +11,10 @@ import {
   planDataDir,
   planFileRestore,
   removeTree,
-  restoredHashKV,
+  computeExpectedHashKV,
   restoreFileToDataDir,
   restoreToDataDir,
-  storedState,
+  readAlarmsAndAuthState,
 } from '@etcd-kloset/restore';
 import { type RecoveryContext, type Journal, parseJournalPlan, type NewClusterOptions } from './journal.ts';
 import {
@@ -38,7 +38,7 @@ export async function prepareRestoredData(
   const plan = parseJournalPlan(journal);
   const whole = await context.openSnapshot(plan.snapshot, plan.cluster);
   const snapshot = plan.isEarlier ? await deriveSnapshotAtRevision(whole, plan.revision, signal) : whole;
-  const { clusterVersion } = await storedState(snapshot);
+  const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
   const target = await prepareTarget(files, member, recoveryFolderNames(journal.id).ready);
   if (target !== undefined) {
     const planned = await planDataDir(snapshot, {
@@ -52,16 +52,16 @@ export async function prepareRestoredData(
     });
     await restoreToDataDir(snapshot, withOwner(planned, member), { ...report, signal });
   }
-  return describeRestored(context, snapshot, plan.bumpRevision);
+  return predictHashAndAlarms(context, snapshot, plan.bumpRevision);
 }
 
 /** Returns the hash and the alarms that etcd will have on the restored data. */
-export async function describeRestored(
+export async function predictHashAndAlarms(
   context: RecoveryContext,
   snapshot: OpenedSnapshot,
   bumpRevision: number,
 ): Promise<Pick<Journal, 'expected' | 'alarms'>> {
-  const { alarms } = await storedState(snapshot);
+  const { alarms } = await readAlarmsAndAuthState(snapshot);
   return {
     expected: await computeExpectedHash(context, snapshot, bumpRevision),
     alarms: [...new Set(alarms.map(({ alarm }) => alarm))],
@@ -69,7 +69,7 @@ export async function describeRestored(
 }
 
 /** Restores a database file into the subfolder `name` of etcd's folders, replacing what an earlier attempt left there. */
-export async function restoreFileBeside(
+export async function restoreFileIntoSubfolder(
   { files, report, signal }: Pick<RecoveryContext, 'files' | 'report' | 'signal'>,
   { host, tools }: Journal,
   source: DatabaseFile,
@@ -122,7 +122,7 @@ async function computeExpectedHash(
     report.warn('the restored etcd cannot be compared with the snapshot, because the snapshot is opaque');
     return undefined;
   }
-  return restoredHashKV(snapshot, bumpRevision, signal);
+  return computeExpectedHashKV(snapshot, bumpRevision, signal);
 }
 
 function withOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {

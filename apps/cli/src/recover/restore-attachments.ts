@@ -45,22 +45,22 @@ export async function planAttachmentRestore(
   if (snapshot.summary.attachments.length === 0) return { files: [], lines: [] };
   const wanted = selectAttachments(await readAttachments(snapshot, signal), member);
   const { missing, different, elsewhere } = await compareAttachmentsWithHost(wanted, files.root);
-  const list = (names: readonly string[]): string => names.map((name) => `/${name}`).join(', ');
+  const formatPaths = (names: readonly string[]): string => names.map((name) => `/${name}`).join(', ');
   return {
     files: missing,
     lines: [
       ...(missing.length === 0
         ? []
-        : [`This host gets the attached files that it lacks: ${list(missing.map(({ name }) => name))}`]),
+        : [`This host gets the attached files that it lacks: ${formatPaths(missing.map(({ name }) => name))}`]),
       ...(different.length === 0
         ? []
         : [
-            `${plural(different.length, 'file')} on this host differ from the attached ones and will not be changed: ${list(different)}`,
+            `${plural(different.length, 'file')} on this host differ from the attached ones and will not be changed: ${formatPaths(different)}`,
           ]),
       ...(elsewhere.length === 0
         ? []
         : [
-            `Not restored, because they are outside the folders of every preset: ${list(elsewhere)}. \`restore ${snapshot.summary.id} --attachments DIR\` writes them into a folder.`,
+            `Not restored, because they are outside the folders of every preset: ${formatPaths(elsewhere)}. \`restore ${snapshot.summary.id} --attachments DIR\` writes them into a folder.`,
           ]),
     ],
   };

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { checkMember } from './check-member.ts';
-import { hasData, startClients, startEtcd, stopHost } from './host-control.ts';
+import { hasData, startControlPlanePods, startEtcd, stopHost } from './host-control.ts';
 import {
   type RecoveryContext,
   type Journal,
@@ -17,7 +17,7 @@ import {
   recoveryFolderNames,
 } from './member-folders.ts';
 import { planAttachmentRestore, restoreAttachedFiles, listFileRemovalSteps } from './restore-attachments.ts';
-import { saveMember } from './save-member.ts';
+import { saveMemberAsSnapshot } from './save-member.ts';
 import { deleteStaleLeases } from './stale-leases.ts';
 import { bumpOldData } from './undo-revision.ts';
 
@@ -56,7 +56,7 @@ export function recoverySteps(
           {
             name: 'save',
             what: `store a copy of ${member.dataDir} as a snapshot; the directory itself is not changed`,
-            act: (now: Journal) => saveMember(context, now),
+            act: (now: Journal) => saveMemberAsSnapshot(context, now),
           },
         ]
       : []),
@@ -130,7 +130,7 @@ export function recoverySteps(
               const { members, revision, bumpRevision } = parseJournalPlan(now);
               // With several members, the control plane of another host may still run.
               if (members.size === 1) await deleteStaleLeases(context, member, revision + bumpRevision);
-              return withoutJournalUpdate(startClients(control));
+              return withoutJournalUpdate(startControlPlanePods(control));
             },
           },
         ]
@@ -163,7 +163,7 @@ export function undoSteps(context: RecoveryContext, journal: Journal): Step[] {
         return {};
       }
       await startEtcd(control);
-      await startClients(control);
+      await startControlPlanePods(control);
       return {};
     },
   };

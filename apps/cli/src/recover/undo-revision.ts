@@ -19,11 +19,11 @@ import {
   parseJournalPlan,
   type UndoPlan,
 } from './journal.ts';
-import { restoreFileBeside } from './prepare-data.ts';
+import { restoreFileIntoSubfolder } from './prepare-data.ts';
 import {
   readHostMemberData,
   listMemberFolders,
-  inSubfolder,
+  withDataInSubfolder,
   isFolder,
   recoveryFolderNames,
 } from './member-folders.ts';
@@ -33,7 +33,7 @@ export type OldData = Pick<MemberData, 'revision' | 'members'>;
 
 /** Reads the data that the recovery moved aside. Undefined if there is none or it is corrupt. */
 export async function readOldData(files: HostFiles, { host, id }: Journal): Promise<OldData | undefined> {
-  const data = await readHostMemberData(files, inSubfolder(host, recoveryFolderNames(id).before));
+  const data = await readHostMemberData(files, withDataInSubfolder(host, recoveryFolderNames(id).before));
   return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
 }
 
@@ -87,8 +87,8 @@ export function planUndo(
 export async function bumpOldData(context: RecoveryContext, journal: Journal): Promise<Partial<Journal>> {
   const { before, bumped } = recoveryFolderNames(journal.id);
   try {
-    const { file } = await copyMember(context, journal, inSubfolder(journal.host, before));
-    await restoreFileBeside(context, journal, { file, hasChecksum: false }, bumped, journal.undoPlan!);
+    const { file } = await copyMember(context, journal, withDataInSubfolder(journal.host, before));
+    await restoreFileIntoSubfolder(context, journal, { file, hasChecksum: false }, bumped, journal.undoPlan!);
     return {};
   } catch (error) {
     context.signal.throwIfAborted();

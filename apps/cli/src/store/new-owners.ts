@@ -9,7 +9,7 @@ import {
   keyFileName,
   KlosetStoreError,
   readPassphraseFile,
-  wrapBundle,
+  encryptMasterKeys,
   writeIdentityFile,
   type KeyFile,
   type MasterBundle,
@@ -102,7 +102,7 @@ export async function createOwner(
 ): Promise<CreatedOwner> {
   const { kind, label } = owner;
   if (owner.kind === 'passphrase') {
-    const keyFile = toKeyFile(label, await wrapBundle(bundle, { passphrase: owner.passphrase }));
+    const keyFile = toKeyFile(label, await encryptMasterKeys(bundle, { passphrase: owner.passphrase }));
     return { keyFile, label, kind, recipient: undefined, file: owner.file, postQuantum: true };
   }
   let recipient: string;
@@ -116,7 +116,7 @@ export async function createOwner(
   } else {
     ({ recipient } = owner);
   }
-  const keyFile = toKeyFile(label, await wrapBundle(bundle, { recipient }));
+  const keyFile = toKeyFile(label, await encryptMasterKeys(bundle, { recipient }));
   return { keyFile, label, kind, recipient, file, postQuantum: isPostQuantum(recipient) };
 }
 

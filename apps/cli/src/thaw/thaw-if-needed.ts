@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { decodeText } from '@etcd-kloset/errors';
 import {
   estimateThaw,
-  isReady,
+  isThawComplete,
   defaultPriceList,
   parsePriceList,
   type PriceList,
@@ -63,7 +63,7 @@ export async function thawIfNeeded(
   const days = options.thawDays ?? DEFAULT_DAYS;
   const buildPlanResult = (plan: ThawPlan, more: Partial<PlannedThaw> = {}): PlannedThaw => ({
     plan,
-    ready: isReady(plan),
+    ready: isThawComplete(plan),
     estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
     asked: undefined,
     next: undefined,
@@ -79,10 +79,10 @@ export async function thawIfNeeded(
 
   const before = await wanted.plan();
   if (options.thawPlan === true) {
-    printResult(buildPlanResult(before, isReady(before) ? {} : { next: nextCommand(invocation, before) }));
+    printResult(buildPlanResult(before, isThawComplete(before) ? {} : { next: nextCommand(invocation, before) }));
     return 0;
   }
-  if (isReady(before)) return undefined;
+  if (isThawComplete(before)) return undefined;
   if (options.thaw === undefined) {
     if (before.frozen.objects + before.thawing.objects === 0) {
       report.warn(
@@ -101,7 +101,7 @@ export async function thawIfNeeded(
     report.note(`requested retrieval of ${plural(asked.asked, 'chunk')}, ${options.thaw}, ${stay}`);
   }
   const after = await wanted.plan();
-  if (isReady(after)) return undefined;
+  if (isThawComplete(after)) return undefined;
   if (options.thawWait !== true) {
     printResult(buildPlanResult(after, { asked, next: nextCommand(invocation, after) }));
     return FROZEN_EXIT;

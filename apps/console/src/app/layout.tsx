@@ -33,7 +33,7 @@ export function Layout({ user, children }: LayoutProps) {
         <Link href="/" className="name">
           etcd-kloset
         </Link>
-        <NavTabs label="Main" tabs={pages.map(([href, name]) => [href, name, isCurrent(address, href)])} />
+        <NavTabs label="Main" tabs={pages.map(([href, name]) => [href, name, isCurrentPage(address, href)])} />
         <UserMenu user={user} />
       </header>
       <main id="main" tabIndex={-1}>
@@ -43,7 +43,7 @@ export function Layout({ user, children }: LayoutProps) {
   );
 }
 
-function isCurrent(address: string, href: string): boolean {
+function isCurrentPage(address: string, href: string): boolean {
   return href === '/' ? /^\/($|clusters\/|add-cluster|jobs\/)/.test(address) : address.startsWith(href);
 }
 

@@ -7,26 +7,26 @@ export type Snapshot = components['schemas']['Snapshot'];
 export type Job = components['schemas']['Job'];
 export type Decision = components['schemas']['RetentionDecision'];
 
-const clusterKey = (cluster: string, ...parts: readonly string[]) => ['clusters', cluster, ...parts];
+const clusterQueryKey = (cluster: string, ...parts: readonly string[]) => ['clusters', cluster, ...parts];
 
 export const clusterQuery = (cluster: string) =>
   queryOptions({
-    queryKey: clusterKey(cluster, 'definition'),
+    queryKey: clusterQueryKey(cluster, 'definition'),
     queryFn: () => bodyOf(api.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } })),
     // Poll faster while a backup runs, to show its progress.
     refetchInterval: ({ state }) => (state.data?.status.running?.state === 'running' ? 1000 : 15_000),
   });
 
 export const snapshotsQuery = (cluster: string) => {
-  const queryKey = clusterKey(cluster, 'snapshots');
+  const queryKey = clusterQueryKey(cluster, 'snapshots');
   return queryOptions({
     queryKey,
     queryFn: async () => {
       const isFirst = queries.getQueryData(queryKey) === undefined;
       const snapshots: Snapshot[] = [];
-      const page = (cursor: string | undefined) =>
+      const fetchPage = (cursor: string | undefined) =>
         api.GET('/v1/snapshots', { params: { query: { cluster, limit: PAGE, cursor } } });
-      for await (const snapshot of itemsOf(page)) {
+      for await (const snapshot of itemsOf(fetchPage)) {
         // Show the newest snapshots while the older pages are still loading.
         if (isFirst && snapshots.length === PAGE) queries.setQueryData(queryKey, [...snapshots]);
         snapshots.push(snapshot);
@@ -42,7 +42,7 @@ const PAGE = 200;
 /** The retention rules of a cluster, and what they decide for each snapshot. */
 export const retentionQuery = (cluster: string) =>
   queryOptions({
-    queryKey: clusterKey(cluster, 'retention'),
+    queryKey: clusterQueryKey(cluster, 'retention'),
     queryFn: async () => {
       const decisions: Decision[] = [];
       let stopped: components['schemas']['RetentionStop'] | undefined;
@@ -66,7 +66,7 @@ export const retentionQuery = (cluster: string) =>
 /** The failed and cancelled backup jobs that Redis still holds. */
 export const failedJobsQuery = (cluster: string) =>
   queryOptions({
-    queryKey: clusterKey(cluster, 'failed'),
+    queryKey: clusterQueryKey(cluster, 'failed'),
     queryFn: async () => {
       const query = { limit: 200, state: ['failed', 'cancelled'] as const };
       const page = await bodyOf(
@@ -80,7 +80,7 @@ export const failedJobsQuery = (cluster: string) =>
 
 export const scheduleQuery = (cluster: string) =>
   queryOptions({
-    queryKey: clusterKey(cluster, 'schedule'),
+    queryKey: clusterQueryKey(cluster, 'schedule'),
     queryFn: async () => {
       const page = await bodyOf(api.GET('/v1/schedules', { params: { query: { cluster } } }));
       return page.items[0] ?? null;
@@ -88,9 +88,9 @@ export const scheduleQuery = (cluster: string) =>
   });
 
 /** Refetches all queries of a cluster, and the cluster list of the overview. */
-function refresh(cluster: string): Promise<void> {
+function refreshClusterQueries(cluster: string): Promise<void> {
   void queries.invalidateQueries({ queryKey: ['clusters'], exact: true });
-  return queries.invalidateQueries({ queryKey: clusterKey(cluster) });
+  return queries.invalidateQueries({ queryKey: clusterQueryKey(cluster) });
 }
 
 /** The events that appear in a cluster's history or change its status. */
@@ -123,7 +123,7 @@ const DAYS = 14;
 
 /** The cluster's events of the last two weeks, followed by live ones. Each live event refreshes the page. */
 export function useClusterEvents(cluster: string): readonly CloudEvent[] {
-  const onNew = (): void => void refresh(cluster);
+  const onNew = (): void => void refreshClusterQueries(cluster);
   // A stream error is ignored, because the page also polls its queries.
   return useEvents({ types: [...HISTORY_EVENTS], cluster, lookBackMs: DAYS * 86_400_000, limit: 5000, onNew })
     .seen;

@@ -55,7 +55,7 @@ export function MembersTable({ probe }: { readonly probe: Probe }) {
             </thead>
             <tbody>
               {members.map((member) => (
-                <Member key={member.id} member={member} />
+                <MemberRow key={member.id} member={member} />
               ))}
             </tbody>
           </table>
@@ -65,7 +65,7 @@ export function MembersTable({ probe }: { readonly probe: Probe }) {
   );
 }
 
-function Member({ member }: { readonly member: Probe['members'][number] }) {
+function MemberRow({ member }: { readonly member: Probe['members'][number] }) {
   const { id, name, learner, status, error, alarms } = member;
   const problems = [...alarms.map((alarm) => `Alarm ${alarm}`), ...(status?.errors ?? [])];
   return (

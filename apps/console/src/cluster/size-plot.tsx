@@ -23,7 +23,7 @@ export function SizePlot({ entries }: SizePlotProps) {
     span: 'all',
     since: -Infinity,
   });
-  const choose = (value: Span): void =>
+  const chooseTimeSpan = (value: Span): void =>
     setSpan({ span: value, since: Date.now() - SPANS[value] * 86_400_000 });
   const { snapshots, sizes, added, ...common } = useMemo(() => toSeries(entries, since), [entries, since]);
   const [first, last] = [snapshots[0], snapshots.at(-1)];
@@ -36,7 +36,7 @@ export function SizePlot({ entries }: SizePlotProps) {
           size="xs"
           aria-label="Time range of the size plots"
           value={span}
-          onChange={(value) => choose(value as Span)}
+          onChange={(value) => chooseTimeSpan(value as Span)}
           data={Object.entries(SPAN_LABELS).map(([value, label]) => ({ value, label }))}
         />
       </Group>

@@ -4,7 +4,7 @@ import { Link } from 'wouter';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
-import { Filter, useFilters } from '../ui/filters.tsx';
+import { FilterSelect, useFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
@@ -27,7 +27,7 @@ export default function EventsView() {
     <Stack gap="md">
       <Title order={1}>Events</Title>
       <Group gap="sm" align="end">
-        <Filter name="kind" label="Show" none="All events" options={Object.entries(KINDS)} />
+        <FilterSelect name="kind" label="Show" none="All events" options={Object.entries(KINDS)} />
         <ClusterSelect value={cluster} onChange={(value) => filters.set({ cluster: value })} />
       </Group>
       <EventList

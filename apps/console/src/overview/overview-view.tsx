@@ -5,7 +5,7 @@ import { useState, useDeferredValue } from 'react';
 import { Link } from 'wouter';
 import { type Cluster, clustersQuery } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
-import { useFilters, Filter } from '../ui/filters.tsx';
+import { useFilters, FilterSelect } from '../ui/filters.tsx';
 import { formatCount, compareNatural } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
@@ -42,7 +42,7 @@ export function OverviewView() {
               <Group justify="center">{addButton}</Group>
             </Card>
           ) : (
-            <Clusters all={all} />
+            <FilteredClusters all={all} />
           )
         }
       </QueryResult>
@@ -52,7 +52,7 @@ export function OverviewView() {
 
 const FIRST_SCREEN_ROWS = 30;
 
-function Clusters({ all }: { readonly all: readonly Cluster[] }) {
+function FilteredClusters({ all }: { readonly all: readonly Cluster[] }) {
   const filters = useFilters();
   const search = useDeferredValue(filters.get('search'));
   const order = filters.get('order') in ORDERS ? (filters.get('order') as Order) : undefined;
@@ -78,9 +78,9 @@ function Clusters({ all }: { readonly all: readonly Cluster[] }) {
             onChange={(event) => filters.set({ search: event.currentTarget.value })}
             w={{ base: '100%', xs: 220 }}
           />
-          <Filter name="order" label="Sort by" none="Urgency" options={Object.entries(ORDERS)} />
+          <FilterSelect name="order" label="Sort by" none="Urgency" options={Object.entries(ORDERS)} />
           {labels.length > 0 && (
-            <Filter
+            <FilterSelect
               name="group"
               label="Group by"
               none="None"

@@ -28,7 +28,7 @@ export const thawQuery = ({ id, cluster, store }: RestorePoint) =>
   });
 
 /** Offers to retrieve a snapshot from cold storage. Renders nothing if the snapshot is readable. */
-export function ColdStorage({ point }: { readonly point: RestorePoint }) {
+export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }) {
   const { id, cluster, store } = point;
   const state = useQuery({ ...thawQuery(point), enabled: useHasRole('operator') });
   const [selected, setSelected] = useState<Tier['tier']>('standard');

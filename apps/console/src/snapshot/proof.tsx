@@ -11,7 +11,7 @@ const EXPLANATIONS: Record<SnapshotRecord['proof'], string> = {
 };
 
 /** Shows each member's HashKV and whether it matches the snapshot. */
-export function Proof({ record }: { readonly record: SnapshotRecord }) {
+export function MemberHashComparison({ record }: { readonly record: SnapshotRecord }) {
   const { proof, proofReason, hashKV } = record;
   return (
     <Stack gap="xs">

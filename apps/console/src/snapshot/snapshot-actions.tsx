@@ -87,11 +87,11 @@ async function findRetentionDecision({
   cluster,
   store,
 }: RestorePoint): Promise<RetentionDecision | null> {
-  const page = (cursor: string | undefined) =>
+  const fetchPage = (cursor: string | undefined) =>
     api.GET('/v1/clusters/{cluster}/retention', {
       params: { path: { cluster }, query: { store, limit: 200, cursor } },
     });
-  for await (const decision of itemsOf(page)) if (decision.id === id) return decision;
+  for await (const decision of itemsOf(fetchPage)) if (decision.id === id) return decision;
   return null;
 }
 

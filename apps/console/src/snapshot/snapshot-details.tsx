@@ -4,9 +4,9 @@ import { Link } from 'wouter';
 import { Finding, type FindingProps } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatDuration, pluralize } from '../ui/format.ts';
 import { escapeHidden } from '../ui/printable.ts';
-import { ColdStorage } from './cold-storage.tsx';
+import { ColdStorageRetrieval } from './cold-storage.tsx';
 import { Copies } from './copies.tsx';
-import { Proof } from './proof.tsx';
+import { MemberHashComparison } from './proof.tsx';
 import { snapshotPath, type SnapshotRecord } from './restore-point.ts';
 import { SnapshotActions } from './snapshot-actions.tsx';
 import { SpaceUsage } from './space-usage.tsx';
@@ -22,11 +22,11 @@ export function SnapshotDetails({ record }: { readonly record: SnapshotRecord })
           ))}
         </Stack>
       )}
-      <ColdStorage point={record} />
+      <ColdStorageRetrieval point={record} />
       <SnapshotActions record={record} />
       <SimpleGrid cols={{ base: 1, md: 2 }} spacing="md" verticalSpacing="md">
         <Section title="Verification">
-          <Proof record={record} />
+          <MemberHashComparison record={record} />
         </Section>
         <Section title="Copies">
           <Copies record={record} />
@@ -35,7 +35,7 @@ export function SnapshotDetails({ record }: { readonly record: SnapshotRecord })
           <SpaceUsage record={record} />
         </Section>
         <Section title="Details">
-          <Facts record={record} />
+          <SnapshotFacts record={record} />
         </Section>
       </SimpleGrid>
     </Stack>
@@ -84,7 +84,7 @@ function Section({ title, children }: { readonly title: string; readonly childre
   );
 }
 
-function Facts({ record }: { readonly record: SnapshotRecord }) {
+function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
   const { id, revision, compactRevision, rows, bytes, durationMs, parent, copiedFrom, etcd, labels } = record;
   const { attachments, kubernetes, tool, source } = record;
   const facts: [string, ReactNode][] = [

@@ -33,7 +33,7 @@ export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) 
   // A link may name only the snapshot. Its record then supplies the cluster.
   const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
   const choice = readChoice(snapshot, get('time'), get('revision'));
-  const render = (cluster: string) => <PointPage cluster={cluster} store={store} choice={choice} tab={tab} />;
+  const render = (cluster: string) => <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />;
   if (get('cluster') !== '') return render(get('cluster'));
   return <QueryResult query={record}>{({ cluster }) => render(cluster)}</QueryResult>;
 }
@@ -45,15 +45,15 @@ interface PointPageProps {
   readonly tab: string;
 }
 
-function PointPage({ cluster, store, choice, tab }: PointPageProps) {
+function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
   const query = useQuery(restorePointQuery(cluster, store, choice));
   const { data: point } = query;
   const { get } = useFilters();
   const title = tab === 'keys' ? 'Browse' : tab === 'diff' ? 'Compare' : 'Snapshot';
   usePageTitle(`${title} · ${cluster}`);
-  const pathTo = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
+  const tabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = choice): string =>
     snapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
-  const browse = (next: PointChoice): void => {
+  const navigateToPoint = (next: PointChoice): void => {
     const kept = Object.fromEntries(
       ['key', 'base64', 'prefix', 'search'].map((name) => [name, get(name) || undefined]),
     );
@@ -80,12 +80,12 @@ function PointPage({ cluster, store, choice, tab }: PointPageProps) {
             point?.isSnapshot === false ? 'Base snapshot' : 'Snapshot',
             tab === '',
           ],
-          [pathTo('keys'), 'Browse', tab === 'keys'],
-          [pathTo('diff'), 'Compare', tab === 'diff'],
+          [tabPath('keys'), 'Browse', tab === 'keys'],
+          [tabPath('diff'), 'Compare', tab === 'diff'],
         ]}
       />
       {tab === 'keys' && (
-        <PointPicker label="Restore point" cluster={cluster} store={store} value={choice} onChange={browse} />
+        <PointPicker label="Restore point" cluster={cluster} store={store} value={choice} onChange={navigateToPoint} />
       )}
       <Suspense fallback={<Loading />}>
         {tab === '' ? (

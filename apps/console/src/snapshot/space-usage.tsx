@@ -40,7 +40,7 @@ export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
       {canCount || canBrowse ? (
         record.encoding === 'rows' && (
           <QueryResult query={parts}>
-            {(found) => <Bars parts={found} point={record} isLinked={canBrowse} />}
+            {(found) => <UsageBars parts={found} point={record} isLinked={canBrowse} />}
           </QueryResult>
         )
       ) : (
@@ -56,7 +56,7 @@ interface BarsProps {
   readonly isLinked: boolean;
 }
 
-function Bars({ parts, point, isLinked }: BarsProps) {
+function UsageBars({ parts, point, isLinked }: BarsProps) {
   const [isExpanded, setExpanded] = useState(false);
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const most = parts[0]?.bytes ?? 1;
@@ -124,11 +124,11 @@ async function fetchAllVersionUsage({ id, cluster, store }: RestorePoint): Promi
 
 async function fetchCurrentUsage({ id, cluster, store }: RestorePoint): Promise<PrefixUsage[]> {
   const parts: PrefixUsage[] = [];
-  const page = (cursor: string | undefined) =>
+  const fetchPage = (cursor: string | undefined) =>
     api.GET('/v1/snapshots/{snapshot}/levels', {
       params: { path: { snapshot: id }, query: { cluster, store, limit: PREFIX_PAGE_SIZE, cursor } },
     });
-  for await (const level of itemsOf(page)) {
+  for await (const level of itemsOf(fetchPage)) {
     const key =
       'version' in level ? toKey(level.key, level.keyBase64) : toKey(level.prefix, level.prefixBase64);
     const keys = 'version' in level ? 1 : level.keys;

@@ -20,7 +20,7 @@ export function TextViewer({ text, name, bytes }: TextViewerProps) {
   return (
     <Stack gap="xs">
       <pre className="text" tabIndex={0} aria-label="Text">
-        <Highlighted text={escapeHidden(isCut ? beginning : text)} />
+        <HighlightedYaml text={escapeHidden(isCut ? beginning : text)} />
       </pre>
       <Group gap="xs">
         {isCut && (
@@ -50,7 +50,7 @@ export function TextViewer({ text, name, bytes }: TextViewerProps) {
 const FIELD = /^((?: |- )*[\w./-]+:)(?= |$)/m;
 const MAX_HIGHLIGHT_LENGTH = 50_000;
 
-function Highlighted({ text }: { readonly text: string }) {
+function HighlightedYaml({ text }: { readonly text: string }) {
   if (text.length > MAX_HIGHLIGHT_LENGTH) return text;
   return text.split(FIELD).map((part, at) =>
     at % 2 === 0 ? (

@@ -4,7 +4,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { storesQuery } from '../api/stores.ts';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
-import { Filter, useFilters } from '../ui/filters.tsx';
+import { FilterSelect, useFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
@@ -34,8 +34,8 @@ export default function SnapshotsView() {
       <Title order={1}>Snapshots</Title>
       <Group gap="sm" align="end">
         <ClusterSelect value={wanted.cluster} onChange={setFilter('cluster')} />
-        <Filter name="store" label="Store" none="All" options={stores.map(({ name }) => [name, name])} />
-        <Filter
+        <FilterSelect name="store" label="Store" none="All" options={stores.map(({ name }) => [name, name])} />
+        <FilterSelect
           name="proof"
           label="Verification"
           none="Any"

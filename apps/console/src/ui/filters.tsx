@@ -32,7 +32,7 @@ interface FilterProps {
 }
 
 /** A drop-down filter. It uses the native select, which renders quickly and works well on phones. */
-export function Filter({ name, label, none, options }: FilterProps) {
+export function FilterSelect({ name, label, none, options }: FilterProps) {
   const filters = useFilters();
   return (
     <NativeSelect

@@ -12,7 +12,7 @@ import {
   openStore,
   readIdentityFile,
   STORE_FILE,
-  wrapBundle,
+  encryptMasterKeys,
   writeCredentialFile,
   writeIdentityFile,
   type MasterBundle,
@@ -60,7 +60,7 @@ async function hasClusters(storage: Storage): Promise<boolean> {
 async function makeStore(storage: Storage, identityFile: string): Promise<MasterBundle> {
   const bundle = createMasterBundle();
   const recipient = await readOrCreateRecipient(identityFile, bundle.store);
-  const bytes = await wrapBundle(bundle, { recipient });
+  const bytes = await encryptMasterKeys(bundle, { recipient });
   await createStore(storage, bundle.store, [{ name: KEY_FOLDER + keyFileName('identity', bytes), bytes }]);
   return bundle;
 }

@@ -18,7 +18,7 @@ import {
   openStore,
   ownerRing,
   snapshotName,
-  wrapBundle,
+  encryptMasterKeys,
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import {
@@ -126,7 +126,7 @@ export class CopyFixture {
 
   /** Adds an owner key to one of the stores. @returns the name of the key file */
   async addOwner(name: string, label: string): Promise<string> {
-    const bytes = await wrapBundle(this.#bundle, { passphrase: label, workFactor: 4 });
+    const bytes = await encryptMasterKeys(this.#bundle, { passphrase: label, workFactor: 4 });
     const file = KEY_FOLDER + keyFileName(label, bytes);
     await (await this.stores.openWithoutKey(name)).storage.put(file, bytes);
     return file;

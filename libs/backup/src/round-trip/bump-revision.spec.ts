@@ -10,7 +10,7 @@ import {
   ScratchFolder,
   type TestStore,
 } from '@etcd-kloset/pipeline/testing';
-import { openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
+import { openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { importFile } from '../import/import-file.ts';
 
@@ -41,7 +41,7 @@ describe('a revision bump in the restored file', () => {
     expect(snapshot.summary.encoding).toBe('opaque');
     const refused = { code: 'restore.opaque', advice: expect.stringContaining('etcdutl') as string };
     await expect(restoreToFile(snapshot, output(), { bumpRevision: 5 })).rejects.toMatchObject(refused);
-    await expect(restoredHashKV(snapshot, 0)).rejects.toMatchObject({ code: 'restore.opaque' });
+    await expect(computeExpectedHashKV(snapshot, 0)).rejects.toMatchObject({ code: 'restore.opaque' });
     expect(written()).toEqual([]);
   });
 

@@ -10,7 +10,7 @@ import {
   type EtcdTools,
 } from '@etcd-kloset/testing';
 import { makeTestStore, ScratchFolder, type TestStore, walkBuckets } from '@etcd-kloset/pipeline/testing';
-import { openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
+import { openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { importFile } from '../import/import-file.ts';
 
@@ -128,7 +128,7 @@ for (const version of testedEtcdVersions('3.5')) {
         const ours = await restoreWithEtcdutl(bumped.file, []);
         const etcds = await restoreWithEtcdutl(plain.file, [`--bump-revision=${BUMP}`, '--mark-compacted']);
         expect(ours).toEqual(etcds);
-        expect(ours.answer).toEqual(await restoredHashKV(snapshot, BUMP));
+        expect(ours.answer).toEqual(await computeExpectedHashKV(snapshot, BUMP));
         expect(ours.answer.revision).toBe(bumped.revision);
         expect(ours.watched).toBe('required revision has been compacted');
 
@@ -149,7 +149,7 @@ for (const version of testedEtcdVersions('3.5')) {
             hash,
             revision: Number(revision),
             compactRevision: Math.max(0, Number(compactRevision)),
-          }).toEqual(await restoredHashKV(snapshot, 0));
+          }).toEqual(await computeExpectedHashKV(snapshot, 0));
         } finally {
           await restored.stop();
         }

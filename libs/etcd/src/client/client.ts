@@ -153,7 +153,7 @@ export class EtcdClient {
   }
 
   /** Disarms an alarm. etcd raises it again if its cause remains. Needs a quorum. */
-  async disarm({ memberId, type }: Alarm): Promise<void> {
+  async disarmAlarm({ memberId, type }: Alarm): Promise<void> {
     const alarm = { memberId: BigInt(`0x${memberId}`), type: type === 'NOSPACE' ? 1 : 2 };
     await this.#session.callAny('disarm an alarm', DISARM, alarm, { requireLeader: true });
   }

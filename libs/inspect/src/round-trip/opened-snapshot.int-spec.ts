@@ -23,7 +23,7 @@ import {
   ScratchFolder,
   type TestStore,
 } from '@etcd-kloset/pipeline/testing';
-import { deriveSnapshotAtRevision, openSnapshot, restoredHashKV, restoreToFile } from '@etcd-kloset/restore';
+import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';
 import { type KeyEntry } from '../keys/key-view.ts';
@@ -97,7 +97,7 @@ for (const version of testedEtcdVersions()) {
         expect(await readState(etcd.client, revision)).toEqual(await readState(client, revision));
         expect((await etcd.client.status()).revision).toBe(BigInt(revision));
         const { hash } = await etcd.client.hashKV();
-        expect(await restoredHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
+        expect(await computeExpectedHashKV(moment, 0)).toEqual({ hash, revision, compactRevision });
       } finally {
         await etcd.stop();
       }
@@ -124,7 +124,7 @@ for (const version of testedEtcdVersions()) {
         expect(found).toMatchObject({ kvs, revision: BigInt(revision) });
         expect(part.below?.keys).toBe(kvs.length);
         const { hash } = await etcd.client.hashKV();
-        expect(await restoredHashKV(part, 0)).toEqual({ hash, revision, compactRevision });
+        expect(await computeExpectedHashKV(part, 0)).toEqual({ hash, revision, compactRevision });
         const leases = await asked('--endpoints', etcd.member.address, 'lease', 'list', '-w', 'json');
         const { leases: left = [] } = JSON.parse(leases) as { leases?: readonly { readonly id: number }[] };
         const used = new Set(kvs.map(({ lease }) => lease).filter((lease) => lease !== 0n));
@@ -291,7 +291,7 @@ for (const version of testedEtcdVersions()) {
         try {
           expect(await readState(etcd.client, last - 5)).toEqual(await readState(client, last - 5));
           const { hash } = await etcd.client.hashKV();
-          expect((await restoredHashKV(moment, 0)).hash).toBe(hash);
+          expect((await computeExpectedHashKV(moment, 0)).hash).toBe(hash);
         } finally {
           await etcd.stop();
         }

@@ -14,7 +14,7 @@ import {
   type KeyFileFor,
   keyFileName,
   type OwnerSecrets,
-  wrapBundle,
+  encryptMasterKeys,
   createEpochKeyFile,
 } from '../keys/key-file.ts';
 import { generateIdentity } from '../keys/secret-file.ts';
@@ -59,7 +59,7 @@ const ownerSecrets = (person: Person): OwnerSecrets =>
     : { identities: [identities[person].identity], passphrases: [] };
 
 async function keyFileFor(person: string, bundle: MasterBundle, to: KeyFileFor): Promise<KeyFile> {
-  const bytes = await wrapBundle(bundle, to);
+  const bytes = await encryptMasterKeys(bundle, to);
   return { name: KEYS_PREFIX + keyFileName(person, bytes), bytes };
 }
 const open = (person: Person): Promise<MasterBundle> => openOwnerKeys(test.store, ownerSecrets(person));

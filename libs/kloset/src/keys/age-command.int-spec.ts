@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireAge } from '@etcd-kloset/testing';
 import { generateIdentity, readIdentityFile, writeIdentityFile } from './secret-file.ts';
-import { type KeyFileFor, keyFileName, decryptMasterKeys, wrapBundle } from './key-file.ts';
+import { type KeyFileFor, keyFileName, decryptMasterKeys, encryptMasterKeys } from './key-file.ts';
 import { createMasterBundle, encodeMasterBundle } from './master-bundle.ts';
 
 /** Finds a program on PATH. */
@@ -37,7 +37,7 @@ afterEach(() => rm(folder, { recursive: true }));
 
 const at = (name: string): string => path.join(folder, name);
 const writeKeyFile = async (keyFor: KeyFileFor): Promise<string> => {
-  const bytes = await wrapBundle(bundle, keyFor);
+  const bytes = await encryptMasterKeys(bundle, keyFor);
   const file = at(keyFileName('mine', bytes));
   await writeFile(file, bytes);
   return file;

@@ -11,7 +11,7 @@ import {
   decryptMasterKeys,
   openKeyFiles,
   type OwnerSecrets,
-  wrapBundle,
+  encryptMasterKeys,
 } from './key-file.ts';
 import { createMasterBundle, encodeMasterBundle, type MasterBundle } from './master-bundle.ts';
 
@@ -26,7 +26,7 @@ const fileFor = async (
   keyFor: KeyFileFor,
   of: MasterBundle = bundle,
 ): Promise<NamedKeyFile> => {
-  const bytes = await wrapBundle(of, keyFor);
+  const bytes = await encryptMasterKeys(of, keyFor);
   return { name: keyFileName(label, bytes), bytes };
 };
 const named = (label: string, bytes: Uint8Array): NamedKeyFile => ({
@@ -149,7 +149,7 @@ describe('a key file', () => {
   });
 
   it('cannot be created for an invalid recipient', async () => {
-    const making = wrapBundle(bundle, { recipient: 'age1qqqq' });
+    const making = encryptMasterKeys(bundle, { recipient: 'age1qqqq' });
     expect((await refusal(making)).code).toBe('key.bad-recipient');
   });
 });

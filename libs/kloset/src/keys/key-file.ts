@@ -47,7 +47,7 @@ export interface NamedKeyFile {
  *
  * @throws `key.bad-recipient`
  */
-export async function wrapBundle(bundle: MasterBundle, keyFor: KeyFileFor): Promise<Uint8Array> {
+export async function encryptMasterKeys(bundle: MasterBundle, keyFor: KeyFileFor): Promise<Uint8Array> {
   const { Encrypter, Stanza } = await import('age-encryption');
   const encrypter = new Encrypter();
   if ('recipient' in keyFor) {
@@ -145,7 +145,7 @@ const EPOCH_WORK_FACTOR = 4;
  * itself: the file then only shows by its name that the epoch exists
  */
 export function createEpochKeyFile(bundle: MasterBundle, to: MasterBundle): Promise<Uint8Array> {
-  return wrapBundle(bundle, { passphrase: passphraseForNextEpoch(to), workFactor: EPOCH_WORK_FACTOR });
+  return encryptMasterKeys(bundle, { passphrase: passphraseForNextEpoch(to), workFactor: EPOCH_WORK_FACTOR });
 }
 
 function passphraseForNextEpoch({ storeSecret, epochs }: MasterBundle): string {

@@ -9,7 +9,7 @@ import {
   STORE_FILE,
 } from '../format/object-names.ts';
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
-import { keyFileName, type OwnerSecrets, wrapBundle } from '../keys/key-file.ts';
+import { keyFileName, type OwnerSecrets, encryptMasterKeys } from '../keys/key-file.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { listCluster } from '../cluster/cluster-folder.ts';
 import {
@@ -125,7 +125,7 @@ async function names(prefix = ''): Promise<string[]> {
 const copies = (cluster = 'prod'): Promise<string[]> => names(`${clusterPrefix(idFor(cluster))}roots/`);
 
 async function addOwner(label: string, word: string, of: MasterBundle = test.bundle): Promise<string> {
-  const bytes = await wrapBundle(of, { passphrase: word, workFactor: 4 });
+  const bytes = await encryptMasterKeys(of, { passphrase: word, workFactor: 4 });
   await test.storage.put(KEYS_PREFIX + keyFileName(label, bytes), bytes);
   return keyFileName(label, bytes);
 }

@@ -1,7 +1,7 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { createStore } from '../open/open-store.ts';
 import { createMasterBundle, type MasterBundle, ownerRing } from '../keys/master-bundle.ts';
-import { KEY_FOLDER, keyFileName, wrapBundle } from '../keys/key-file.ts';
+import { KEY_FOLDER, keyFileName, encryptMasterKeys } from '../keys/key-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Store } from '../store/store.ts';
 
@@ -19,10 +19,10 @@ export interface NewStore {
  */
 export async function newStore(
   storage: Storage,
-  owner: Parameters<typeof wrapBundle>[1] = { passphrase: 'open sesame', workFactor: 4 },
+  owner: Parameters<typeof encryptMasterKeys>[1] = { passphrase: 'open sesame', workFactor: 4 },
 ): Promise<NewStore> {
   const bundle = createMasterBundle();
-  const bytes = await wrapBundle(bundle, owner);
+  const bytes = await encryptMasterKeys(bundle, owner);
   const keyFile = { name: KEY_FOLDER + keyFileName('owner', bytes), bytes };
   return { store: await createStore(storage, bundle.store, [keyFile]), bundle, ring: ownerRing(bundle) };
 }

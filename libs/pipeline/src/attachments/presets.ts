@@ -9,7 +9,7 @@ import {
   type Distribution,
   HostError,
   type HostFiles,
-  kubeletFolder,
+  findStaticPodFolder,
   listHostFolder,
   readManifestFolder,
   readServerSettings,
@@ -61,7 +61,7 @@ async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promis
     if (!(error instanceof HostError) || error.code !== 'host.malformed') throw error;
     malformed.push(error);
   };
-  const manifests = (await kubeletFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
+  const manifests = (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const problems: HostError[] = [];
   const apiServer = await findApiServerPod(
     host,

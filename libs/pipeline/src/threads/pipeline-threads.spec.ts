@@ -197,7 +197,7 @@ describe('worker threads', () => {
       retryable: false,
       context: { object: 'clusters/x/chunks/y' },
     });
-    expect(first!.stack).toContain('openJob');
+    expect(first!.stack).toContain('decryptAndDecompressChunk');
     await threads.makeChunk(rowsJob());
   });
 

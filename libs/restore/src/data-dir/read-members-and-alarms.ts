@@ -17,7 +17,7 @@ export interface StoredState {
 
 const BUCKETS = ['alarm', 'auth', 'cluster'];
 
-export async function storedState(snapshot: OpenedSnapshot): Promise<StoredState> {
+export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<StoredState> {
   const { summary } = snapshot;
   if (summary.encoding === 'opaque') {
     return { alarms: summary.etcd.alarms, authEnabled: false, clusterVersion: undefined };
@@ -38,7 +38,7 @@ export async function storedState(snapshot: OpenedSnapshot): Promise<StoredState
 }
 
 /** Reads the cluster members from the snapshot's database. For an imported file this is the only source. */
-export async function storedMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
+export async function readStoredMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   if (snapshot.summary.encoding === 'opaque') return [];
   const buckets = await readSmallBuckets(snapshot);
   return parseMembers((name) => buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? []);

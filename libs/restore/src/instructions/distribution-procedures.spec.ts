@@ -1,5 +1,5 @@
 import { type HostKind, type HostMember } from '@etcd-kloset/hosts';
-import { type Handover, buildHandover as handoverOf } from './distribution-procedures.ts';
+import { type Handover, buildDistributionProcedure as handoverOf } from './distribution-procedures.ts';
 
 const SNAPSHOT = { id: '7f3a9c', time: '2026-01-02T03:04:05.678Z' };
 

@@ -42,7 +42,7 @@ export interface Handover {
  * @param isOnHost checks whether the host has a file
  * @param nodes the known addresses of the control-plane nodes, which the Talos commands name
  */
-export async function buildHandover(
+export async function buildDistributionProcedure(
   member: HandedMember | 'talos',
   snapshot: HandedSnapshot,
   isOnHost: (file: string) => Promise<boolean>,

@@ -2,7 +2,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { shellCommand } from '@etcd-kloset/pipeline';
 import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
 import { type RecoveredDistribution } from './detect-distribution.ts';
-import { buildHandover, reachableAddress, type HandoverStep } from './distribution-procedures.ts';
+import { buildDistributionProcedure, reachableAddress, type HandoverStep } from './distribution-procedures.ts';
 import {
   type RestorePointChoice,
   restorePointArguments,
@@ -292,7 +292,7 @@ async function distributionProcedures(
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
   const [first] = hosts;
-  const way = (await buildHandover(
+  const way = (await buildDistributionProcedure(
     distribution === 'talos'
       ? distribution
       : {

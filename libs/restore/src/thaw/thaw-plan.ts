@@ -255,7 +255,7 @@ export function totalAmount(chunks: Iterable<{ readonly size: number }>): Amount
 const RESTORE_MS = 6 * 3_600_000;
 
 /** Whether all chunks are readable now and will stay readable for the duration of a restore. */
-export function isReady(plan: ThawPlan, now = new Date()): boolean {
+export function isThawComplete(plan: ThawPlan, now = new Date()): boolean {
   return plan.cold.every((chunk) => chunk.state === 'thawed' && lastsForRestore(chunk, now, 0));
 }
 

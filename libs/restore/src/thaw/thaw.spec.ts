@@ -10,7 +10,7 @@ import {
 import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { withSimulatedColdStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
 import { AWS_LIST, chunksToRequest, estimateThaw, defaultPriceList, parsePriceList } from './estimate.ts';
-import { chunksToRead, isReady, planThaw, type ThawPlan } from './thaw-plan.ts';
+import { chunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';
 import { thaw, waitUntilThawed } from './thaw.ts';
 
 const HOUR = 3_600_000;
@@ -57,7 +57,7 @@ describe('thawing', () => {
       absent: [],
     });
     expect(counting.counts).toMatchObject({ list: 1, stat: 4, get: 0, thaw: 0 });
-    expect(isReady(found)).toBe(false);
+    expect(isThawComplete(found)).toBe(false);
   });
 
   it('makes no request on a storage without cold classes', async () => {
@@ -68,7 +68,7 @@ describe('thawing', () => {
       new Map(sizes),
     );
     expect(found).toMatchObject({ hot: { objects: 5, bytes: 510 }, cold: [] });
-    expect(isReady(found)).toBe(true);
+    expect(isThawComplete(found)).toBe(true);
     expect(Object.values(counting.counts).every((count) => count === 0)).toBe(true);
   });
 
@@ -231,7 +231,7 @@ describe('thawing', () => {
     expect(reported[0]).toBe(0);
     expect(reported.at(-1)).toBe(4);
     expect(cold.asked.map(({ name }) => name).slice(4)).toEqual([names[4], names[2]]);
-    expect(isReady(await plan())).toBe(true);
+    expect(isThawComplete(await plan())).toBe(true);
   });
 
   it('keeps waiting while the server is unavailable, and fails on a permanent error', async () => {
@@ -250,7 +250,7 @@ describe('thawing', () => {
     });
     const quick = { firstPauseMs: 1, longestPauseMs: 2 };
     await waitUntilThawed(failing('storage.unreachable', 9), found, WISH, quick);
-    expect(isReady(await plan())).toBe(true);
+    expect(isThawComplete(await plan())).toBe(true);
     looks = 0;
     await expect(waitUntilThawed(failing('storage.denied', 1), found, WISH, quick)).rejects.toMatchObject({
       code: 'storage.denied',

@@ -2,7 +2,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, isBackdatedId, listCluster, readSummary } from '@etcd-kloset/kloset';
 import { formatTime } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
-import { type Check, listNames } from './check.ts';
+import { type Check, formatNameList } from './check.ts';
 import { PROOF_LABELS } from '../../output/snapshot-text.ts';
 
 /**
@@ -48,7 +48,7 @@ export async function checkBackups(
   }
   const detail = 'the store has no usable snapshot of this etcd cluster yet';
   return units.length > 0
-    ? { name, status: 'failed', detail, remedy: `Read the log of ${listNames(units)} (\`journalctl\`).` }
+    ? { name, status: 'failed', detail, remedy: `Read the log of ${formatNameList(units)} (\`journalctl\`).` }
     : {
         name,
         status: 'warning',

@@ -7,7 +7,7 @@ import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { formatMemberName } from '../members.ts';
 import { fetchPeerCluster, resolveTlsPaths } from '../peers.ts';
-import { type Check, listNames } from './check.ts';
+import { type Check, formatNameList } from './check.ts';
 
 export interface EtcdCheck {
   readonly check: Check;
@@ -38,7 +38,7 @@ export async function checkEtcd(
       .map(formatMemberName);
     if (strangers.length === 0) return { clusterId, check: await compareMembers(client, host.name) };
     const remedy = `Remove them from the load balancer, then run: ${PROGRAM} recover --ssh ${host.name} --rejoin ${strangers.join(',')}`;
-    return { clusterId, check: fail(`a second etcd cluster runs on ${listNames(strangers)}`, remedy) };
+    return { clusterId, check: failedCheck(`a second etcd cluster runs on ${formatNameList(strangers)}`, remedy) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     return { clusterId: client.clusterId, check: describeFailure(error) };
@@ -54,14 +54,14 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
   const silent = voters.filter((_, at) => statuses[at] === undefined);
   if (silent.length > 0) {
     const names = silent.map(({ name, peerUrls }) => name || peerUrls.join(','));
-    return fail(`etcd does not answer on ${listNames(names)}`, SEE_LOG);
+    return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
   const own = voters.find(({ name }) => name === ownName);
-  if (own === undefined) return fail(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
+  if (own === undefined) return failedCheck(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
   if (alarms.length > 0) {
-    return fail(
-      `etcd has the alarm ${listNames(alarms)}`,
+    return failedCheck(
+      `etcd has the alarm ${formatNameList(alarms)}`,
       'Remove the cause, then run `etcdctl alarm disarm`.',
     );
   }
@@ -70,9 +70,9 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
   for (const member of voters.filter((each) => each !== own)) {
     const answer = await fetchHashAtRevision(client, member, wanted);
     if (answer === undefined)
-      return fail('a compaction interrupted the comparison of hashes', 'Check again.');
+      return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
     if (answer.hash !== hash) {
-      return fail(
+      return failedCheck(
         `${member.name} and ${own.name} have different hashes at revision ${revision}`,
         'Check the disks of both hosts, then recover the cluster again.',
       );
@@ -83,11 +83,11 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
 }
 
 function describeFailure(error: EtcdError): Check {
-  if (!isRefusal(error)) return fail(error.message, SEE_LOG);
+  if (!isRefusal(error)) return failedCheck(error.message, SEE_LOG);
   const remedy = 'Run `etcdctl endpoint hashkv --cluster` with your own credentials.';
   return { name: 'etcd', status: 'warning', detail: `etcd refused the check: ${error.message}`, remedy };
 }
 
-function fail(detail: string, remedy: string): Check {
+function failedCheck(detail: string, remedy: string): Check {
   return { name: 'etcd', status: 'failed', detail, remedy };
 }

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { describeError } from '@etcd-kloset/errors';
 import { findApiServer, readKubeconfig } from '@etcd-kloset/hosts';
 import { type KnownMember } from '@etcd-kloset/restore';
-import { isOwnHost, runOnHost } from '../host-programs.ts';
+import { runsOnHostItself, runOnHost } from '../host-programs.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { checkEtcd, type EtcdCheck } from './etcd-check.ts';
@@ -40,7 +40,7 @@ export interface ApiAnswer {
 export function createHostProbes(context: Pick<RecoveryContext, 'files' | 'signal' | 'report'>): HostProbes {
   const { files, signal } = context;
   const listBackupUnits = async (): Promise<string[]> => {
-    if (!isOwnHost(files)) return [];
+    if (!runsOnHostItself(files)) return [];
     const words = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
     const { stdout } = await runOnHost(
       'systemctl',
@@ -66,7 +66,7 @@ export function createHostProbes(context: Pick<RecoveryContext, 'files' | 'signa
         const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
         // An API server's certificate always has the name `kubernetes`, but not its loopback address.
         const name = server === endpoint ? {} : { servername: 'kubernetes' };
-        return await get(`${server}${path}`, { ca, cert, key, ...name, signal });
+        return await httpsGet(`${server}${path}`, { ca, cert, key, ...name, signal });
       } catch (error) {
         signal.throwIfAborted();
         return { ok: false, text: describeError(error) };
@@ -84,7 +84,7 @@ export function createHostProbes(context: Pick<RecoveryContext, 'files' | 'signa
 /** Only the names of nodes are needed, and a whole Node object is large. */
 const ONLY_METADATA = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
-function get(url: string, options: https.RequestOptions): Promise<ApiAnswer> {
+function httpsGet(url: string, options: https.RequestOptions): Promise<ApiAnswer> {
   const headers = { accept: url.endsWith('/nodes') ? ONLY_METADATA : 'application/json' };
   return new Promise((resolve, reject) => {
     const request = https.get(url, { ...options, headers, agent: false, timeout: REQUEST_MS }, (response) => {

@@ -1,6 +1,6 @@
 import { plural } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
-import { type Check, listNames } from './check.ts';
+import { type Check, formatNameList } from './check.ts';
 import { type HostProbes, type KubernetesAddresses } from './host-probes.ts';
 
 /** A host with an API server and an admin kubeconfig. */
@@ -58,7 +58,7 @@ export class KubernetesChecks {
           return { name, ...(await check()) };
         } catch (error) {
           if (!(error instanceof UnreadableError)) throw error;
-          return { name, ...fail(error.message, 'Repair the API server first.') };
+          return { name, ...failedOutcome(error.message, 'Repair the API server first.') };
         }
       }),
     );
@@ -68,14 +68,14 @@ export class KubernetesChecks {
     for (const { name, local, probes } of this.#hosts) {
       const { ok, text } = await probes.getFromApiServer({ server: local, path: '/readyz' });
       if (!ok) {
-        return fail(
+        return failedOutcome(
           `the API server on ${name} is not ready: ${text}`,
           `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
         );
       }
       const cached = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
       if (!cached.ok) {
-        return fail(
+        return failedOutcome(
           `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cached.text}`,
           `A large database takes minutes to load. If this lasts, read the API server's log on ${name} (\`crictl logs\`).`,
         );
@@ -83,8 +83,8 @@ export class KubernetesChecks {
     }
     const [{ endpoint, probes }] = this.#hosts;
     const { ok, text } = await probes.getFromApiServer({ server: endpoint, path: '/readyz' });
-    if (ok) return pass(`ready on ${listNames(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`);
-    return fail(
+    if (ok) return passedOutcome(`ready on ${formatNameList(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`);
+    return failedOutcome(
       `the control-plane endpoint ${endpoint} is not ready: ${text}`,
       'Point the load balancer or the DNS name at the recovered hosts, and only at them.',
     );
@@ -103,49 +103,49 @@ export class KubernetesChecks {
     );
     const dead = addresses.filter((_, at) => !answers[at]!.ok);
     if (addresses.length === 0) {
-      return fail('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
+      return failedOutcome('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
     }
-    if (dead.length === 0) return pass(`the Service kubernetes lists ${listNames(addresses)}, all live`);
-    return fail(
-      `the Service kubernetes lists ${listNames(dead)}, where no API server answers`,
+    if (dead.length === 0) return passedOutcome(`the Service kubernetes lists ${formatNameList(addresses)}, all live`);
+    return failedOutcome(
+      `the Service kubernetes lists ${formatNameList(dead)}, where no API server answers`,
       `If that host is gone, delete its lease: etcdctl del /registry/masterleases/${dead[0]!}`,
     );
   }
 
   async #checkLeaders(): Promise<Result> {
-    const renewed = await this.#listRenewed('kube-system');
+    const renewed = await this.#listRenewedLeases('kube-system');
     const missing = LEADERS.filter((name) => !renewed.has(name));
-    if (missing.length === 0) return pass(`${listNames(LEADERS)} renew their leases`);
-    return fail(
+    if (missing.length === 0) return passedOutcome(`${formatNameList(LEADERS)} renew their leases`);
+    return failedOutcome(
       `no ${missing.join(' or ')} renews its lease`,
       'Read its log on a control-plane host (`crictl logs`).',
     );
   }
 
   async #checkNodes(): Promise<Result> {
-    const renewed = await this.#listRenewed('kube-node-lease');
+    const renewed = await this.#listRenewedLeases('kube-node-lease');
     const { items } = await this.#read<{ items: Pick<Lease, 'metadata'>[] | null }>('/api/v1/nodes');
     const nodes = (items ?? []).map(({ metadata }) => metadata.name);
     const silent = nodes.filter((name) => !renewed.has(name));
     const unexpected = silent.filter((name) => !this.#leftBehind.includes(name));
     if (nodes.length === 0)
-      return fail('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
+      return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
     if (unexpected.length > 0) {
-      return fail(
-        `no kubelet renews the lease of ${listNames(unexpected)}`,
+      return failedOutcome(
+        `no kubelet renews the lease of ${formatNameList(unexpected)}`,
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
     const detail = `the kubelets of ${plural(nodes.length - silent.length, 'node')} renew their leases`;
-    if (silent.length === 0) return pass(detail);
+    if (silent.length === 0) return passedOutcome(detail);
     return {
       status: 'warning',
-      detail: `${detail}; ${listNames(silent)} did not take part in the recovery`,
+      detail: `${detail}; ${formatNameList(silent)} did not take part in the recovery`,
       remedy: `Rejoin each with \`${PROGRAM} recover --rejoin\`, or run \`kubectl delete node NAME\`.`,
     };
   }
 
-  async #listRenewed(namespace: string): Promise<ReadonlySet<string>> {
+  async #listRenewedLeases(namespace: string): Promise<ReadonlySet<string>> {
     const { items } = await this.#read<{ items: readonly Lease[] }>(leasesPath(namespace));
     const first =
       this.#firstSeen.get(namespace) ??
@@ -173,10 +173,10 @@ class UnreadableError extends Error {}
 
 type Result = Omit<Check, 'name'>;
 
-function pass(detail: string): Result {
+function passedOutcome(detail: string): Result {
   return { status: 'passed', detail };
 }
 
-function fail(detail: string, remedy: string): Result {
+function failedOutcome(detail: string, remedy: string): Result {
   return { status: 'failed', detail, remedy };
 }

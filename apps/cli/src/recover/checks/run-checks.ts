@@ -4,7 +4,7 @@ import { type KnownMember } from '@etcd-kloset/restore';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { checkBackups } from './backup-check.ts';
-import { type Check, hasFailed, listNames } from './check.ts';
+import { type Check, hasFailed, formatNameList } from './check.ts';
 import { type EtcdCheck } from './etcd-check.ts';
 import { ADMIN_KUBECONFIG, type HostProbes } from './host-probes.ts';
 import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';
@@ -98,7 +98,7 @@ async function checkEtcdOnHosts(
 ): Promise<EtcdCheck> {
   const first = hosts.find(({ member }) => member !== undefined);
   if (first?.member === undefined) {
-    const detail = `etcd does not run on ${listNames(hosts.map(({ name }) => name))}`;
+    const detail = `etcd does not run on ${formatNameList(hosts.map(({ name }) => name))}`;
     return { check: { name: 'etcd', status: 'skipped', detail } };
   }
   const others = hosts.flatMap(({ member }) =>

@@ -5,7 +5,7 @@ import { type recoverOptions } from '../../commands/recover.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { type OwnerStore, withOwnerStore } from '../owner-store.ts';
-import { type Check, hasFailed, listNames } from './check.ts';
+import { type Check, hasFailed, formatNameList } from './check.ts';
 import { createHostProbes } from './host-probes.ts';
 import { type CheckRequest, runChecks } from './run-checks.ts';
 
@@ -27,14 +27,14 @@ export async function verifyCluster(
   const run = (cluster: Cluster | undefined): Promise<Check[]> =>
     runChecks({ ...request, cluster, timeoutMs: options.checkTimeout }, invocation);
   const progress = { hasBegun: false };
-  const runWith = async ({ store, ring }: OwnerStore): Promise<Check[]> => {
+  const runWithStore = async ({ store, ring }: OwnerStore): Promise<Check[]> => {
     const clusters = await selectClusters(store, ring, options.cluster ?? clusterName);
     progress.hasBegun = true;
     return run(clusters.length === 1 ? clusters[0] : undefined);
   };
   if (opened === undefined && options.store === undefined) return run(undefined);
   try {
-    return await (opened === undefined ? withOwnerStore(invocation, runWith) : runWith(opened));
+    return await (opened === undefined ? withOwnerStore(invocation, runWithStore) : runWithStore(opened));
   } catch (error) {
     if (progress.hasBegun || !isKlosetError(error)) throw error;
     report.warn(`backups are not checked: ${describeError(error)}`);
@@ -68,7 +68,7 @@ export function chooseExitCode({ options, report }: RecoverInvocation, checks: r
   const failed = checks.filter(hasFailed).map(({ name }) => name);
   if (failed.length === 0) return 0;
   report.warn(
-    `these checks failed: ${listNames(failed)}. After the remedy, repeat them with \`recover --check\``,
+    `these checks failed: ${formatNameList(failed)}. After the remedy, repeat them with \`recover --check\``,
   );
   return (options.requireChecks ?? (options.ssh.length > 0 || options.check === true)) ? 1 : 0;
 }

@@ -1,7 +1,7 @@
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
 import { CliError } from '../../cli-error.ts';
-import { adaptFiles, findMemberInFiles, type HostIdentity, type NewHostSetup } from '../blank-host.ts';
+import { adaptFilesToNewHost, findMemberInFiles, type HostIdentity, type NewHostSetup } from '../blank-host.ts';
 import { findSnapshotWithHostFiles } from '../find-member.ts';
 import { type RecoveryContext, type Journal } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
@@ -42,7 +42,7 @@ export class AttachedFiles {
       );
     }
     const address = await host.run.chooseAddress([...oldAddresses, template.old.address]);
-    const { files, setup } = adaptFiles(template.files, template.old, { name: host.hostname, address });
+    const { files, setup } = adaptFilesToNewHost(template.files, template.old, { name: host.hostname, address });
     return { member: (await findMemberInFiles(files))!, newHost: setup };
   }
 
@@ -62,7 +62,7 @@ export class AttachedFiles {
   async #listWanted({ host, newHost }: Pick<Journal, 'host' | 'newHost'>): Promise<AttachedFile[]> {
     if (newHost !== undefined) {
       const template = await this.#readTemplate();
-      return template === undefined ? [] : adaptFiles(template.files, template.old, newHost).files;
+      return template === undefined ? [] : adaptFilesToNewHost(template.files, template.old, newHost).files;
     }
     if (this.#snapshot === undefined || this.#snapshot.summary.attachments.length === 0) return [];
     return selectAttachments(
@@ -72,7 +72,7 @@ export class AttachedFiles {
   }
 
   #readTemplate(): Promise<Template | undefined> {
-    return (this.#template ??= readTemplate(this.#context, this.#snapshot));
+    return (this.#template ??= readAttachedHostFiles(this.#context, this.#snapshot));
   }
 }
 
@@ -82,7 +82,7 @@ interface Template {
   readonly old: HostIdentity;
 }
 
-async function readTemplate(
+async function readAttachedHostFiles(
   context: RecoveryContext,
   snapshot: OpenedSnapshot | undefined,
 ): Promise<Template | undefined> {

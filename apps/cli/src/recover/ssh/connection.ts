@@ -97,7 +97,7 @@ export class SshConnection {
   /** The shell reads ahead, so nothing is sent before it has answered the previous line. */
   async #startAgent(): Promise<void> {
     const { findProgram, hostRoot, report } = this.#options;
-    const platform = await this.#ask(
+    const platform = await this.#sendLineAndReadAnswer(
       `echo "${MARKER}$(uname -sm)"`,
       'Log in as root, or as a user who may use sudo without a password.',
     );
@@ -108,14 +108,14 @@ export class SshConnection {
     );
     const hasRoom = `Make sure that ${programs} is writable and has 200 MB free, and that tar and gzip are installed.`;
     if (
-      (await this.#ask(`if [ -d ${folder} ]; then echo ${MARKER}yes; else echo ${MARKER}no; fi`, hasRoom)) ===
+      (await this.#sendLineAndReadAnswer(`if [ -d ${folder} ]; then echo ${MARKER}yes; else echo ${MARKER}no; fi`, hasRoom)) ===
       'no'
     ) {
       report.note(`${this.name}: copying the program to ${programs}`);
       const bytes = await program.read();
       const unpack = `head -c ${bytes.length} | tar -xzf - -C ${draft} --no-same-owner --strip-components=1`;
       const install = `rm -rf ${all} && mkdir -p ${draft} && echo ${MARKER}send && ${unpack} && sync -f ${draft} && mv ${draft} ${folder}`;
-      await this.#ask(
+      await this.#sendLineAndReadAnswer(
         `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || exit 1`,
         hasRoom,
       );
@@ -125,7 +125,7 @@ export class SshConnection {
     const agent = `${folder}/lib/node ${folder}/lib/etcd-kloset.js recover-agent ${shellCommand(['--host-root', hostRoot])}`;
     // The PATH of sudo or of a shell without a login can lack kubeadm and ctr.
     const start = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agent}`;
-    if ((await this.#ask(start, USE_RELEASE_ARCHIVE)) !== `${AGENT_GREETING} ${PROTOCOL}`) {
+    if ((await this.#sendLineAndReadAnswer(start, USE_RELEASE_ARCHIVE)) !== `${AGENT_GREETING} ${PROTOCOL}`) {
       throw new CliError(
         'recover.no-tool',
         `${this.name}: the archive of --ssh-program is from a different release`,
@@ -136,7 +136,7 @@ export class SshConnection {
     }
   }
 
-  #ask(line: string, advice: string): Promise<string> {
+  #sendLineAndReadAnswer(line: string, advice: string): Promise<string> {
     this.#ssh.stdin.write(`${line}\n`);
     return this.#readAnswer(advice);
   }

@@ -2,7 +2,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isOnHost } from '@etcd-kloset/hosts';
+import { existsOnHost } from '@etcd-kloset/hosts';
 import {
   type AttachedFile,
   type DatabaseFile,
@@ -15,9 +15,9 @@ import {
 import { finishNewNode, issueHostCertificates } from '../blank-host.ts';
 import { checkRestoredMember } from '../check-member.ts';
 import { createHostProbes } from '../checks/host-probes.ts';
-import { findHostTools, keepTool, makeToolFolder } from '../choose-tools.ts';
+import { findHostTools, copyToolIfInContainer, makeToolFolder } from '../choose-tools.ts';
 import { type MemberOptions } from '../find-member.ts';
-import { startClients, startEtcd } from '../host-control.ts';
+import { startControlPlanePods, startEtcd } from '../host-control.ts';
 import * as joining from '../join-member.ts';
 import {
   type RecoveryContext,
@@ -26,10 +26,10 @@ import {
   removeJournal,
   writeJournal,
 } from '../journal.ts';
-import { makeFolder, restoreFileBeside } from '../prepare-data.ts';
+import { makeFolder, restoreFileIntoSubfolder } from '../prepare-data.ts';
 import {
   listMemberFolders,
-  inSubfolder,
+  withDataInSubfolder,
   recoveryFolderNames,
   type RecoverableMember,
 } from '../member-folders.ts';
@@ -80,7 +80,7 @@ function createInspectOperations(context: RecoveryContext) {
     inspectHost: (options: MemberOptions) => inspectHost(context, options),
     inspectMember: (member: RecoverableMember) => inspectMember(context, member),
     chooseAddress,
-    hasFile: (file: string) => isOnHost(files, file),
+    hasFile: (file: string) => existsOnHost(files, file),
     async requireRoom({ member, bytes }: { member: RecoverableMember; bytes: number }) {
       await requireNoNestedMounts(files, member);
       await requireSpace(listMemberFolders(files, member)[0]!, bytes);
@@ -90,8 +90,8 @@ function createInspectOperations(context: RecoveryContext) {
     async findTools({ member, version }: { member: RecoverableMember; version: string | undefined }) {
       const { restore, etcd } = await findHostTools(context, member, version);
       return {
-        restore: restore && (await keepTool(files, restore)),
-        etcd: etcd && (await keepTool(files, etcd)),
+        restore: restore && (await copyToolIfInContainer(files, restore)),
+        etcd: etcd && (await copyToolIfInContainer(files, etcd)),
       };
     },
     /** @returns where a program of this name should be uploaded */
@@ -135,7 +135,7 @@ function createRecoveryOperations(context: RecoveryContext) {
     }) {
       const { journal, source, into, options } = request;
       try {
-        await restoreFileBeside(context, journal, source, recoveryFolderNames(journal.id)[into], options);
+        await restoreFileIntoSubfolder(context, journal, source, recoveryFolderNames(journal.id)[into], options);
       } finally {
         await removeTree(incomingFolder(journal));
       }
@@ -193,7 +193,7 @@ function createRecoveryOperations(context: RecoveryContext) {
       copyMember(
         context,
         journal,
-        data === 'old' ? inSubfolder(journal.host, recoveryFolderNames(journal.id).before) : journal.host,
+        data === 'old' ? withDataInSubfolder(journal.host, recoveryFolderNames(journal.id).before) : journal.host,
       ),
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
     async readOldData(journal: Journal) {
@@ -216,13 +216,13 @@ function createJoinOperations(context: RecoveryContext) {
     addLearner: ({ via, member }: Change) => joining.addLearner(context, via, member),
     promoteLearner: ({ via, member }: Change) => joining.promoteLearner(context, via, member),
     fetchAsLearner: ({ state, members }: { state: joining.JoinState; members: string }) =>
-      joining.fetchAsLearner(context, state, members),
+      joining.syncDataAsLearner(context, state, members),
     async startJoinedEtcd(state: joining.JoinState): Promise<void> {
-      await joining.placeFetchedData(context, state);
+      await joining.moveSyncedDataIntoPlace(context, state);
       await startEtcd({ files, member: state.host, signal });
     },
     async finishJoin({ host }: joining.JoinState): Promise<void> {
-      await startClients({ files, member: host });
+      await startControlPlanePods({ files, member: host });
       await joining.removeJoinState(files);
     },
   };

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { readFile, realpath } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
-import { findApiServer, findHost, isOnHost } from '@etcd-kloset/hosts';
+import { findApiServer, detectEtcdMember, existsOnHost } from '@etcd-kloset/hosts';
 import { inspectMemberAndCluster, type MemberInspection } from '../choose-source.ts';
 import { explainMissingMember, findMember, type MemberOptions } from '../find-member.ts';
-import { isOwnHost, runOnHost } from '../host-programs.ts';
+import { runsOnHostItself, runOnHost } from '../host-programs.ts';
 import { type JoinState, readJoinState } from '../join-member.ts';
 import { type RecoveryContext, type Journal, readJournal } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
@@ -45,7 +45,7 @@ export async function inspectHost(context: HostContext, options: MemberOptions):
   const joinState = readJoinState(files);
   const isBusy = journal?.state === 'under way' || journal?.state === 'undoing';
   const hasMember = async (): Promise<boolean> =>
-    (await findHost(files, { kind, member: options.member })).member !== undefined;
+    (await detectEtcdMember(files, { kind, member: options.member })).member !== undefined;
   const member =
     joinState?.host ??
     (isBusy ? journal.host : undefined) ??
@@ -60,8 +60,8 @@ export async function inspectHost(context: HostContext, options: MemberOptions):
 
 async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
   if ((await findApiServer(files)) !== undefined) return 'api-server';
-  if (await isOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
-  return isOwnHost(files) && (await runOnHost('kubeadm', ['version'], signal)).ok ? 'blank' : 'unknown';
+  if (await existsOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
+  return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok ? 'blank' : 'unknown';
 }
 
 export async function inspectMember(

@@ -63,11 +63,11 @@ async function describeOwnProgram(): Promise<ProgramArchive> {
   let packed: Promise<Buffer> | undefined;
   return {
     digest: computeDigest([process.version, ...scripts]),
-    read: () => (packed ??= pack(folder, names)),
+    read: () => (packed ??= packProgramArchive(folder, names)),
   };
 }
 
-async function pack(folder: string, scripts: readonly string[]): Promise<Buffer> {
+async function packProgramArchive(folder: string, scripts: readonly string[]): Promise<Buffer> {
   const staging = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
   try {
     const lib = path.join(staging, 'program', 'lib');

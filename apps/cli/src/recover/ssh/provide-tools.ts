@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { findProgram, findRestoreTool, type RestoreTool } from '@etcd-kloset/restore';
 import { CliError } from '../../cli-error.ts';
-import { listNames } from '../checks/check.ts';
+import { formatNameList } from '../checks/check.ts';
 import { isSameMinor } from '../choose-tools.ts';
 import { type ChosenTools } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
@@ -36,8 +36,8 @@ export async function provideRestoreTools(
       tool: restore === undefined ? undefined : await target.run.identifyTool(restore),
     };
   });
-  const fits = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
-  const donor = found.find(({ tool }) => fits(tool));
+  const hasMatchingVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
+  const donor = found.find(({ tool }) => hasMatchingVersion(tool));
   const given = options.etcdutl === undefined ? undefined : await requireFile(options.etcdutl);
   const local =
     given === undefined && donor === undefined
@@ -46,11 +46,11 @@ export async function provideRestoreTools(
 
   const provided = await runOnAll(found, report, async ({ tool, ...target }) => {
     if (given !== undefined) return install(target, path.basename(given), createReadStream(given));
-    if (fits(tool)) return tool;
+    if (hasMatchingVersion(tool)) return tool;
     try {
       if (donor !== undefined)
         return await install(target, donor.tool!.program, receiveFile(donor.run, donor.tool!.path));
-      if (local !== undefined && (tool === undefined || fits(local)))
+      if (local !== undefined && (tool === undefined || hasMatchingVersion(local)))
         return await install(target, local.program, createReadStream(local.path));
     } catch (error) {
       // A program from another machine may be built for another platform.
@@ -63,7 +63,7 @@ export async function provideRestoreTools(
   if (lacking.length > 0) {
     throw new CliError(
       'recover.no-tool',
-      `found no etcdutl for ${listNames(lacking)}, neither on a host nor on this machine`,
+      `found no etcdutl for ${formatNameList(lacking)}, neither on a host nor on this machine`,
       {
         advice: `Nothing was changed. Download the Linux release of etcd ${version ?? ''} to this machine, and give its etcdutl with --etcdutl FILE.`,
       },

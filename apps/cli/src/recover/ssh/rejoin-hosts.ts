@@ -5,7 +5,7 @@
 import { CliError } from '../../cli-error.ts';
 import { type ExitCode } from '../../commands/command.ts';
 import { confirmPlan } from '../confirmation.ts';
-import { formatChecks, listNames } from '../checks/check.ts';
+import { formatChecks, formatNameList } from '../checks/check.ts';
 import { chooseExitCode, verifyCluster } from '../checks/verify-cluster.ts';
 import { type JoinState } from '../join-member.ts';
 import { newRecoveryId } from '../journal.ts';
@@ -75,7 +75,7 @@ export async function rejoinHosts(
   const names = returning.map(({ name }) => name);
   const phases = returning.length === 0 ? [] : listPhases(invocation, via, returning);
   const document = { clusterId: cluster.clusterId, rejoined: names };
-  const text = `${listNames(names)} will join the cluster of ${via.name}. Their own etcd data will be moved aside.\n${formatPhases(phases)}`;
+  const text = `${formatNameList(names)} will join the cluster of ${via.name}. Their own etcd data will be moved aside.\n${formatPhases(phases)}`;
   const plan = { ...document, steps: phases.map(({ what }) => what) };
   if (phases.length > 0) await confirmPlan(invocation, text, plan);
   await runPhases(invocation, phases);
@@ -100,7 +100,7 @@ export async function rejoinHosts(
   // --json: with --rejoin
   report.answer({ ...document, checks, next }, () =>
     [
-      ...(names.length === 0 ? [] : [`${listNames(names)} joined the cluster`, '']),
+      ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
       formatChecks(checks),
       ...(next.length === 0 ? [] : ['', 'Next:', ...next.map((step, at) => `  ${at + 1}. ${step}`)]),
     ].join('\n'),
@@ -115,7 +115,7 @@ function listPhases(
   returning: readonly Returning[],
 ): Phase[] {
   const retire: Phase = {
-    what: `stop etcd and the control plane on ${listNames(returning.map(({ name }) => name))}, and move the old data aside`,
+    what: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
     act: () =>
       runOnAll(returning, report, async (host) => (host.join = await host.run.retireOldMember(host.join))),
   };
@@ -147,7 +147,7 @@ function listPhases(
 
 function requireServing(members: readonly MemberHost[]): MemberHost {
   const serving = members.filter(({ state }) => state.cluster?.quorum === true);
-  const names = listNames(members.map(({ name }) => name));
+  const names = formatNameList(members.map(({ name }) => name));
   const advice =
     'Nothing was changed. In --ssh name only hosts of the recovered cluster, and in --rejoin the hosts that return.';
   if (serving.length === 0)

@@ -4,7 +4,7 @@ import { type Invocation } from '../../commands/command.ts';
 import { type recoverOptions } from '../../commands/recover.ts';
 import { type Report } from '../../output/report.ts';
 import { UsageError } from '../../usage-error.ts';
-import { listNames } from '../checks/check.ts';
+import { formatNameList } from '../checks/check.ts';
 import { SshConnection } from './connection.ts';
 import { type HostOperations } from './host-operations.ts';
 import { type HostFacts } from './inspect-host.ts';
@@ -97,7 +97,7 @@ function requireDistinct(hosts: readonly { readonly name: string; readonly ident
   for (const same of Map.groupBy(hosts, ({ identity }) => identity).values()) {
     if (same.length > 1)
       throw new UsageError(
-        `${listNames(same.map(({ name }) => name))} are the same host.`,
+        `${formatNameList(same.map(({ name }) => name))} are the same host.`,
         'Name each host once.',
       );
   }
@@ -105,7 +105,7 @@ function requireDistinct(hosts: readonly { readonly name: string; readonly ident
 
 export function unreachableError(hosts: readonly UnreachableHost[], advice: string): CliError {
   const reasons = hosts.map(({ name, reason }) => `${name} (${reason})`);
-  return new CliError('recover.unreachable', `cannot reach ${listNames(reasons)}`, {
+  return new CliError('recover.unreachable', `cannot reach ${formatNameList(reasons)}`, {
     advice: `${advice} Check that \`ssh ${hosts[0]!.name}\` works.`,
   });
 }
@@ -161,7 +161,7 @@ export function requireConsentToExclude({ options }: RecoverInvocation, missing:
     return;
   throw new CliError(
     'recover.not-agreed',
-    `${listNames(missing)} would be left out, and --yes alone does not confirm that`,
+    `${formatNameList(missing)} would be left out, and --yes alone does not confirm that`,
     {
       advice:
         'Nothing was changed. Make them reachable and name them in --ssh. If they are off and stay off, add --drop-other-members.',

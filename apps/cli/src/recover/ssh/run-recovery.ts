@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { formatInitialCluster, removeTree, streamOpened } from '@etcd-kloset/restore';
+import { formatInitialCluster, removeTree, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { CliError } from '../../cli-error.ts';
-import { listNames } from '../checks/check.ts';
+import { formatNameList } from '../checks/check.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from '../journal.ts';
-import { describeRestored } from '../prepare-data.ts';
+import { predictHashAndAlarms } from '../prepare-data.ts';
 import { storeMemberCopy } from '../save-member.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import { type HostOperations } from './host-operations.ts';
@@ -172,19 +172,19 @@ async function prepareHosts(
     members: formatInitialCluster(plan.members),
     bumpRevision: plan.bumpRevision,
   };
-  const discard = ({ run, journal }: Participant): Promise<void> =>
+  const discardPreparedData = ({ run, journal }: Participant): Promise<void> =>
     run.discardPrepared({ journal, kind: 'ready' });
   let restored: Pick<Journal, 'expected' | 'alarms'>;
   try {
     const destinations = await runOnAll(waiting, report, async (each) => {
-      await discard(each);
+      await discardPreparedData(each);
       return { host: each.run, file: await each.run.placeDatabase(each.journal) };
     });
-    const stream = await streamOpened(() => Promise.resolve(snapshot), signal);
+    const stream = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
     const onProgress = (bytes: number): void =>
       report.progress({ stage: 'restore', bytes, expected: stream.size });
     await sendFile(stream.parts, destinations, { onProgress }).finally(() => stream.close());
-    const describing = describeRestored(context, snapshot, plan.bumpRevision);
+    const describing = predictHashAndAlarms(context, snapshot, plan.bumpRevision);
     describing.catch(() => undefined);
     await runOnAll([...waiting.entries()], report, ([at, { run, journal }]) =>
       run.restoreDatabase({
@@ -196,7 +196,7 @@ async function prepareHosts(
     );
     restored = await describing;
   } catch (error) {
-    await Promise.allSettled(waiting.map(discard));
+    await Promise.allSettled(waiting.map(discardPreparedData));
     if (!participants.some(({ hasJournal }) => hasJournal))
       report.explain('The preparation failed. No host was stopped or changed.');
     throw error;
@@ -240,7 +240,7 @@ async function findNewestMember(
   if (highest >= 0) return participants[revisions.indexOf(highest)]!;
   throw new CliError(
     'recover.no-member',
-    `the data on ${listNames(participants.map(({ name }) => name))} cannot be read`,
+    `the data on ${formatNameList(participants.map(({ name }) => name))} cannot be read`,
     {
       advice: 'Add --undo to this command, then recover from a snapshot.',
     },

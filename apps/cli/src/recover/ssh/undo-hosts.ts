@@ -4,7 +4,7 @@ import { CliError } from '../../cli-error.ts';
 import { type ExitCode } from '../../commands/command.ts';
 import { formatCount } from '../../output/format.ts';
 import { confirmPlan } from '../confirmation.ts';
-import { formatChecks, listNames } from '../checks/check.ts';
+import { formatChecks, formatNameList } from '../checks/check.ts';
 import { chooseExitCode, verifyCluster } from '../checks/verify-cluster.ts';
 import { findLiveRevision } from '../choose-source.ts';
 import { findJournalRevision, type Journal, type UndoPlan } from '../journal.ts';
@@ -42,7 +42,7 @@ export async function undoHosts(
   if (last === undefined) {
     throw new CliError(
       'recover.nothing-there',
-      `there is no recovery to undo on ${listNames(hosts.map(({ name }) => name))}`,
+      `there is no recovery to undo on ${formatNameList(hosts.map(({ name }) => name))}`,
     );
   }
   const participants = hosts.flatMap(({ name, run, journal }): Participant[] =>
@@ -63,7 +63,7 @@ export async function undoHosts(
 
   const runSteps = (...names: string[]): Promise<unknown> =>
     runStepsOnAll(invocation, participants, 'undone', names);
-  const begin = (): Promise<unknown> => {
+  const markUndoStarted = (): Promise<unknown> => {
     const { undoPlan, servedRevision } = undo;
     const waiting = participants.filter(
       ({ journal }) => journal.state === 'done' || journal.state === 'under way',
@@ -81,7 +81,7 @@ export async function undoHosts(
   };
   const phases: Phase[] = [
     ...(undo.source === undefined ? [] : [copy]),
-    { what: 'stop etcd and the control plane on all hosts', act: () => begin().then(() => runSteps('stop')) },
+    { what: 'stop etcd and the control plane on all hosts', act: () => markUndoStarted().then(() => runSteps('stop')) },
     {
       what: 'move the recovered data aside and the old data into place; nothing is deleted',
       act: () => runSteps('aside', 'place', 'files'),
@@ -98,11 +98,11 @@ export async function undoHosts(
   ];
   const names = participants.map(({ name }) => name);
   const text = [
-    `This undoes the recovery of ${last.startedAt} on ${listNames(names)}. All writes since then will be discarded.`,
+    `This undoes the recovery of ${last.startedAt} on ${formatNameList(names)}. All writes since then will be discarded.`,
     ...unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}`),
     ...(absent.length === 0
       ? []
-      : [`${listNames(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`]),
+      : [`${formatNameList(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`]),
     formatPhases(phases),
   ];
   requireConsentToExclude(invocation, absent);
@@ -127,7 +127,7 @@ export async function undoHosts(
   // --json: with --ssh and --undo
   report.answer({ ...document, bumpRevision: undo.undoPlan?.bumpRevision ?? 0, warnings, checks }, () =>
     [
-      `undid the recovery on ${listNames(names)}`,
+      `undid the recovery on ${formatNameList(names)}`,
       ...(isChecked ? ['', formatChecks(checks)] : []),
       ...warnings.map((warning) => `\nImportant: ${warning}.`),
     ].join('\n'),
