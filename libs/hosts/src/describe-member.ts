@@ -25,7 +25,7 @@ export async function describeMember(
     const value = start.settings.get(flag);
     return value === undefined || value === '' || isUnresolved(value) ? undefined : value;
   };
-  /** Like `known`, with a warning for a setting that a restore requires. */
+  /** Like `readKnownSetting`, with a warning for a setting that a restore requires. */
   const readRequiredSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
     if (value !== undefined && isUnresolved(value)) {

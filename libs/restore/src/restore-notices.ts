@@ -9,7 +9,7 @@ interface RestoreNotices {
   readonly notes: readonly string[];
 }
 
-/** @param state the alarms and authentication setting in the snapshot; see `storedState` */
+/** @param state the alarms and authentication setting in the snapshot; see `readAlarmsAndAuthState` */
 export function restoreNotices(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'loss' | 'whole' | 'below'>,
   state: Pick<StoredState, 'alarms' | 'authEnabled'>,

@@ -41,7 +41,7 @@ export interface MemberCopy {
  * Copies the data of a stopped member, and starts etcd on the copy with `--force-new-cluster` so that it applies the raft log. The
  * original is only read. The copy stays until {@link removeMemberCopy}.
  *
- * @param source the member of the journal, or its old data: see `inSubfolder`
+ * @param source the member of the journal, or its old data: see `withDataInSubfolder`
  */
 export async function copyMember(
   { files, report, signal }: Pick<RecoveryContext, 'files' | 'report' | 'signal'>,

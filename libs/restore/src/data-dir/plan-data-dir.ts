@@ -37,7 +37,7 @@ export interface DataDirOptions {
   readonly highestRevision?: number | undefined;
   /** Default: true whenever the revision is bumped, because etcdutl requires both together. */
   readonly markCompacted?: boolean | undefined;
-  /** The cluster version that the snapshot records, if the caller has read it with `storedState`. */
+  /** The cluster version that the snapshot records, if the caller has read it with `readAlarmsAndAuthState`. */
   readonly clusterVersion?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
