@@ -2,7 +2,7 @@ import { collectProblems, type HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type HostMember, type HostTls, toTlsList } from './host-member.ts';
 import { isUnresolved } from './shell-commands.ts';
-import { parseGoFlags, findCommand } from './started-command.ts';
+import { parseGoFlags, findCommand } from './find-etcd-command.ts';
 import { type Manifest, resolveCommandLine } from './static-pods.ts';
 import { getField, asList, parseYaml, asString } from './yaml.ts';
 

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type Variables } from './shell-commands.ts';
-import { findCommand } from './started-command.ts';
+import { findCommand } from './find-etcd-command.ts';
 import { type Container } from './static-pods.ts';
 
 const ENGINES = /^(docker|podman|nerdctl)$/;

@@ -1,5 +1,5 @@
 import { type EtcdSettings, parseCommandSettings } from './etcd-settings.ts';
-import { findEtcdCommand } from './started-command.ts';
+import { findEtcdCommand } from './find-etcd-command.ts';
 import { parsePods, resolveCommandLine } from './static-pods.ts';
 
 export interface EtcdContainer {

@@ -3,7 +3,7 @@ import { collectProblems } from './errors.ts';
 import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { type HostKind, type HostTls } from './host-member.ts';
-import { findEtcdCommand } from './started-command.ts';
+import { findEtcdCommand } from './find-etcd-command.ts';
 import { type Container, type Manifest, type Pod, readManifest, resolveCommandLine } from './static-pods.ts';
 
 /**

@@ -6,7 +6,7 @@ import { imageVersion } from './etcd-pods.ts';
 import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
 import { installedVersion } from './etcd-tools.ts';
 import { type HostFiles } from './host-files.ts';
-import { parseGoFlags, findCommand, findEtcdCommand } from './started-command.ts';
+import { parseGoFlags, findCommand, findEtcdCommand } from './find-etcd-command.ts';
 import { resolveCommandLine } from './static-pods.ts';
 import { lookUpAccount, readService, type Service, type UnitFile, findUnits } from './systemd.ts';
 

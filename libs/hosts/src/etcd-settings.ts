@@ -3,7 +3,7 @@ import { HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type HostKind, type HostMember, type HostTls, toTlsList } from './host-member.ts';
 import { type Variables } from './shell-commands.ts';
-import { parseGoFlags, type StartedCommand } from './started-command.ts';
+import { parseGoFlags, type StartedCommand } from './find-etcd-command.ts';
 import { getField, parseYaml, asString } from './yaml.ts';
 
 /** etcd's settings by flag name, without the leading dashes. */

@@ -1,4 +1,4 @@
-import { detectEtcdMember } from './find-host.ts';
+import { detectEtcdMember } from './detect-etcd-member.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_ETCD, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';

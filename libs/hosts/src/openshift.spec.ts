@@ -1,4 +1,4 @@
-import { detectEtcdMember } from './find-host.ts';
+import { detectEtcdMember } from './detect-etcd-member.ts';
 import { createTestHost } from './spec-support/test-host.ts';
 import { OPENSHIFT_HOST } from './spec-support/openshift-files.ts';
 

@@ -1,4 +1,4 @@
-import { detectEtcdMember } from './find-host.ts';
+import { detectEtcdMember } from './detect-etcd-member.ts';
 import { type FoundHost } from './host-member.ts';
 import { readServerSettings } from './rancher.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';

@@ -5,7 +5,7 @@ import { findEtcdPods } from './etcd-pods.ts';
 import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 import { type HostKind } from './host-member.ts';
-import { parseGoFlags, findCommand } from './started-command.ts';
+import { parseGoFlags, findCommand } from './find-etcd-command.ts';
 import { readManifestFolder } from './static-pods.ts';
 import { readServiceByName } from './systemd.ts';
 import { asList, parseYamlEntries, asString } from './yaml.ts';

@@ -1,4 +1,4 @@
-import { detectEtcdMember, type GivenHost } from './find-host.ts';
+import { detectEtcdMember, type GivenHost } from './detect-etcd-member.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_API_SERVER, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';

@@ -17,7 +17,7 @@ import {
   withScheduledCompaction,
 } from './bump-revision.ts';
 import { isLeaseBucket } from './lease-rows.ts';
-import { findLaterCompactRevision } from './derived-state.ts';
+import { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
 
 const KEY_BUCKET = Buffer.from('key');
 

@@ -26,7 +26,7 @@ import { requireBumpable } from './bump-revision.ts';
 import { isKeyBucket, planFileLayout, restoreMismatchError } from './file-layout.ts';
 import { isLeaseBucket, type GuessedLease } from './lease-rows.ts';
 import { MAX_PARTS_IN_FLIGHT } from './pipelined-file-writer.ts';
-import { computeDerivedState } from './derived-state.ts';
+import { computeDerivedState } from './rows-for-revision-or-prefix.ts';
 
 /** How the restored file should differ from the snapshot. */
 export interface FileOptions {

@@ -78,7 +78,7 @@ export {
   type RevisionRange,
   revisionRange,
 } from './opened-snapshot.ts';
-export { findLaterCompactRevision } from './derived-state.ts';
+export { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
   verifyState,

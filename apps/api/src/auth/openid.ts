@@ -3,7 +3,7 @@ import { type ApiConfig, type Boot, readSecretSync } from '@etcd-kloset/platform
 import { type ClientAuth, type Configuration, type IDToken } from 'openid-client';
 import { ApiError } from '../api-error.ts';
 import { listMatchingGroups, hasGroupOverage, readClaim } from './openid-claims.ts';
-import { createTokens } from './tokens.ts';
+import { createTokens } from './encrypted-tokens.ts';
 
 type Provider = NonNullable<ApiConfig['openid']>;
 

@@ -8,7 +8,7 @@ import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { ApiKeysService } from './api-keys.service.ts';
 import { readCookie } from './cookies.ts';
 import { type Person } from './openid.ts';
-import { createTokens, type Tokens } from './tokens.ts';
+import { createTokens, type Tokens } from './encrypted-tokens.ts';
 
 /** The session of a signed-in browser. */
 export interface Session {

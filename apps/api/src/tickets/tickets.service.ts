@@ -2,7 +2,7 @@ import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
-import { createTokens, type Tokens } from '../auth/tokens.ts';
+import { createTokens, type Tokens } from '../auth/encrypted-tokens.ts';
 import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type createTicket, type TicketView } from '../contract/routes/tickets.ts';

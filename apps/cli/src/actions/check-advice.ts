@@ -1,7 +1,7 @@
 import { type CheckResult, STORE_FILE } from '@etcd-kloset/kloset';
 import { shellCommand } from '../output/shell-command.ts';
 import { plural } from '../output/format.ts';
-import { storeArguments } from '../store/given-keys.ts';
+import { storeArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
 /** The kinds of object that a backup stores again if they are missing or recorded as corrupt. */

@@ -11,7 +11,7 @@ import { type checkOptions } from '../commands/check.ts';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { formatBytes, formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { openGivenKey } from '../store/given-keys.ts';
+import { openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { problemLabel } from './check-advice.ts';
 

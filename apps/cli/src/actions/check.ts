@@ -20,7 +20,7 @@ import { flagName } from '../options/option.ts';
 import { formatBytes, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
-import { openGivenKey, openGivenKeyIfAny } from '../store/given-keys.ts';
+import { openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import {
   serverCapabilitiesDocument,
   type ServerDocument,

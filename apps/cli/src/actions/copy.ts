@@ -18,7 +18,7 @@ import { type ClusterChunks, copyWithSameKeys, type CopyWork } from '../copy/cop
 import { openCopyKeys, withSourceAndDestination } from '../copy/open-stores.ts';
 import { formatBytes, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { openGivenKeyIfAny } from '../store/given-keys.ts';
+import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 
 type CopyInvocation = Invocation<typeof copyOptions>;

@@ -13,7 +13,7 @@ import { type definitionsKeyOptions, type definitionsSignOptions } from '../comm
 import { formatTime, plural } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
-import { openGivenKey } from '../store/given-keys.ts';
+import { openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 
 export const signDefinitions: Action<typeof definitionsSignOptions> = async (invocation) => {

@@ -22,7 +22,7 @@ import {
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysRotateOptions } from '../commands/keys.ts';
-import { openOwnerBundle, readOwnerSecrets } from '../store/given-keys.ts';
+import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import { notPostQuantumWarning, createOwner, type NewOwner, planOwners } from '../store/new-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';

@@ -14,7 +14,7 @@ import {
 import path from 'node:path';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type keysKeeperOptions, type keysWriterOptions } from '../commands/keys.ts';
-import { openOwnerBundle, type GivenOwnerKeys, type KeyContext } from '../store/given-keys.ts';
+import { openOwnerBundle, type GivenOwnerKeys, type KeyContext } from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 

@@ -27,7 +27,7 @@ import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } fro
 import { formatTime, plural } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { buildStoreOpeningOptions, requireStoreId, storeIdAdvice } from '../store/store-identity.ts';
-import { openOwnerBundle, readOwnerSecrets } from '../store/given-keys.ts';
+import { openOwnerBundle, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import {
   notPostQuantumWarning,
   type CreatedOwner,

@@ -11,7 +11,7 @@ import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/locks.ts';
 import { formatBytes, formatTime, plural } from '../output/format.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
-import { openGivenKeyIfAny } from '../store/given-keys.ts';
+import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 

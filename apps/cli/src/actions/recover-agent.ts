@@ -13,7 +13,7 @@ import {
   PROTOCOL,
   type Reply,
   type Request,
-} from '../recover/ssh/channel.ts';
+} from '../recover/ssh/message-frames.ts';
 import { createHostOperations } from '../recover/ssh/host-operations.ts';
 import { UsageError } from '../usage-error.ts';
 

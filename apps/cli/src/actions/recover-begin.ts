@@ -33,7 +33,7 @@ import {
 } from '../recover/journal.ts';
 import { listMemberFolders, type RecoverableMember } from '../recover/member-folders.ts';
 import { listExcludedMembers, chooseNewMembers, findOldMembers, requireStopped } from '../recover/members.ts';
-import { describeNewCluster, listOtherHostNotes } from '../recover/other-hosts.ts';
+import { describeNewCluster, listOtherHostNotes } from '../recover/other-host-instructions.ts';
 import {
   countRestoredBytes,
   requirePlanNotYetUsed,
@@ -50,13 +50,13 @@ import {
   type RecoveryPlan,
 } from '../recover/recovery-plan.ts';
 import { recoverySteps } from '../recover/steps.ts';
-import { ownerKeyArguments, storeArguments } from '../store/given-keys.ts';
+import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
 import { resolveRestorePoint, warnAboutNewerChanges } from '../store/resolve-restore-point.ts';
 import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
 import { finishRecovery } from './recover-resume.ts';
-import { handOverToDistribution, hasOwnRestoreCommand } from './recover-handover.ts';
+import { handOverToDistribution, hasOwnRestoreCommand } from './recover-with-distribution.ts';
 import { offerNewestWrite, type RecoverInvocation } from '../recover/offer-newest-write.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { CliError } from '../cli-error.ts';
 import { type ExitCode } from '../commands/command.ts';
-import { formatChecks, formatNameList } from '../recover/checks/check.ts';
+import { formatChecks, formatNameList } from '../recover/checks/check-result.ts';
 import { type CheckedHost } from '../recover/checks/run-checks.ts';
 import { chooseExitCode, verifyCluster } from '../recover/checks/verify-cluster.ts';
 import { parseJournalPlan } from '../recover/journal.ts';

@@ -4,7 +4,7 @@ import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { confirmPlan, formatSteps } from '../recover/confirmation.ts';
-import { formatChecks } from '../recover/checks/check.ts';
+import { formatChecks } from '../recover/checks/check-result.ts';
 import { chooseExitCode, verifyThisHost } from '../recover/checks/verify-cluster.ts';
 import {
   type RecoveryContext,
@@ -20,7 +20,7 @@ import {
   listRejoinInstructions,
   quorumSize,
   listOtherHostNotes,
-} from '../recover/other-hosts.ts';
+} from '../recover/other-host-instructions.ts';
 import { readPlan, type RecoveryPlan } from '../recover/recovery-plan.ts';
 import { recoverySteps, runSteps, type Step } from '../recover/steps.ts';
 import { PROGRAM } from '../version.ts';

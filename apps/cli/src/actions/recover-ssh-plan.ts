@@ -13,7 +13,7 @@ import { collectPlanChoices, chooseSourceForCommand } from './recover-begin.ts';
 import { formatTable } from '../output/table.ts';
 import { UsageError } from '../usage-error.ts';
 import { type NewHostSetup } from '../recover/blank-host.ts';
-import { formatNameList } from '../recover/checks/check.ts';
+import { formatNameList } from '../recover/checks/check-result.ts';
 import {
   formatMemberData,
   findLiveRevision,

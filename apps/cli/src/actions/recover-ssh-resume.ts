@@ -1,9 +1,9 @@
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import { isSameRecovery, warnIfTimeIsIgnored } from './recover-resume.ts';
 import { CliError } from '../cli-error.ts';
-import { formatNameList } from '../recover/checks/check.ts';
+import { formatNameList } from '../recover/checks/check-result.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from '../recover/journal.ts';
-import { describeNewCluster } from '../recover/other-hosts.ts';
+import { describeNewCluster } from '../recover/other-host-instructions.ts';
 import { parsePeerAddress } from '../recover/peers.ts';
 import { AttachedFiles } from '../recover/ssh/attached-files.ts';
 import { provideRestoreTools } from '../recover/ssh/provide-tools.ts';

@@ -5,7 +5,7 @@ import { type ExitCode } from '../commands/command.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { confirmPlan } from '../recover/confirmation.ts';
-import { type Check, formatChecks, formatNameList } from '../recover/checks/check.ts';
+import { type Check, formatChecks, formatNameList } from '../recover/checks/check-result.ts';
 import { chooseExitCode, verifyCluster } from '../recover/checks/verify-cluster.ts';
 import { type RecoveryContext, parseJournalPlan } from '../recover/journal.ts';
 import { recoveryFolderNames } from '../recover/member-folders.ts';
@@ -14,7 +14,7 @@ import {
   describeNewCluster,
   describeUnmanagedClients,
   listRejoinInstructions,
-} from '../recover/other-hosts.ts';
+} from '../recover/other-host-instructions.ts';
 import { planRecovery } from './recover-ssh-plan.ts';
 import {
   formatPhases,
@@ -31,11 +31,11 @@ import {
   type Recovery,
   updateJournals,
 } from '../recover/ssh/run-recovery.ts';
-import { ownerKeyArguments, storeArguments } from '../store/given-keys.ts';
+import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
 import { revisionArguments } from '../store/open-snapshot.ts';
 import { PROGRAM } from '../version.ts';
 import { chooseRestorePoint } from './recover-begin.ts';
-import { formatHandoverCommands, hasOwnRestoreCommand } from './recover-handover.ts';
+import { formatHandoverCommands, hasOwnRestoreCommand } from './recover-with-distribution.ts';
 
 /** Recovers all hosts from the operator's machine, or resumes their interrupted recovery. */
 export async function recoverHosts(

@@ -8,7 +8,7 @@ import { plural } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { confirmPlan, formatSteps } from '../recover/confirmation.ts';
 import { connectToMember } from '../recover/check-member.ts';
-import { formatChecks } from '../recover/checks/check.ts';
+import { formatChecks } from '../recover/checks/check-result.ts';
 import { chooseExitCode, verifyThisHost } from '../recover/checks/verify-cluster.ts';
 import {
   findJournalRevision,

@@ -16,7 +16,7 @@ import { type restoreOptions } from '../commands/restore.ts';
 import { type OptionValues } from '../options/option.ts';
 import { formatCount } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { ownerKeyArguments, storeArguments } from '../store/given-keys.ts';
+import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
 import { revisionArguments } from '../store/open-snapshot.ts';
 import { PROGRAM } from '../version.ts';
 

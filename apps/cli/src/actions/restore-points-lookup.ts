@@ -14,7 +14,7 @@ import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { formatCount, formatTime } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
-import { ownerKeyArguments, storeArguments } from '../store/given-keys.ts';
+import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 
 export type RestorePointsInvocation = Invocation<typeof restorePointsOptions>;

@@ -8,7 +8,7 @@ import { lossDocument, snapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
 import { contentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
-import { chooseKey } from '../store/given-keys.ts';
+import { chooseKey } from '../store/open-keys-from-options.ts';
 import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { withStore } from '../store/with-store.ts';
 import { formatLabels } from './snapshots.ts';

@@ -16,7 +16,7 @@ import { type copyOptions } from '../commands/copy.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { remoteCacheFolder } from '../store/cache-folder.ts';
 import { buildStoreOpeningOptions, requireStoreId } from '../store/store-identity.ts';
-import { chooseKey, type GivenKeys, type KeyContext, openGivenKey } from '../store/given-keys.ts';
+import { chooseKey, type GivenKeys, type KeyContext, openGivenKey } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { warnOncePerRecoveredObject } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';

@@ -11,7 +11,7 @@ import { CliError } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from './journal.ts';
 import { isSameMember } from './members.ts';
-import { quorumSize } from './other-hosts.ts';
+import { quorumSize } from './other-host-instructions.ts';
 import { fetchPeerCluster, isListening, resolveTlsPaths } from './peers.ts';
 
 /**

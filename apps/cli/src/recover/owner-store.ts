@@ -2,7 +2,7 @@ import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
-import { type GivenKeys } from '../store/given-keys.ts';
+import { type GivenKeys } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 

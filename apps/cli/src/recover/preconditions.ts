@@ -11,7 +11,7 @@ import { chunksOfSnapshot, isThawComplete, planThaw } from '@etcd-kloset/restore
 import { CliError } from '../cli-error.ts';
 import { formatBytes } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { storeArguments } from '../store/given-keys.ts';
+import { storeArguments } from '../store/open-keys-from-options.ts';
 import { revisionArguments } from '../store/open-snapshot.ts';
 import { PROGRAM } from '../version.ts';
 import { type Journal, parseJournalPlan } from './journal.ts';

@@ -17,7 +17,7 @@ import {
   recoveryFolderNames,
 } from './member-folders.ts';
 import { planAttachmentRestore, restoreAttachedFiles, listFileRemovalSteps } from './restore-attachments.ts';
-import { saveMemberAsSnapshot } from './save-member.ts';
+import { saveMemberAsSnapshot } from './save-member-as-snapshot.ts';
 import { deleteStaleLeases } from './stale-leases.ts';
 import { bumpOldData } from './undo-revision.ts';
 

@@ -27,7 +27,7 @@ import {
   isFolder,
   recoveryFolderNames,
 } from './member-folders.ts';
-import { copyMember, removeMemberCopy } from './save-member.ts';
+import { copyMember, removeMemberCopy } from './save-member-as-snapshot.ts';
 
 export type OldData = Pick<MemberData, 'revision' | 'members'>;
 

@@ -19,7 +19,7 @@ import {
   type GivenKeys,
   type KeyContext,
   type KeyPurpose,
-} from './given-keys.ts';
+} from './open-keys-from-options.ts';
 import { withOpeningStorage, withStorage, type StorageOptions } from './with-storage.ts';
 
 interface StoreInvocation {

@@ -4,7 +4,7 @@ import { type Invocation } from '../commands/command.ts';
 import { writeBackOptions } from '../commands/write-back.ts';
 import { flagName } from '../options/option.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { ownerKeyArguments, storeArguments } from '../store/given-keys.ts';
+import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
 import { STOP_FIRST, type WriteBackContext } from './format-result.ts';
 

@@ -2,7 +2,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, isBackdatedId, listCluster, readSummary } from '@etcd-kloset/kloset';
 import { formatTime } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
-import { type Check, formatNameList } from './check.ts';
+import { type Check, formatNameList } from './check-result.ts';
 import { PROOF_LABELS } from '../../output/snapshot-text.ts';
 
 /**

@@ -7,7 +7,7 @@ import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { formatMemberName } from '../members.ts';
 import { fetchPeerCluster, resolveTlsPaths } from '../peers.ts';
-import { type Check, formatNameList } from './check.ts';
+import { type Check, formatNameList } from './check-result.ts';
 
 export interface EtcdCheck {
   readonly check: Check;

@@ -1,6 +1,6 @@
 import { plural } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
-import { type Check, formatNameList } from './check.ts';
+import { type Check, formatNameList } from './check-result.ts';
 import { type HostProbes, type KubernetesAddresses } from './host-probes.ts';
 
 /** A host with an API server and an admin kubeconfig. */

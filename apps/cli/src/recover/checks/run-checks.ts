@@ -4,7 +4,7 @@ import { type KnownMember } from '@etcd-kloset/restore';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { checkBackups } from './backup-check.ts';
-import { type Check, hasFailed, formatNameList } from './check.ts';
+import { type Check, hasFailed, formatNameList } from './check-result.ts';
 import { type EtcdCheck } from './etcd-check.ts';
 import { ADMIN_KUBECONFIG, type HostProbes } from './host-probes.ts';
 import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';

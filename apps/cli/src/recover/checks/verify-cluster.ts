@@ -5,7 +5,7 @@ import { type recoverOptions } from '../../commands/recover.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { type OwnerStore, withOwnerStore } from '../owner-store.ts';
-import { type Check, hasFailed, formatNameList } from './check.ts';
+import { type Check, hasFailed, formatNameList } from './check-result.ts';
 import { createHostProbes } from './host-probes.ts';
 import { type CheckRequest, runChecks } from './run-checks.ts';
 

@@ -14,7 +14,7 @@ import {
   PROTOCOL,
   type Reply,
   type Request,
-} from './channel.ts';
+} from './message-frames.ts';
 import { type HostOperations } from './host-operations.ts';
 import { type FindProgram, USE_RELEASE_ARCHIVE } from './program-archive.ts';
 

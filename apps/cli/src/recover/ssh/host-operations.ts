@@ -37,11 +37,11 @@ import { requireStopped } from '../members.ts';
 import { resolveTlsPaths, waitForPeerPort } from '../peers.ts';
 import { lockHost, requireNoNestedMounts, requireSpace } from '../preconditions.ts';
 import { restoreAttachedFiles } from '../restore-attachments.ts';
-import { copyMember, removeMemberCopy } from '../save-member.ts';
+import { copyMember, removeMemberCopy } from '../save-member-as-snapshot.ts';
 import { deleteStaleLeases } from '../stale-leases.ts';
 import { recoverySteps, runSteps, undoSteps } from '../steps.ts';
 import { readOldData, requireOldData } from '../undo-revision.ts';
-import { MISSED_PINGS, PING_MS } from './channel.ts';
+import { MISSED_PINGS, PING_MS } from './message-frames.ts';
 import { chooseAddress, identifyHost, inspectHost, inspectMember } from './inspect-host.ts';
 import { createFileOperations } from './transfer.ts';
 

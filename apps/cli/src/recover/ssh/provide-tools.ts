@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { findProgram, findRestoreTool, type RestoreTool } from '@etcd-kloset/restore';
 import { CliError } from '../../cli-error.ts';
-import { formatNameList } from '../checks/check.ts';
+import { formatNameList } from '../checks/check-result.ts';
 import { isSameMinor } from '../choose-tools.ts';
 import { type ChosenTools } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';

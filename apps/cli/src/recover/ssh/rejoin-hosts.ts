@@ -5,7 +5,7 @@
 import { CliError } from '../../cli-error.ts';
 import { type ExitCode } from '../../commands/command.ts';
 import { confirmPlan } from '../confirmation.ts';
-import { formatChecks, formatNameList } from '../checks/check.ts';
+import { formatChecks, formatNameList } from '../checks/check-result.ts';
 import { chooseExitCode, verifyCluster } from '../checks/verify-cluster.ts';
 import { type JoinState } from '../join-member.ts';
 import { newRecoveryId } from '../journal.ts';

@@ -4,7 +4,7 @@ import { type Invocation } from '../../commands/command.ts';
 import { type recoverOptions } from '../../commands/recover.ts';
 import { type Report } from '../../output/report.ts';
 import { UsageError } from '../../usage-error.ts';
-import { formatNameList } from '../checks/check.ts';
+import { formatNameList } from '../checks/check-result.ts';
 import { SshConnection } from './connection.ts';
 import { type HostOperations } from './host-operations.ts';
 import { type HostFacts } from './inspect-host.ts';

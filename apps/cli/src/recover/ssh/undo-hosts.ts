@@ -4,12 +4,12 @@ import { CliError } from '../../cli-error.ts';
 import { type ExitCode } from '../../commands/command.ts';
 import { formatCount } from '../../output/format.ts';
 import { confirmPlan } from '../confirmation.ts';
-import { formatChecks, formatNameList } from '../checks/check.ts';
+import { formatChecks, formatNameList } from '../checks/check-result.ts';
 import { chooseExitCode, verifyCluster } from '../checks/verify-cluster.ts';
 import { findLiveRevision } from '../choose-source.ts';
 import { findJournalRevision, type Journal, type UndoPlan } from '../journal.ts';
 import { formatMemberName } from '../members.ts';
-import { describeNewCluster } from '../other-hosts.ts';
+import { describeNewCluster } from '../other-host-instructions.ts';
 import { listUndoWarnings, planUndo } from '../undo-revision.ts';
 import {
   formatPhases,

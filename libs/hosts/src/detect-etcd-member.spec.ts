@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { detectEtcdMember } from './find-host.ts';
+import { detectEtcdMember } from './detect-etcd-member.ts';
 import { type FoundHost } from './host-member.ts';
 import { KUBEADM_ETCD, KUBEADM_HOST } from './spec-support/kubeadm-files.ts';
 import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';

@@ -1,5 +1,5 @@
 import { type Source } from '../options/resolve-options.ts';
-import { chooseKey, type GivenKeys, type KeyPurpose } from './given-keys.ts';
+import { chooseKey, type GivenKeys, type KeyPurpose } from './open-keys-from-options.ts';
 
 const none: GivenKeys = {
   writerKeyFile: undefined,

@@ -1,4 +1,4 @@
-import { listRejoinInstructions, listOtherHostNotes } from './other-hosts.ts';
+import { listRejoinInstructions, listOtherHostNotes } from './other-host-instructions.ts';
 
 const members = (...names: string[]) => names.map((name) => member(name));
 const member = (name: string) => ({ id: name, name, learner: false, peerUrls: [`https://${name}:2380`] });
