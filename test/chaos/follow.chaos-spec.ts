@@ -230,7 +230,10 @@ await describeWith(
         const moment = await deriveSnapshotAtRevision(snapshot, at);
         const compacted = Math.max(0, Number(compactRevision));
         const summary = { ...moment.summary, compactRevision: compacted };
-        expect({ at, hash: (await computeExpectedHashKV({ ...moment, summary }, 0)).hash }).toEqual({ at, hash });
+        expect({ at, hash: (await computeExpectedHashKV({ ...moment, summary }, 0)).hash }).toEqual({
+          at,
+          hash,
+        });
         compared++;
       }
       expect(compared).toBeGreaterThan(seen.length / 4);

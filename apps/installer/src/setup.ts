@@ -47,7 +47,10 @@ export async function setUp(
   const placeholders = { REDIS_URL: 'rediss://unused', ADMIN_KEY_HASH: apiKey['admin-hash'] };
   const store = loadConfiguration(undefined, { ...env, ...placeholders }).stores[requireOption('store')];
   if (store === undefined)
-    throw new InstallerError('installer.usage', `The configuration has no store named ${requireOption('store')}.`);
+    throw new InstallerError(
+      'installer.usage',
+      `The configuration has no store named ${requireOption('store')}.`,
+    );
   const storage = await openConfiguredStorage(store, { create: true });
   try {
     await initializeStore(storage, secrets, {

@@ -12,7 +12,12 @@ import {
 } from '@etcd-kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
 import { type KeyEntry, viewFile } from '@etcd-kloset/inspect';
-import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
+import {
+  deriveSnapshotAtRevision,
+  openSnapshot,
+  computeExpectedHashKV,
+  restoreToFile,
+} from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   makeTestStore,

@@ -57,7 +57,11 @@ export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
     etcdPrefix: last.get('etcd-prefix'),
     encryptionConfig: optionHostPath('encryption-provider-config'),
     etcdServers: (last.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
-    clientTls: toTlsList(optionHostPath('etcd-cafile'), optionHostPath('etcd-certfile'), optionHostPath('etcd-keyfile')),
+    clientTls: toTlsList(
+      optionHostPath('etcd-cafile'),
+      optionHostPath('etcd-certfile'),
+      optionHostPath('etcd-keyfile'),
+    ),
     reads: options.flatMap(([name, value]) =>
       FILE_FLAG.test(name) && value.startsWith('/') && !isUnresolved(value) ? (onHost(value) ?? []) : [],
     ),

@@ -106,7 +106,11 @@ function memberTls({ settings, onHost }: EtcdStart): HostTls[] {
     const value = settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : onHost(path.posix.normalize(value));
   };
-  return toTlsList(settingHostPath('trusted-ca-file'), settingHostPath('cert-file'), settingHostPath('key-file'));
+  return toTlsList(
+    settingHostPath('trusted-ca-file'),
+    settingHostPath('cert-file'),
+    settingHostPath('key-file'),
+  );
 }
 
 /** Wildcard listen addresses, and the loopback addresses that replace them. */

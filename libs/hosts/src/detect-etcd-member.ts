@@ -58,7 +58,11 @@ export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}):
       [],
     );
   };
-  const described = await describeMember(files, start, start.apiServer ?? apiServer ?? (await findApiServerBesideEtcd()));
+  const described = await describeMember(
+    files,
+    start,
+    start.apiServer ?? apiServer ?? (await findApiServerBesideEtcd()),
+  );
   return {
     ...described,
     member: { ...described.member, manifestFolder: kubeletFolder },
@@ -88,7 +92,8 @@ interface HostScan {
 /** Finds all members that have a unit, or a manifest in the kubelet's folder. */
 async function scanHost(files: HostFiles): Promise<HostScan> {
   const problems: HostError[] = [];
-  const folder = (await collectProblems(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
+  const folder =
+    (await collectProblems(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
   const used = [...((await collectProblems(problems, () => findEtcdPods(files, manifests))) ?? [])];
   const unused: EtcdStart[] = [];

@@ -96,5 +96,9 @@ export function etcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): H
     const file = variables.get(name);
     return file === undefined ? undefined : onHost(file);
   };
-  return toTlsList(variableHostPath('ETCDCTL_CACERT'), variableHostPath('ETCDCTL_CERT'), variableHostPath('ETCDCTL_KEY'));
+  return toTlsList(
+    variableHostPath('ETCDCTL_CACERT'),
+    variableHostPath('ETCDCTL_CERT'),
+    variableHostPath('ETCDCTL_KEY'),
+  );
 }

@@ -37,7 +37,11 @@ const HOST_FOLDERS = ['/usr/sbin', '/sbin', '/opt/bin', '/etc/kubernetes/static-
  */
 export async function findTools(files: HostFiles, dataDir: string | undefined): Promise<EtcdTool[]> {
   const tools = new Map<string, EtcdTool>();
-  const searchFolders = async (root: string, folders: readonly string[], from: EtcdTool['from']): Promise<void> => {
+  const searchFolders = async (
+    root: string,
+    folders: readonly string[],
+    from: EtcdTool['from'],
+  ): Promise<void> => {
     for (const folder of folders) {
       for (const tool of await findToolsInFolder(root, folder, from)) {
         if (!tools.has(tool.path)) tools.set(tool.path, tool);
@@ -96,7 +100,8 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
   const seen = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
   for (const each of await listProcesses(files)) {
-    if ((await readProcessName(each)) !== 'etcd' || !(await hasAnyFileOpen(each, new Set([database])))) continue;
+    if ((await readProcessName(each)) !== 'etcd' || !(await hasAnyFileOpen(each, new Set([database]))))
+      continue;
     const root = path.join(each.folder, 'root');
     const own = await readFileIdentity(root);
     if (!seen.has(own)) roots.push(root);

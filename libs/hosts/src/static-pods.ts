@@ -139,7 +139,9 @@ function createMountResolver(pod: unknown, container: unknown): (path: string) =
     return {
       inside: trimTrailingSlashes(asString(getField(mount, 'mountPath')) ?? ''),
       outside:
-        hostPath === undefined ? undefined : trimTrailingSlashes(hostPath) + (subPath === undefined ? '' : `/${subPath}`),
+        hostPath === undefined
+          ? undefined
+          : trimTrailingSlashes(hostPath) + (subPath === undefined ? '' : `/${subPath}`),
     };
   });
   // The innermost mount takes precedence.

@@ -40,7 +40,11 @@ function convertDocuments<T>(text: string, file: string, convert: (document: Doc
     return all.map(convert);
   } catch (cause) {
     // An unresolved or excessively expanding alias is detected only during conversion.
-    throw malformedYamlError(file, cause instanceof Error ? cause.message : 'an alias cannot be resolved', cause);
+    throw malformedYamlError(
+      file,
+      cause instanceof Error ? cause.message : 'an alias cannot be resolved',
+      cause,
+    );
   }
 }
 

@@ -92,7 +92,12 @@ export { planRestoredFile } from './generate-restored-file.ts';
 export { computeExpectedHashKV } from './restored-hash-kv.ts';
 export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './safe-bump.ts';
 export { streamThroughSpool } from './stream-through-spool.ts';
-export { type SnapshotStream, streamOpenedSnapshot, type StreamOptions, streamSnapshot } from './stream-snapshot.ts';
+export {
+  type SnapshotStream,
+  streamOpenedSnapshot,
+  type StreamOptions,
+  streamSnapshot,
+} from './stream-snapshot.ts';
 export {
   AWS_LIST,
   estimateThaw,

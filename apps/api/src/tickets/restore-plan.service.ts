@@ -58,7 +58,8 @@ export class RestorePlanService {
       const verification = await verifyState(whole);
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
       const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
-      const state = prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
+      const state =
+        prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
       return {
         ...{ cluster, store, snapshot: found.id, snapshotTime: base.summary.time, revision },
         writtenAt: point.at?.written.toISOString(),

@@ -284,7 +284,9 @@ export async function chooseSourceForCommand(
     others: options.dropOtherMembers === true ? [] : listUnresponsiveVoters(situation, members),
     commands: {
       member: formatRerunCommand('--from-member', withoutRevision),
-      snapshot: isPointOffered ? formatRerunCommand('--time=now') : formatRerunCommand(snapshot?.summary.id ?? 'latest'),
+      snapshot: isPointOffered
+        ? formatRerunCommand('--time=now')
+        : formatRerunCommand(snapshot?.summary.id ?? 'latest'),
     },
     ask: options.yes === true ? undefined : ask,
     tell: report.explain,

@@ -47,12 +47,15 @@ export async function resumeRecovery(
   const other = hosts.find((host) =>
     belongsToRecovery(host) ? host.journal!.state === 'undone' : host.journal?.state === 'under way',
   );
-  if (other !== undefined) throw cannotResumeError(`${other.name} has since undone it or begun another one`, UNDO);
+  if (other !== undefined)
+    throw cannotResumeError(`${other.name} has since undone it or begun another one`, UNDO);
 
   // With --from-member only some hosts may have received the plan.
-  const plan = hosts.find((host) => belongsToRecovery(host) && host.journal!.plan !== undefined)?.journal!.plan;
+  const plan = hosts.find((host) => belongsToRecovery(host) && host.journal!.plan !== undefined)?.journal!
+    .plan;
   const needsSnapshot =
-    plan !== undefined && hosts.some((host) => !belongsToRecovery(host) || !host.journal!.done.includes('files'));
+    plan !== undefined &&
+    hosts.some((host) => !belongsToRecovery(host) || !host.journal!.done.includes('files'));
   const decided = needsSnapshot ? parseJournalPlan({ plan }) : undefined;
   const whole = decided && (await context.openSnapshot(decided.snapshot, decided.cluster));
   const snapshot =

@@ -1,5 +1,10 @@
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { defaultCommandBump, findRevisionToExceed, type Handover, buildDistributionProcedure } from '@etcd-kloset/restore';
+import {
+  defaultCommandBump,
+  findRevisionToExceed,
+  type Handover,
+  buildDistributionProcedure,
+} from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type ExitCode } from '../commands/command.ts';
 import { formatCount, plural } from '../output/format.ts';

@@ -127,7 +127,9 @@ async function planHandover(
   bumpRevision: number,
 ): Promise<HandoverPlan> {
   const { files, report, signal } = context;
-  const way = (await buildDistributionProcedure(member, snapshot.summary, (file) => existsOnHost(files, file)))!;
+  const way = (await buildDistributionProcedure(member, snapshot.summary, (file) =>
+    existsOnHost(files, file),
+  ))!;
   const folder = member === 'talos' ? path.resolve(way.folder) : resolveHostPath(files, way.folder).here;
   const file = path.join(folder, way.file);
   const back =

@@ -80,7 +80,9 @@ export function adaptFilesToNewHost(
     files: files
       .filter((file) => !HOST_SPECIFIC_FILES.test(file.name))
       .map((file) =>
-        FILES_WITH_HOST_IDENTITY.test(file.name) ? { ...file, bytes: replaceNameAndAddress(file.bytes) } : file,
+        FILES_WITH_HOST_IDENTITY.test(file.name)
+          ? { ...file, bytes: replaceNameAndAddress(file.bytes) }
+          : file,
       ),
     setup: { ...next, certSans: certSans.filter((san) => san !== old.name && san !== old.address) },
   };

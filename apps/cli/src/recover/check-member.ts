@@ -134,7 +134,8 @@ async function findRecoveredMembers(
       return { name, is: found.clusterId === own.clusterId ? 'recovered' : 'old' };
     }),
   );
-  const namesWithState = (is: string): string[] => answers.flatMap((each) => (each.is === is ? [each.name] : []));
+  const namesWithState = (is: string): string[] =>
+    answers.flatMap((each) => (each.is === is ? [each.name] : []));
   return { recovered: namesWithState('recovered'), unknown: namesWithState('unknown') };
 }
 

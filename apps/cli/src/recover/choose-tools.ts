@@ -124,8 +124,14 @@ export async function chooseTools(
  * Copies programs that are inside a container to the state folder, because they disappear when the container
  * stops.
  */
-export async function copyToolsOutOfContainer(files: HostFiles, { restore, etcd }: ChosenTools): Promise<ChosenTools> {
-  return { restore: await copyToolIfInContainer(files, restore), etcd: etcd && (await copyToolIfInContainer(files, etcd)) };
+export async function copyToolsOutOfContainer(
+  files: HostFiles,
+  { restore, etcd }: ChosenTools,
+): Promise<ChosenTools> {
+  return {
+    restore: await copyToolIfInContainer(files, restore),
+    etcd: etcd && (await copyToolIfInContainer(files, etcd)),
+  };
 }
 
 export async function copyToolIfInContainer(files: HostFiles, program: string): Promise<string> {

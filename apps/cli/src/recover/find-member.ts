@@ -134,7 +134,10 @@ export async function findMember(
   files: HostFiles,
   kind: HostKind | undefined,
 ): Promise<RecoverableMember> {
-  const { member, looked, missing, warnings } = await detectEtcdMember(files, { kind, member: options.member });
+  const { member, looked, missing, warnings } = await detectEtcdMember(files, {
+    kind,
+    member: options.member,
+  });
   warnings.forEach(report.warn);
   if (member === undefined) {
     throw new CliError('recover.no-member', `found no etcd on this host; searched ${looked.join(', ')}`, {

@@ -110,7 +110,10 @@ export async function startEtcd({ files, member, signal }: HostContext): Promise
 }
 
 /** Starts the static pods that use etcd. */
-export async function startControlPlanePods({ files, member }: Pick<HostContext, 'files' | 'member'>): Promise<void> {
+export async function startControlPlanePods({
+  files,
+  member,
+}: Pick<HostContext, 'files' | 'member'>): Promise<void> {
   for (const manifest of member.manifests) await enableStaticPod(files, member, manifest);
 }
 
@@ -122,7 +125,11 @@ export async function hasData(files: HostFiles, { dataDir }: RecoverableMember):
 export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
 
 /** Stops a static pod by moving its manifest out of the kubelet's folder. */
-async function disableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
+async function disableStaticPod(
+  files: HostFiles,
+  member: RecoverableMember,
+  manifest: string,
+): Promise<void> {
   const { used, now, held } = resolveManifestPaths(files, member, manifest);
   // A manifest that the operator had already moved away is held too, and later started with the others.
   const from = (await exists(used)) ? used : now;

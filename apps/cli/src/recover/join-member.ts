@@ -98,7 +98,10 @@ export async function syncDataAsLearner(
   return writeJoinState(files, { ...state, stage: 'fetched' });
 }
 
-export async function moveSyncedDataIntoPlace({ files }: HostContext, { host, id }: JoinState): Promise<void> {
+export async function moveSyncedDataIntoPlace(
+  { files }: HostContext,
+  { host, id }: JoinState,
+): Promise<void> {
   for (const folder of listMemberFolders(files, host).reverse())
     await moveOutOfSubfolder(folder, recoveryFolderNames(id).ready);
 }

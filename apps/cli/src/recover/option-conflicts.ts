@@ -31,7 +31,8 @@ export function requireCompatibleOptions({
   sourceOf,
   arguments: [snapshot],
 }: Invocation<typeof recoverOptions>): void {
-  const isOnCommandLine = (name: Name): boolean => sourceOf(name) === 'command line' && options[name] !== false;
+  const isOnCommandLine = (name: Name): boolean =>
+    sourceOf(name) === 'command line' && options[name] !== false;
   for (const [mode, others, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
     const other = others.find(isOnCommandLine);
     if (other !== undefined)
@@ -40,7 +41,9 @@ export function requireCompatibleOptions({
       throw new UsageError(`${flagName(mode)} takes no snapshot.`, reason);
   }
   // An empty variable in a script must not turn into a recovery of this machine.
-  const empty = (['ssh', 'rejoin'] as const).find((name) => isOnCommandLine(name) && options[name].length === 0);
+  const empty = (['ssh', 'rejoin'] as const).find(
+    (name) => isOnCommandLine(name) && options[name].length === 0,
+  );
   if (empty !== undefined)
     throw new UsageError(`${flagName(empty)} names no host.`, `Give ${flagName(empty)} HOST,HOST,…`);
   if (options.rejoin.length > 0 && options.ssh.length === 0) {

@@ -93,7 +93,11 @@ export async function isListening(peerUrls: readonly string[]): Promise<boolean>
 export function resolveTlsPaths(files: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
   if (tls === undefined) return undefined;
   const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
-  return { caFile: toLocalPath(tls.caFile), certFile: toLocalPath(tls.certFile), keyFile: toLocalPath(tls.keyFile) };
+  return {
+    caFile: toLocalPath(tls.caFile),
+    certFile: toLocalPath(tls.certFile),
+    keyFile: toLocalPath(tls.keyFile),
+  };
 }
 
 /** Returns the host part of a member's first peer URL. */

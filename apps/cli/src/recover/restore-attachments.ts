@@ -51,7 +51,9 @@ export async function planAttachmentRestore(
     lines: [
       ...(missing.length === 0
         ? []
-        : [`This host gets the attached files that it lacks: ${formatPaths(missing.map(({ name }) => name))}`]),
+        : [
+            `This host gets the attached files that it lacks: ${formatPaths(missing.map(({ name }) => name))}`,
+          ]),
       ...(different.length === 0
         ? []
         : [

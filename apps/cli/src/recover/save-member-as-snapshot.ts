@@ -18,7 +18,10 @@ import { newPlan, serializePlan } from './recovery-plan.ts';
 import { runEtcdUntilReady } from './run-etcd.ts';
 
 /** Stores the data of a stopped member as a snapshot, from which all members are then restored. */
-export async function saveMemberAsSnapshot(context: RecoveryContext, journal: Journal): Promise<Partial<Journal>> {
+export async function saveMemberAsSnapshot(
+  context: RecoveryContext,
+  journal: Journal,
+): Promise<Partial<Journal>> {
   try {
     return {
       plan: await storeMemberCopy(context, journal, await copyMember(context, journal, journal.host)),

@@ -79,7 +79,9 @@ export async function thawIfNeeded(
 
   const before = await wanted.plan();
   if (options.thawPlan === true) {
-    printResult(buildPlanResult(before, isThawComplete(before) ? {} : { next: nextCommand(invocation, before) }));
+    printResult(
+      buildPlanResult(before, isThawComplete(before) ? {} : { next: nextCommand(invocation, before) }),
+    );
     return 0;
   }
   if (isThawComplete(before)) return undefined;

@@ -33,7 +33,10 @@ export function Layout({ user, children }: LayoutProps) {
         <Link href="/" className="name">
           etcd-kloset
         </Link>
-        <NavTabs label="Main" tabs={pages.map(([href, name]) => [href, name, isCurrentPage(address, href)])} />
+        <NavTabs
+          label="Main"
+          tabs={pages.map(([href, name]) => [href, name, isCurrentPage(address, href)])}
+        />
         <UserMenu user={user} />
       </header>
       <main id="main" tabIndex={-1}>

@@ -33,7 +33,9 @@ export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) 
   // A link may name only the snapshot. Its record then supplies the cluster.
   const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
   const choice = readChoice(snapshot, get('time'), get('revision'));
-  const render = (cluster: string) => <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />;
+  const render = (cluster: string) => (
+    <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />
+  );
   if (get('cluster') !== '') return render(get('cluster'));
   return <QueryResult query={record}>{({ cluster }) => render(cluster)}</QueryResult>;
 }
@@ -85,7 +87,13 @@ function RestorePointPage({ cluster, store, choice, tab }: PointPageProps) {
         ]}
       />
       {tab === 'keys' && (
-        <PointPicker label="Restore point" cluster={cluster} store={store} value={choice} onChange={navigateToPoint} />
+        <PointPicker
+          label="Restore point"
+          cluster={cluster}
+          store={store}
+          value={choice}
+          onChange={navigateToPoint}
+        />
       )}
       <Suspense fallback={<Loading />}>
         {tab === '' ? (

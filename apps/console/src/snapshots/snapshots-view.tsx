@@ -34,7 +34,12 @@ export default function SnapshotsView() {
       <Title order={1}>Snapshots</Title>
       <Group gap="sm" align="end">
         <ClusterSelect value={wanted.cluster} onChange={setFilter('cluster')} />
-        <FilterSelect name="store" label="Store" none="All" options={stores.map(({ name }) => [name, name])} />
+        <FilterSelect
+          name="store"
+          label="Store"
+          none="All"
+          options={stores.map(({ name }) => [name, name])}
+        />
         <FilterSelect
           name="proof"
           label="Verification"

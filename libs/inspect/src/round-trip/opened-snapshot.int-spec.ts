@@ -23,7 +23,12 @@ import {
   ScratchFolder,
   type TestStore,
 } from '@etcd-kloset/pipeline/testing';
-import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
+import {
+  deriveSnapshotAtRevision,
+  openSnapshot,
+  computeExpectedHashKV,
+  restoreToFile,
+} from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';
 import { type KeyEntry } from '../keys/key-view.ts';

@@ -61,7 +61,8 @@ async function findKubeadmPaths(host: HostFiles, malformed: HostError[]): Promis
     if (!(error instanceof HostError) || error.code !== 'host.malformed') throw error;
     malformed.push(error);
   };
-  const manifests = (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
+  const manifests =
+    (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const problems: HostError[] = [];
   const apiServer = await findApiServerPod(
     host,

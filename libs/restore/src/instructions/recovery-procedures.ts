@@ -2,7 +2,11 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { shellCommand } from '@etcd-kloset/pipeline';
 import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
 import { type RecoveredDistribution } from './detect-distribution.ts';
-import { buildDistributionProcedure, reachableAddress, type HandoverStep } from './distribution-procedures.ts';
+import {
+  buildDistributionProcedure,
+  reachableAddress,
+  type HandoverStep,
+} from './distribution-procedures.ts';
 import {
   type RestorePointChoice,
   restorePointArguments,

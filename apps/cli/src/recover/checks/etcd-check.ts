@@ -38,7 +38,10 @@ export async function checkEtcd(
       .map(formatMemberName);
     if (strangers.length === 0) return { clusterId, check: await compareMembers(client, host.name) };
     const remedy = `Remove them from the load balancer, then run: ${PROGRAM} recover --ssh ${host.name} --rejoin ${strangers.join(',')}`;
-    return { clusterId, check: failedCheck(`a second etcd cluster runs on ${formatNameList(strangers)}`, remedy) };
+    return {
+      clusterId,
+      check: failedCheck(`a second etcd cluster runs on ${formatNameList(strangers)}`, remedy),
+    };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     return { clusterId: client.clusterId, check: describeFailure(error) };
@@ -57,7 +60,8 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
     return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
   const own = voters.find(({ name }) => name === ownName);
-  if (own === undefined) return failedCheck(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
+  if (own === undefined)
+    return failedCheck(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
   if (alarms.length > 0) {
     return failedCheck(

@@ -83,7 +83,10 @@ export class KubernetesChecks {
     }
     const [{ endpoint, probes }] = this.#hosts;
     const { ok, text } = await probes.getFromApiServer({ server: endpoint, path: '/readyz' });
-    if (ok) return passedOutcome(`ready on ${formatNameList(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`);
+    if (ok)
+      return passedOutcome(
+        `ready on ${formatNameList(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`,
+      );
     return failedOutcome(
       `the control-plane endpoint ${endpoint} is not ready: ${text}`,
       'Point the load balancer or the DNS name at the recovered hosts, and only at them.',
@@ -105,7 +108,8 @@ export class KubernetesChecks {
     if (addresses.length === 0) {
       return failedOutcome('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
     }
-    if (dead.length === 0) return passedOutcome(`the Service kubernetes lists ${formatNameList(addresses)}, all live`);
+    if (dead.length === 0)
+      return passedOutcome(`the Service kubernetes lists ${formatNameList(addresses)}, all live`);
     return failedOutcome(
       `the Service kubernetes lists ${formatNameList(dead)}, where no API server answers`,
       `If that host is gone, delete its lease: etcdctl del /registry/masterleases/${dead[0]!}`,

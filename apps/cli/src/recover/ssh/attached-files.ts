@@ -1,7 +1,12 @@
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
 import { CliError } from '../../cli-error.ts';
-import { adaptFilesToNewHost, findMemberInFiles, type HostIdentity, type NewHostSetup } from '../blank-host.ts';
+import {
+  adaptFilesToNewHost,
+  findMemberInFiles,
+  type HostIdentity,
+  type NewHostSetup,
+} from '../blank-host.ts';
 import { findSnapshotWithHostFiles } from '../find-member.ts';
 import { type RecoveryContext, type Journal } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
@@ -42,7 +47,10 @@ export class AttachedFiles {
       );
     }
     const address = await host.run.chooseAddress([...oldAddresses, template.old.address]);
-    const { files, setup } = adaptFilesToNewHost(template.files, template.old, { name: host.hostname, address });
+    const { files, setup } = adaptFilesToNewHost(template.files, template.old, {
+      name: host.hostname,
+      address,
+    });
     return { member: (await findMemberInFiles(files))!, newHost: setup };
   }
 

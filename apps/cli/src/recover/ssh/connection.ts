@@ -108,8 +108,10 @@ export class SshConnection {
     );
     const hasRoom = `Make sure that ${programs} is writable and has 200 MB free, and that tar and gzip are installed.`;
     if (
-      (await this.#sendLineAndReadAnswer(`if [ -d ${folder} ]; then echo ${MARKER}yes; else echo ${MARKER}no; fi`, hasRoom)) ===
-      'no'
+      (await this.#sendLineAndReadAnswer(
+        `if [ -d ${folder} ]; then echo ${MARKER}yes; else echo ${MARKER}no; fi`,
+        hasRoom,
+      )) === 'no'
     ) {
       report.note(`${this.name}: copying the program to ${programs}`);
       const bytes = await program.read();

@@ -135,7 +135,13 @@ function createRecoveryOperations(context: RecoveryContext) {
     }) {
       const { journal, source, into, options } = request;
       try {
-        await restoreFileIntoSubfolder(context, journal, source, recoveryFolderNames(journal.id)[into], options);
+        await restoreFileIntoSubfolder(
+          context,
+          journal,
+          source,
+          recoveryFolderNames(journal.id)[into],
+          options,
+        );
       } finally {
         await removeTree(incomingFolder(journal));
       }
@@ -193,7 +199,9 @@ function createRecoveryOperations(context: RecoveryContext) {
       copyMember(
         context,
         journal,
-        data === 'old' ? withDataInSubfolder(journal.host, recoveryFolderNames(journal.id).before) : journal.host,
+        data === 'old'
+          ? withDataInSubfolder(journal.host, recoveryFolderNames(journal.id).before)
+          : journal.host,
       ),
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
     async readOldData(journal: Journal) {

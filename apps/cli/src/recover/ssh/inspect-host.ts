@@ -61,7 +61,9 @@ export async function inspectHost(context: HostContext, options: MemberOptions):
 async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
   if ((await findApiServer(files)) !== undefined) return 'api-server';
   if (await existsOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
-  return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok ? 'blank' : 'unknown';
+  return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok
+    ? 'blank'
+    : 'unknown';
 }
 
 export async function inspectMember(

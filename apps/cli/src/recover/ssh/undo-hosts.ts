@@ -81,7 +81,10 @@ export async function undoHosts(
   };
   const phases: Phase[] = [
     ...(undo.source === undefined ? [] : [copy]),
-    { what: 'stop etcd and the control plane on all hosts', act: () => markUndoStarted().then(() => runSteps('stop')) },
+    {
+      what: 'stop etcd and the control plane on all hosts',
+      act: () => markUndoStarted().then(() => runSteps('stop')),
+    },
     {
       what: 'move the recovered data aside and the old data into place; nothing is deleted',
       act: () => runSteps('aside', 'place', 'files'),
@@ -102,7 +105,9 @@ export async function undoHosts(
     ...unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}`),
     ...(absent.length === 0
       ? []
-      : [`${formatNameList(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`]),
+      : [
+          `${formatNameList(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`,
+        ]),
     formatPhases(phases),
   ];
   requireConsentToExclude(invocation, absent);
