@@ -117,12 +117,12 @@ describe('detectEtcdMember on an unusual or broken host', () => {
     chmodSync(path.join(host.root, ETCD), 0);
     // Root can read everything, so the child process drops its privileges after it has loaded the module.
     const script = `
-      const { findHost } = await import(${JSON.stringify(path.join(import.meta.dirname, 'find-host.ts'))});
+      const { detectEtcdMember } = await import(${JSON.stringify(path.join(import.meta.dirname, 'detect-etcd-member.ts'))});
       if (process.getuid() === 0) {
         process.setgid(65534);
         process.setuid(65534);
       }
-      const error = await findHost({ root: ${JSON.stringify(host.root)} }).catch((thrown) => thrown);
+      const error = await detectEtcdMember({ root: ${JSON.stringify(host.root)} }).catch((thrown) => thrown);
       process.stdout.write(JSON.stringify([error.code, error.message, error.advice]));
     `;
     const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script]);

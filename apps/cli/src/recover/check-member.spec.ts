@@ -70,7 +70,7 @@ async function settle(alarms: readonly Alarm[], failure?: EtcdError) {
   const [disarmed, warnings, notes]: [Alarm[], string[], string[]] = [[], [], []];
   const client = {
     alarms: () => Promise.resolve([...alarms]),
-    disarm: (alarm: Alarm) => {
+    disarmAlarm: (alarm: Alarm) => {
       if (failure !== undefined) return Promise.reject(failure);
       disarmed.push(alarm);
       return Promise.resolve();

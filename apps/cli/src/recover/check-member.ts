@@ -288,7 +288,7 @@ export async function fetchHashAtRevision(
  * @returns the restored alarms that remain active
  */
 export async function disarmRestoredAlarms(
-  client: Pick<EtcdClient, 'alarms' | 'disarm'>,
+  client: Pick<EtcdClient, 'alarms' | 'disarmAlarm'>,
   members: readonly Pick<Member, 'id'>[],
   came: readonly string[],
   report: Pick<Report, 'warn' | 'note'>,
