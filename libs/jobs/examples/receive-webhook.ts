@@ -6,7 +6,7 @@ const secret = process.env['WEBHOOK_SECRET'] ?? '';
 if (secret === '') throw new Error('WEBHOOK_SECRET must hold the secret of the webhook.');
 const seen = new Set<string>();
 
-function handleWebhookRequest(body: Buffer, header?: string | string[]): number {
+function handleWebhook(body: Buffer, header?: string | string[]): number {
   if (!verifyWebhook({ secret, header, body })) return 401;
   const value = JSON.parse(body.toString()) as { type: string };
   if (!Object.hasOwn(eventSchemas, value.type)) return 204; // accept event types of newer versions
@@ -17,9 +17,7 @@ function handleWebhookRequest(body: Buffer, header?: string | string[]): number 
 }
 
 const server = createServer((request, response) => {
-  const status = buffer(request).then((body) =>
-    handleWebhookRequest(body, request.headers['x-kloset-signature']),
-  );
+  const status = buffer(request).then((body) => handleWebhook(body, request.headers['x-kloset-signature']));
   // A 400 is not retried. Answer 500 if your own processing fails, so that the event is sent again.
   void status.catch(() => 400).then((code) => response.writeHead(code).end());
 });
