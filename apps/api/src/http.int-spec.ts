@@ -184,8 +184,8 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     });
 
     it('answers HEAD as GET, without a body', async () => {
-      // The OpenID Connect routes answer 404 without a provider.
-      const isThere = (path: string): boolean => !path.includes('{') && !path.includes('/openid');
+      // The OpenID Connect routes answer 404 without a provider, and the ticket route takes no API key.
+      const isThere = (path: string): boolean => !/\{|\/openid|\/ticket\//.test(path);
       for (const { path } of ROUTES.filter(({ method, path }) => method === 'get' && isThere(path))) {
         const answer = await fetch(`${api.url}${path}`, {
           method: 'HEAD',
