@@ -47,6 +47,7 @@ describe('the route table', () => {
       '/v1/session',
       '/v1/session/openid',
       '/v1/session/openid/callback',
+      '/v1/ticket/download',
     ]);
     for (const { method, role, path } of ROUTES) {
       if (method !== 'get') expect([path, role]).not.toEqual([path, 'viewer']);
