@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { type FileHandle, open, stat } from 'node:fs/promises';
 import path from 'node:path';
 import {
@@ -28,10 +27,10 @@ import {
   corruptFileError,
   KubernetesRows,
   PipelineError,
-  TRAILER_BYTES,
 } from '@etcd-kloset/pipeline';
 import { toKeyBounds, type KeyEntry, type KeyView, latin1, type ValueCallback } from './key-view.ts';
 import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
+import { verifyTrailingChecksum } from './trailing-checksum.ts';
 import { type ViewOptions } from './view-snapshot.ts';
 
 interface ViewFileOptions extends ViewOptions {
@@ -41,8 +40,6 @@ interface ViewFileOptions extends ViewOptions {
   readonly needsChecksum?: boolean;
 }
 
-/** A database is a multiple of this size, so the file size shows whether a checksum is appended. */
-const ALIGNMENT = 512;
 /** The scan is retried because a running etcd may overwrite a page while it is being read. */
 const TRIES = 3;
 const BATCH_BYTES = 8 * 1024 * 1024;
@@ -250,15 +247,9 @@ class Database {
    * content.
    */
   async warnOnBadChecksum({ needsChecksum, warn, signal }: ViewFileOptions): Promise<void> {
-    if (this.#size % ALIGNMENT !== TRAILER_BYTES)
-      return needsChecksum === true ? warn?.(`${this.#file} ends before its checksum`) : undefined;
-    const hash = createHash('sha256');
-    const end = this.#size - TRAILER_BYTES;
-    const parts = this.#handle.createReadStream({ start: 0, end: end - 1, autoClose: false, signal });
-    for await (const part of parts) hash.update(part as Buffer);
-    const trailer = Buffer.alloc(TRAILER_BYTES);
-    await this.#handle.read(trailer, 0, TRAILER_BYTES, end);
-    if (!hash.digest().equals(trailer))
+    const state = await verifyTrailingChecksum(this.#handle, this.#size, signal);
+    if (state === 'absent' && needsChecksum === true) warn?.(`${this.#file} ends before its checksum`);
+    if (state === 'wrong')
       warn?.(
         `${this.#file} is corrupt: its content does not match its trailing SHA-256. The output may be wrong`,
       );
