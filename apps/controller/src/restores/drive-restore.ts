@@ -16,7 +16,8 @@ import {
 import { isAdmissionPolicyEnforced } from './admission-check.ts';
 import { advanceRestore, beginStep } from './advance-restore.ts';
 import { NamespaceLock } from './namespace-lock.ts';
-import { planRestore, type RestoreEnvironment } from './plan/plan-restore.ts';
+import { planRestore } from './plan/plan-restore.ts';
+import { type RestoreEnvironment } from './restore-environment.ts';
 import { classifyFailure } from './restore-failure.ts';
 import { saveStatus } from './save-status.ts';
 import { listSteps } from './step-order.ts';
@@ -69,31 +70,43 @@ export async function driveRestore(options: DriveOptions, known: RestoreRun): Pr
   };
   const lock = new NamespaceLock(kube, known, options.identity);
   let isPolicyChecked = false;
+  /** Returns the status of a run that has to wait, or undefined if its plan may be executed. */
+  const prepare = async (run: RestoreRun): Promise<RestoreStatus | undefined> => {
+    isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
+    if (!isPolicyChecked) return withMessage(run, NO_POLICY);
+    if (run.status?.plan !== undefined) return undefined;
+    // A plan would mistake what the other run has stopped and paused for the normal state.
+    return (await lock.isAnotherRunActive()) ? withMessage(run, NOT_ITS_TURN) : publishPlan(options, run);
+  };
   try {
     for (let run; !signal.aborted && (run = await reread()) !== undefined;) {
       if (!isRestoreActive(run) && (isRestoreFinished(run) || run.metadata.deletionTimestamp !== undefined)) {
         await lock.release();
-        return await setFinalizer(kube, run, false);
+        await setFinalizer(kube, run, false);
+        return;
       }
-      const pause = (message: string): Promise<void> =>
-        saveStatus(kube, run!, { phase: 'Pending', ...run!.status, message });
-      isPolicyChecked ||= await isAdmissionPolicyEnforced(kube, run);
-      if (!isPolicyChecked) return await pause(NO_POLICY);
-      if (run.status?.plan === undefined) {
-        // A plan would mistake what the other run has stopped and paused for the normal state.
-        if (await lock.isAnotherRunActive()) return await pause(NOT_ITS_TURN);
-        return await saveStatus(kube, run, await publishPlan(options, run));
+      const waiting = await prepare(run);
+      if (waiting !== undefined) {
+        await saveStatus(kube, run, waiting);
+        return;
       }
       const { heldUntil } = lock;
-      if (!(await lock.acquire())) return isRestoreActive(run) ? undefined : await pause(NOT_ITS_TURN);
+      if (!(await lock.acquire())) {
+        if (!isRestoreActive(run)) await saveStatus(kube, run, withMessage(run, NOT_ITS_TURN));
+        return;
+      }
       // Unless the Lease was held throughout, another controller may have advanced the run since it was read.
       if (Date.now() >= heldUntil) continue;
-      if (!(await proceed(options, run, lock).catch(retryAfterConflict))) return await lock.release();
+      if (!(await proceed(options, run, lock).catch(retryAfterConflict))) break;
     }
     await lock.release();
   } finally {
     if (signal.aborted) await lock.release();
   }
+}
+
+function withMessage({ status }: RestoreRun, message: string): RestoreStatus {
+  return { phase: 'Pending', ...status, message };
 }
 
 function retryAfterConflict(error: unknown): true {

@@ -103,8 +103,10 @@ describe.each(['HyperShift', 'Kamaji'] as const)('a RestoreRun for %s', (product
         const { status } = cluster.run;
         expect([write, cluster.kube.read(runPath())]).toEqual([write, undefined]);
         outcomes.add(status?.outcome);
-        if (status?.outcome === undefined)
-          return expect([cluster.data, status?.steps]).toEqual(['old', undefined]);
+        if (status?.outcome === undefined) {
+          expect([cluster.data, status?.steps]).toEqual(['old', undefined]);
+          return;
+        }
         const code = status.outcome === 'Restored' ? undefined : 'restore-run.cancelled';
         expectOutcome(cluster, status.outcome, code, write);
       },

@@ -4,7 +4,7 @@ import { watchObjects } from '../kube/watch-objects.ts';
 import { resourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 import { driveRestore, needsWork } from './drive-restore.ts';
-import { type RestoreEnvironment } from './plan/plan-restore.ts';
+import { type RestoreEnvironment } from './restore-environment.ts';
 import { type KubeClient } from '../kube/kube-client.ts';
 
 const ROUND_INTERVAL_MS = 1000;

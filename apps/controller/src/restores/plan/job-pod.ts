@@ -6,7 +6,7 @@ import { buildJob, IMAGE_USER } from '../job-manifest.ts';
 import { unsupported } from '../restore-failure.ts';
 import { describeTenantJob } from '../steps/tenant-steps.ts';
 import { buildNewClaim, describeFillJob } from '../steps/volume-steps.ts';
-import { type RestoreEnvironment } from './plan-restore.ts';
+import { type RestoreEnvironment } from '../restore-environment.ts';
 import { type InspectedVolumes } from './volumes-destination.ts';
 
 /**

@@ -1,7 +1,4 @@
 import { hash } from 'node:crypto';
-import { type ControllerConfig } from '@etcd-kloset/platform';
-import { type RestoreApi } from '../../api/kloset-api.ts';
-import { type KubeRequests } from '../../kube/kube-client.ts';
 import { resourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import {
@@ -13,21 +10,13 @@ import {
 import { readCredentials } from '../../secrets/read-secrets.ts';
 import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
 import { findRule } from '../../targets/namespace-rules.ts';
+import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowed, unsupported } from '../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
 import { chooseJobPod } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
 import { inspectTenant } from './tenant-destination.ts';
 import { type InspectedVolumes, inspectVolumes } from './volumes-destination.ts';
-
-/** What planning and executing a restore need. */
-export interface RestoreEnvironment {
-  readonly config: ControllerConfig;
-  readonly api: RestoreApi;
-  readonly kube: KubeRequests;
-  /** The name of the management cluster in `controller.clusters`. */
-  readonly management: string | undefined;
-}
 
 type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<InspectedVolumes>;
 

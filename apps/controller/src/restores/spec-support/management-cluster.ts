@@ -182,7 +182,10 @@ export class ManagementCluster {
 
   /** Runs the controllers until nothing changes any more. */
   settle(): void {
-    for (let version = -1; version !== this.kube.version; this.tick()) version = this.kube.version;
+    for (let version = -1; version !== this.kube.version;) {
+      version = this.kube.version;
+      this.tick();
+    }
   }
 
   /** Runs the product's operator and Kubernetes' controllers once. */
@@ -244,7 +247,9 @@ export class ManagementCluster {
   #checkInvariants(): void {
     if (this.#checkedVersion === this.kube.version) return;
     this.#checkedVersion = this.kube.version;
-    const check = (holds: boolean, violation: string): void => void (holds || this.violations.add(violation));
+    const check = (holds: boolean, violation: string): void => {
+      if (!holds) this.violations.add(violation);
+    };
     const running = this.#listRunningMembers();
     for (const [member, data] of running)
       if (data !== undefined) this.#precious.add(this.findVolume(`data-${member}`)!);

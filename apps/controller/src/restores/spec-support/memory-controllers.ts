@@ -137,10 +137,14 @@ function reconcileJob(kube: MemoryKube, path: string, job: JobWithTemplate, runJ
   const { metadata, spec } = job.spec.template;
   if (deletionTimestamp !== undefined) {
     if (pod === undefined) kube.apply(path, { metadata: { finalizers: [] } });
-    return kube.delete(podPath);
+    kube.delete(podPath);
+    return;
   }
   const labels = { ...metadata?.labels, 'batch.kubernetes.io/controller-uid': uid };
-  if (pod === undefined) return createPod(kube, podPath, job, { metadata: { labels }, spec });
+  if (pod === undefined) {
+    createPod(kube, podPath, job, { metadata: { labels }, spec });
+    return;
+  }
   const type = pod.status?.phase === 'Running' ? runJob(readTask(pod), pod) : undefined;
   if (type === undefined) return;
   const terminated = type === 'Complete' ? { exitCode: 0 } : { exitCode: 1, message: 'the disk is full' };

@@ -40,6 +40,7 @@ export class MemoryKube {
     return this.#version;
   }
 
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the caller knows the kind at the path
   read<Item = KubeObject>(path: string): Item | undefined {
     return this.#resourceOf(path).get(path) as Item | undefined;
   }
@@ -50,6 +51,7 @@ export class MemoryKube {
   }
 
   /** Creates an object, or applies a merge patch to it. A deleted object disappears with its last finalizer. */
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the caller knows the kind at the path
   apply<Item = KubeObject>(path: string, patch: object): Item {
     const before = this.read<Stored>(path);
     const base = before ?? { metadata: this.#newMetadata(path) };
@@ -109,7 +111,10 @@ export class MemoryKube {
       if (preconditions?.[field] !== undefined && preconditions[field] !== before.metadata[field])
         refuse(409, 'the object has been modified');
     }
-    if (method === 'DELETE') return this.delete(path, body);
+    if (method === 'DELETE') {
+      this.delete(path, body);
+      return;
+    }
     if (method === 'PATCH' && this.isPolicyEnforced && metadata?.annotations?.[APPROVED_BY] !== undefined)
       refuse(403, `ValidatingAdmissionPolicy '${ADMISSION_POLICY}' denied request`);
     if (isDryRun) return before;

@@ -1,6 +1,6 @@
 import { type RestoreStatus } from '../../resources/restore-run.ts';
 import { type PlanContext } from '../job-manifest.ts';
-import { type RestoreEnvironment } from '../plan/plan-restore.ts';
+import { type RestoreEnvironment } from '../restore-environment.ts';
 
 export interface StepContext extends RestoreEnvironment, PlanContext {
   readonly namespace: string;
