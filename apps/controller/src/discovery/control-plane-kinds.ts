@@ -3,9 +3,9 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { type SecretEntry } from '../resources/backup-target.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type StatefulSet } from '../kube/workloads.ts';
-import { planHyperShiftRestore } from '../restores/products/hypershift.ts';
-import { planDataStoreRestore } from '../restores/products/kamaji.ts';
-import { findOwner, isOwnedBy, type ProductSteps } from '../restores/products/product-steps.ts';
+import { planHyperShiftRestore } from '../products/hypershift.ts';
+import { planDataStoreRestore } from '../products/kamaji.ts';
+import { findOwner, isOwnedBy, type ProductSteps } from '../products/product-steps.ts';
 
 export type DiscoveredKind = ControllerConfig['discover'][number]['kind'];
 

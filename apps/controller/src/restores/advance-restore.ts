@@ -2,7 +2,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { isNamespaceTerminating } from '../errors.ts';
 import { type RestoreRun, type RestoreStatus, type StepRecord } from '../resources/restore-run.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
-import { classifyFailure } from './restore-failure.ts';
+import { classifyFailure } from '../restore-failure.ts';
 import { hasStarted, listSteps, type StepName, STEPS } from './step-order.ts';
 import { done, type StepResult, waiting } from './steps/step.ts';
 

@@ -18,7 +18,7 @@ import { advanceRestore, beginStep } from './advance-restore.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
-import { classifyFailure } from './restore-failure.ts';
+import { classifyFailure } from '../restore-failure.ts';
 import { saveStatus } from './save-status.ts';
 import { listSteps } from './step-order.ts';
 

@@ -12,7 +12,7 @@ import { ApiProblem } from '@etcd-kloset/client';
 import { type RestoreStatus } from '../resources/restore-run.ts';
 import { formatClusterName, parseClusterName } from '../targets/cluster-declaration.ts';
 import { inspectDestination } from './plan/plan-restore.ts';
-import { RestoreFailure } from './restore-failure.ts';
+import { RestoreFailure } from '../restore-failure.ts';
 import { removeJobs } from './steps/run-job.ts';
 import { done, type Step } from './steps/step.ts';
 import { backUpSharedEtcd, checkKeys, putBackKeys, writeKeys } from './steps/tenant-steps.ts';

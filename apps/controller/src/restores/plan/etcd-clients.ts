@@ -2,8 +2,8 @@ import { hasLabels } from '@etcd-kloset/platform';
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { objectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
 import { type RestoreSpec, type Scalable } from '../../resources/restore-run.ts';
-import { findWorkloads } from '../products/product-steps.ts';
-import { unsupported } from '../restore-failure.ts';
+import { findWorkloads } from '../../products/product-steps.ts';
+import { unsupported } from '../../restore-failure.ts';
 
 /** Returns a test for whether an endpoint addresses the StatefulSet, through a Service or the name of a pod. */
 export function createEndpointMatcher(

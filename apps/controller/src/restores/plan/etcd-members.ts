@@ -2,7 +2,7 @@ import path from 'node:path';
 import { findEtcdContainer, isUnresolved } from '@etcd-kloset/hosts';
 import { type Claim, type Container, type StatefulSet } from '../../kube/workloads.ts';
 import { type RestoreSpec } from '../../resources/restore-run.ts';
-import { unsupported } from '../restore-failure.ts';
+import { unsupported } from '../../restore-failure.ts';
 
 /** One pod of an etcd StatefulSet, as its template describes it. */
 export interface EtcdMember {

@@ -3,7 +3,7 @@ import { KubeApiError } from '../../errors.ts';
 import { objectPath, type SecurityContext } from '../../kube/workloads.ts';
 import { type JobPod, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
 import { buildJob, IMAGE_USER } from '../job-manifest.ts';
-import { unsupported } from '../restore-failure.ts';
+import { unsupported } from '../../restore-failure.ts';
 import { describeTenantJob } from '../steps/tenant-steps.ts';
 import { buildNewClaim, describeFillJob } from '../steps/volume-steps.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';

@@ -11,7 +11,7 @@ import { readCredentials } from '../../secrets/read-secrets.ts';
 import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
 import { findRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
-import { notAllowed, unsupported } from '../restore-failure.ts';
+import { notAllowed, unsupported } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
 import { chooseJobPod } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';

@@ -3,8 +3,8 @@ import { KINDS } from '../../discovery/control-plane-kinds.ts';
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type RestoreRun } from '../../resources/restore-run.ts';
-import { planKamajiTenantRestore } from '../products/kamaji.ts';
-import { unsupported } from '../restore-failure.ts';
+import { planKamajiTenantRestore } from '../../products/kamaji.ts';
+import { unsupported } from '../../restore-failure.ts';
 import { mergeClients, readListedClients } from './etcd-clients.ts';
 
 /**

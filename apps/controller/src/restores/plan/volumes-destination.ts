@@ -12,8 +12,8 @@ import {
 } from '../../kube/workloads.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type MemberPlan, type RestoreRun } from '../../resources/restore-run.ts';
-import { findOwner, type ProductSteps } from '../products/product-steps.ts';
-import { unsupported } from '../restore-failure.ts';
+import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
+import { unsupported } from '../../restore-failure.ts';
 import { createEndpointMatcher, findEtcdClients, mergeClients, readListedClients } from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
 

@@ -2,7 +2,7 @@ import { type ControllerConfig } from '@etcd-kloset/platform';
 import { resourcePath } from '../../resources/api-group.ts';
 import { type Plan, type RestoreRun, type RestoreSpec } from '../../resources/restore-run.ts';
 import { planRestore } from '../plan/plan-restore.ts';
-import { classifyFailure } from '../restore-failure.ts';
+import { classifyFailure } from '../../restore-failure.ts';
 import { NAMESPACE } from './control-planes.ts';
 import { buildConfig } from './management-cluster.ts';
 import { runControllers } from './memory-controllers.ts';

@@ -5,7 +5,7 @@
  */
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type Claim, type ClaimSpec, objectPath, type Volume, volumePath } from '../../kube/workloads.ts';
-import { RestoreFailure } from '../restore-failure.ts';
+import { RestoreFailure } from '../../restore-failure.ts';
 import { done, type StepResult, waiting } from './step.ts';
 
 export interface ClaimManifest {

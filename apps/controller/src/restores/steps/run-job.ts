@@ -2,7 +2,7 @@ import { type KubeObject } from '../../kube/kube-object.ts';
 import { type Job, objectPath, type Pod } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import { buildJob, buildOwnedMetadata, type JobDescription, nameJob, RUN_LABEL } from '../job-manifest.ts';
-import { RestoreFailure } from '../restore-failure.ts';
+import { RestoreFailure } from '../../restore-failure.ts';
 import { done, type StepContext, type StepResult, waiting } from './step.ts';
 
 const EXPIRES_AT = `${GROUP}/expires-at`;

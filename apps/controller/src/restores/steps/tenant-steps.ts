@@ -7,7 +7,7 @@ import {
   type JobDescription,
   type PlanContext,
 } from '../job-manifest.ts';
-import { RestoreFailure } from '../restore-failure.ts';
+import { RestoreFailure } from '../../restore-failure.ts';
 import { removeJobs, runJob } from './run-job.ts';
 import { done, type Step, waiting } from './step.ts';
 import { stopClients } from './workload-steps.ts';

@@ -13,7 +13,7 @@ import {
   type PlanContext,
   VOLUME_MOUNT,
 } from '../job-manifest.ts';
-import { RestoreFailure } from '../restore-failure.ts';
+import { RestoreFailure } from '../../restore-failure.ts';
 import {
   bindVolume,
   type ClaimManifest,

@@ -1,7 +1,7 @@
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { formatSelector, objectPath, type Pod, type Workload } from '../../kube/workloads.ts';
 import { type Pause, type Scalable } from '../../resources/restore-run.ts';
-import { findOwner } from '../products/product-steps.ts';
+import { findOwner } from '../../products/product-steps.ts';
 import { combineResults, done, settleAll, type Step, type StepResult, waiting } from './step.ts';
 
 export const pauseOperator: Step = async ({ kube, plan: { destination } }) => {

@@ -1,8 +1,8 @@
 /* Checked against openshift/hypershift of August 2026: hostedcluster_controller.go, and the assets of the control-plane operator. */
-import { type KubeRequests } from '../../kube/kube-client.ts';
-import { type KubeObject } from '../../kube/kube-object.ts';
-import { namespacedPath, type StatefulSet } from '../../kube/workloads.ts';
-import { type Connection, type Pause } from '../../resources/restore-run.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
+import { type Connection, type Pause } from '../resources/restore-run.ts';
 import { unsupported } from '../restore-failure.ts';
 import { findOwner, findWorkloads, type ProductSteps } from './product-steps.ts';
 

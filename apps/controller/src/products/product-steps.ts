@@ -1,7 +1,7 @@
-import { type KubeRequests } from '../../kube/kube-client.ts';
-import { type KubeObject } from '../../kube/kube-object.ts';
-import { objectPath, type Workload } from '../../kube/workloads.ts';
-import { type Connection, type Pause, type Scalable } from '../../resources/restore-run.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { objectPath, type Workload } from '../kube/workloads.ts';
+import { type Connection, type Pause, type Scalable } from '../resources/restore-run.ts';
 
 /** What a product needs besides the restore of its etcd. */
 export interface ProductSteps {

@@ -1,6 +1,6 @@
-import { isFinalApiError } from '../api/kloset-api.ts';
-import { formatWithAdvice, KubeApiError } from '../errors.ts';
-import { TargetProblem } from '../target-problem.ts';
+import { isFinalApiError } from './api/kloset-api.ts';
+import { formatWithAdvice, KubeApiError } from './errors.ts';
+import { TargetProblem } from './target-problem.ts';
 
 /** Ends a RestoreRun, because trying again would not help. The message says what to do. */
 export class RestoreFailure extends Error {

@@ -1,9 +1,9 @@
 /* Checked against clastix/kamaji of August 2026: controllers/utils/is_paused.go and internal/builders/controlplane/deployment.go. */
-import { hasKubeStatus } from '../../errors.ts';
-import { type KubeRequests } from '../../kube/kube-client.ts';
-import { type KubeObject } from '../../kube/kube-object.ts';
-import { namespacedPath, type StatefulSet } from '../../kube/workloads.ts';
-import { type Connection, type RestoreSpec } from '../../resources/restore-run.ts';
+import { hasKubeStatus } from '../errors.ts';
+import { type KubeRequests } from '../kube/kube-client.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
+import { type Connection, type RestoreSpec } from '../resources/restore-run.ts';
 import { notAllowed, unsupported } from '../restore-failure.ts';
 import { findWorkloads, type ProductSteps } from './product-steps.ts';
 
