@@ -47,12 +47,12 @@ export class RecoveryService {
     const base = { cluster: point.cluster, summary };
     const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
     const ambiguity = await findNameAmbiguity(base);
-    const { told, view } = await describeStore(opened, caller);
+    const { description, view } = await describeStore(opened, caller);
     const seen = detectDistribution(summary);
     const { distribution = seen.distribution, host } = query;
     const reference = time === undefined ? id : snapshot;
     const choices = { distribution, host, reference, revision, time, storeName: view.name };
-    const { hosts, ways } = await listRecoveryProcedures(summary, told, choices);
+    const { hosts, ways } = await listRecoveryProcedures(summary, description, choices);
     const recovery = {
       snapshot: id,
       cluster,
@@ -97,11 +97,14 @@ export class RecoveryService {
         ? snapshot
         : (await this.restorePoints.find(caller, { ...query, snapshot })).snapshot;
     const found = await this.finder.find(caller, base, query);
-    const { told, view } = await describeStore(await this.boot.stores.open(found.store, 'read'), caller);
+    const { description, view } = await describeStore(
+      await this.boot.stores.open(found.store, 'read'),
+      caller,
+    );
     const { base64, before, beforeRevision, beforeTime, namespace, revision, time } = query;
     const isSame = before === undefined && beforeRevision === undefined && beforeTime === undefined;
     const reference = time === undefined ? found.id : snapshot;
-    const commands = buildInspectCommands(found, told, {
+    const commands = buildInspectCommands(found, description, {
       key: decodeQueryBytes(query.key, base64),
       prefix: decodeQueryBytes(query.prefix, base64),
       namespace,
@@ -126,16 +129,17 @@ export class RecoveryService {
 async function describeStore(
   { config, store, storage }: OpenedStore,
   caller: Principal,
-): Promise<{ readonly told: StoreDescription; readonly view: RecoveryStoreView }> {
+): Promise<{ readonly description: StoreDescription; readonly view: RecoveryStoreView }> {
   const { name, kind } = config;
   const keys = await listOwnerKeys(storage);
   const hasIdentity = keys.length === 0 || keys.some(({ opensWith }) => opensWith === 'identity');
-  const told = { id: store.id, kind, hasIdentity };
-  if (!hasRole(caller, 'operator')) return { told: { ...told, address: undefined }, view: { name, kind } };
+  const description = { id: store.id, kind, hasIdentity };
+  if (!hasRole(caller, 'operator'))
+    return { description: { ...description, address: undefined }, view: { name, kind } };
   const address = kind === 'local' ? toFolderPath(config.url) : toPortableAddress(storage.url);
   const endpoint = storage.server?.isOverridden === true ? storage.server.endpoint : undefined;
   return {
-    told: { ...told, address, endpoint },
+    description: { ...description, address, endpoint },
     view: { name, kind, address, keys, ...(kind === 'local' && { machine: hostname() }) },
   };
 }

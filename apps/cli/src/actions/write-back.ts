@@ -368,14 +368,14 @@ async function applyWrites(
   { report, signal }: WriteBackInvocation,
 ): Promise<Outcomes> {
   const outcomes = new Map<KeyPair, WriteOutcome>();
-  const told = (pairs: readonly KeyPair[], outcome: WriteOutcome): void => {
+  const onOutcome = (pairs: readonly KeyPair[], outcome: WriteOutcome): void => {
     for (const pair of pairs) outcomes.set(pair, outcome);
   };
   try {
     // The client gets no abort signal, so that a started transaction completes and its outcome is known.
     const client = await connectEtcd(connection);
     try {
-      await writeKeys(client, then, writes, { leases, told, signal });
+      await writeKeys(client, then, writes, { leases, onOutcome, signal });
     } finally {
       client.close();
     }

@@ -45,7 +45,7 @@ export async function replacePrefix(
     const leases = withExpiredLeases(file === undefined ? new Map() : await readLeaseTtls(file), written);
     const client = await connectEtcd(connection);
     try {
-      await writeBack(client, source, written, { leases, told: () => undefined, signal });
+      await writeBack(client, source, written, { leases, onOutcome: () => undefined, signal });
     } finally {
       client.close();
     }

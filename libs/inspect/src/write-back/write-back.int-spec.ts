@@ -60,9 +60,9 @@ for (const version of testedEtcdVersions()) {
       const outcomes = new Map<string, WriteOutcome>();
       await writeBack(client, then, writes, {
         ...options,
-        told(pairs, outcome) {
+        onOutcome(pairs, outcome) {
           for (const { latin1 } of pairs) outcomes.set(latin1, outcome);
-          options.told?.(pairs, outcome);
+          options.onOutcome?.(pairs, outcome);
         },
       });
       return outcomes;
@@ -144,16 +144,16 @@ for (const version of testedEtcdVersions()) {
       const then = await view();
       await etcd.delete('stop/', 'stop0');
       const stop = new AbortController();
-      let told = 0;
+      let reported = 0;
       const interrupted = write(then, await plan(then, 'stop/'), {
         signal: stop.signal,
-        told(pairs) {
-          told += pairs.length;
+        onOutcome(pairs) {
+          reported += pairs.length;
           stop.abort(new Error('enough'));
         },
       });
       await expect(interrupted).rejects.toThrow('enough');
-      expect(told).toBe(128);
+      expect(reported).toBe(128);
       const rest = await plan(then, 'stop/');
       expect([rest.same, rest.writes.length]).toEqual([128, 172]);
     });
@@ -308,7 +308,7 @@ await describeWith(requireEtcd(), 'write-back to a cluster with several members'
       const outcomes: WriteOutcome[] = [];
       let killed: Promise<void> | undefined;
       await writeBack(client, then, writes, {
-        told(written, outcome) {
+        onOutcome(written, outcome) {
           outcomes.push(...written.map(() => outcome));
           killed ??= cluster.members[first]!.kill();
         },

@@ -17,7 +17,7 @@ export interface WriteBackOptions {
   /** The TTLs in seconds, by lease id, for restoring keys with their leases. By default keys get no lease. */
   readonly leases?: ReadonlyMap<bigint, number> | undefined;
   /** Called as soon as each transaction has ended, even if a later one fails. */
-  readonly told: (pairs: readonly KeyPair[], outcome: WriteOutcome) => void;
+  readonly onOutcome: (pairs: readonly KeyPair[], outcome: WriteOutcome) => void;
   /** Checked between transactions. A transaction in progress is always completed. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -100,7 +100,7 @@ async function writeKeysInTransaction(
   group: readonly Write[],
   options: WriteBackOptions,
 ): Promise<void> {
-  const { told, leases } = options;
+  const { onOutcome, leases } = options;
   let left = group;
   while (left.length > 0) {
     const pairs = left.map(({ pair }) => pair);
@@ -121,7 +121,7 @@ async function writeKeysInTransaction(
     try {
       const answer = await client.writeIf(conditions, keyWrites);
       if (answer.isWritten) {
-        told(pairs, 'written');
+        onOutcome(pairs, 'written');
         return;
       }
       ({ found } = answer);
@@ -129,11 +129,11 @@ async function writeKeysInTransaction(
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.request-too-large') {
         if (isRefused(error) && (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))) continue;
-        if (error.retryable) told(pairs, 'not known');
+        if (error.retryable) onOutcome(pairs, 'not known');
         throw error;
       }
       if (left.length === 1) {
-        told(pairs, 'too large');
+        onOutcome(pairs, 'too large');
         return;
       }
       const half = left.length >> 1;
@@ -154,7 +154,7 @@ async function writeKeysInTransaction(
     }
     for (const [at, write] of left.entries()) {
       if (isModRevisionUnchanged(write, at)) continue;
-      told([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
+      onOutcome([write.pair], (await hasTargetValue(client, write)) ? 'written' : 'changed');
     }
     left = left.filter(isModRevisionUnchanged);
   }
