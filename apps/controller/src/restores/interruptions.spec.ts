@@ -159,6 +159,22 @@ describe('the swap of the volumes', () => {
       isSwapping,
     ));
 
+  it('stops a client again that another program starts on unverified data', async () => {
+    const cluster = new ManagementCluster('HyperShift');
+    await cluster.startRun();
+    const client = objectPath('Deployment', NAMESPACE, 'kube-apiserver');
+    const scaledIn: string[] = [];
+    const intercept: Interceptor = ({ method, path }, send) => {
+      const step = cluster.run.status!.steps?.at(-1)!.name;
+      if (path === `${client}/scale`) scaledIn.push(step!);
+      if (step === 'VerifyCluster' && method === 'POST' && path.includes('/jobs'))
+        cluster.kube.apply(client, { spec: { replicas: 1 } });
+      return send();
+    };
+    await cluster.drive({ intercept });
+    expect(scaledIn).toEqual(['StopClients', 'VerifyCluster', 'StartClients']);
+  });
+
   it('never restarts a member that had no claim on restored data, if the run is deleted after any write', () =>
     forEachWrite(
       'HyperShift',

@@ -163,14 +163,18 @@ async function moveWhileStopped(
 }
 
 /** The Job ends before the step times out, so that the status has the Job's diagnosis. */
-export const verifyCluster: Step = (context) =>
-  runJob(context, {
+export const verifyCluster: Step = async (context) => {
+  // A client that something has started again must not use data that may still be rolled back.
+  const stopped = await stopClients(context);
+  if (!stopped.isDone) return stopped;
+  return runJob(context, {
     suffix: 'verify',
     task: {
       ...{ task: 'verify-cluster', etcd: describeEtcdAccess(context), ...describeNewCluster(context.plan) },
       timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
     },
   });
+};
 
 /** Binds the volumes that etcd no longer uses to spare claims, and gives all volumes their reclaim policies back. */
 export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
