@@ -60,15 +60,15 @@ export const httpWithoutFetch: Plugin = {
 /** @param more extra entry points by name, which share chunks with the program */
 export async function bundleProgram(folder: string, more: Record<string, string> = {}): Promise<void> {
   await removePreviousBuild(folder);
-  const program = await bundle({ 'etcd-kloset': 'apps/cli/src/main.ts', ...more }, folder);
+  const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...more }, folder);
   // `worker-url.ts` in libs/pipeline finds the thread script by this name. As a separate bundle, it starts
   // three times faster.
-  const thread = await bundle({ 'pipeline-thread': 'libs/pipeline/src/pipeline-thread.ts' }, folder);
+  const thread = await runEsbuild({ 'pipeline-thread': 'libs/pipeline/src/pipeline-thread.ts' }, folder);
   const packages = findBundledPackages([program, thread], root);
   await writeFile(path.join(folder, LICENCES), formatLicences(packages));
 }
 
-async function bundle(entryPoints: Record<string, string>, folder: string): Promise<Metafile> {
+async function runEsbuild(entryPoints: Record<string, string>, folder: string): Promise<Metafile> {
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints,

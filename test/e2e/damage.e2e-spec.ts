@@ -3,7 +3,7 @@ import path from 'node:path';
 import {
   checkStore,
   chunkName,
-  configName,
+  clusterConfigObjectName,
   createCredentialRing,
   issueWriterCredential,
   listCluster,
@@ -144,7 +144,7 @@ describe('a damaged store', () => {
         table: tableName(alpha(), first.tables[0]!.digest),
         record: snapshotName(alpha(), a1.id),
         note: noteName(alpha(), note),
-        config: configName(alpha(), 1),
+        config: clusterConfigObjectName(alpha(), 1),
       },
     };
   }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import {
   clusterByName,
-  ensureConfig,
+  ensureClusterConfigObject,
   changeLogObjectName,
   putSegment,
   type Cluster,
@@ -23,7 +23,7 @@ describe('the change log', () => {
     const { store, ring } = await newStore(storage);
     writeFileSync(path.join(folder, 'passphrase'), 'open sesame');
     cluster = clusterByName(store, ring, 'prod');
-    await ensureConfig(cluster, 'prod', [], new Date());
+    await ensureClusterConfigObject(cluster, 'prod', [], new Date());
   });
   afterAll(async () => {
     await storage.close();

@@ -5,8 +5,8 @@ import {
   clusterByName,
   openCredentialFile,
   openStore,
-  readDefinition,
-  writeDefinition,
+  readClusterDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import {
   buildSignedEnvelope,
@@ -67,7 +67,7 @@ describe('definitions of clusters', () => {
         const auth = { user: 'root', passwordFile: `${name}/password` };
         const definition = { name, store: 'main', endpoints: [`${name}.example.net:2379`], auth };
         const sealed = buildSignedEnvelope(ring, name, definition);
-        await writeDefinition(clusterByName(store, ring, name), name, { definition: sealed }, new Date());
+        await writeClusterDefinition(clusterByName(store, ring, name), name, { definition: sealed }, new Date());
       }
     });
 
@@ -83,7 +83,7 @@ describe('definitions of clusters', () => {
     expect(await sign('--yes')).toMatchObject({ code: 0 });
     await withStore(async (store, ring) => {
       expect(await listUnsignedDefinitions(store, ring, known)).toEqual([]);
-      expect(await readDefinition(clusterByName(store, ring, 'a'))).toMatchObject({ number: 2 });
+      expect(await readClusterDefinition(clusterByName(store, ring, 'a'))).toMatchObject({ number: 2 });
     });
     expect(await sign()).toMatchObject({ code: 0, stdout: 'Every definition is signed.\n' });
   });

@@ -13,12 +13,12 @@ export class RestoreFailure extends Error {
   }
 }
 
-export function notAllowed(message: string): RestoreFailure {
+export function notAllowedFailure(message: string): RestoreFailure {
   return new RestoreFailure('restore-run.not-allowed', message);
 }
 
 /** The destination is missing, or cannot be restored safely. */
-export function unsupported(message: string): RestoreFailure {
+export function unsupportedFailure(message: string): RestoreFailure {
   return new RestoreFailure('restore-run.unsupported', message);
 }
 

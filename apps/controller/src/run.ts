@@ -3,8 +3,8 @@ import {
   type ControllerConfig,
   createHealthRegistry,
   createLogger,
-  createStop,
-  guardProcess,
+  createShutdownController,
+  installSignalAndCrashHandlers,
   loadConfiguration,
   startOpsServer,
   startTelemetry,
@@ -39,8 +39,8 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   }
   const log = createLogger({ service: SERVICE, level: config.log.level });
   const telemetry = await startTelemetry(SERVICE, env, log);
-  const stop = createStop(config.limits.drain);
-  guardProcess({ log, stop, config });
+  const stop = createShutdownController(config.limits.drain);
+  installSignalAndCrashHandlers({ log, stop, config });
   const health = createHealthRegistry();
   const ops = await startOpsServer({ service: SERVICE, health, telemetry, log, listen: config.ops });
   const controller = openController({ config, log, health });

@@ -52,19 +52,19 @@ Add a cluster to those in the configuration file:
   -h, --help                   show this help
 `;
 
-type Given = ReturnType<typeof parse>['values'];
+type Given = ReturnType<typeof parseRawArguments>['values'];
 export type Options = { readonly [Name in keyof typeof OPTIONS]?: Given[Name] };
 
 /** @throws EmbeddedError `start.usage` */
 export function parseOptions(argv: readonly string[]): Options {
   try {
-    return parse(argv).values;
+    return parseRawArguments(argv).values;
   } catch (error) {
     throw usageError((error as Error).message);
   }
 }
 
-function parse(argv: readonly string[]) {
+function parseRawArguments(argv: readonly string[]) {
   return parseArgs({ args: [...argv], options: OPTIONS });
 }
 

@@ -8,7 +8,7 @@ import {
   type Configuration,
   countBuffersAsHeap,
   createServiceInfrastructure,
-  guardProcess,
+  installSignalAndCrashHandlers,
   reloadOnChange,
   serveUntilStopped,
   startService,
@@ -49,7 +49,7 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
         const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
       };
-      return serve({ ...configured, config: { ...configured.config, redis } }, reload, env, demo);
+      return runServicesUntilStopped({ ...configured, config: { ...configured.config, redis } }, reload, env, demo);
     });
     return 0;
   } finally {
@@ -82,7 +82,7 @@ function printToStderr(sentence: string): void {
   process.stderr.write(`${sentence}\n`);
 }
 
-async function serve(
+async function runServicesUntilStopped(
   configured: Configured,
   reload: () => Promise<Configuration>,
   env: NodeJS.ProcessEnv,
@@ -90,7 +90,7 @@ async function serve(
 ): Promise<void> {
   countBuffersAsHeap();
   const boot = await createServiceInfrastructure({ service: 'embedded', config: configured.config, env });
-  guardProcess(boot, { reload: reloadOnChange(boot, reload) });
+  installSignalAndCrashHandlers(boot, { reload: reloadOnChange(boot, reload) });
   const all = combineModules(
     apiModule,
     snapshotWorkerModule,

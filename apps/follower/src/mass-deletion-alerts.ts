@@ -2,7 +2,7 @@ import { describeMassDeletion } from '@etcd-kloset/catalog';
 import { emitOnce, recordMassDeletion } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
-  isRoutineKind,
+  isRoutinelyDeletedKind,
   MASS_DELETION_LOOKBACK_MS,
   readMassDeletions,
   type SegmentActivity,
@@ -33,7 +33,7 @@ export class MassDeletionAlerts {
 
   /** Call this after a segment was stored. */
   onSegment(activity: readonly SegmentActivity[] = []): void {
-    const deletions = activity.filter(({ kind, deleted }) => deleted > 0 && !isRoutineKind(kind));
+    const deletions = activity.filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
     const oldest = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
     this.#recent = [...this.#recent.filter(({ minute }) => minute >= oldest), ...deletions];
     const total = this.#recent.reduce((sum, { deleted }) => sum + deleted, 0);

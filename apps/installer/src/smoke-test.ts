@@ -34,9 +34,9 @@ export async function runSmokeTest(
   const checks = [
     ...clusters.map((name) => ({
       subject: `Backup of ${name}`,
-      run: () => backUp(client, name, retryTimeoutMs),
+      run: () => testClusterBackup(client, name, retryTimeoutMs),
     })),
-    ...webhooks.map((name) => ({ subject: `Notification to ${name}`, run: () => notify(client, name) })),
+    ...webhooks.map((name) => ({ subject: `Notification to ${name}`, run: () => testWebhookDelivery(client, name) })),
   ];
   let allPassed = true;
   for (const { subject, run } of checks) {
@@ -60,7 +60,7 @@ async function waitForApi(client: KlosetClient): Promise<void> {
   }
 }
 
-async function backUp(client: KlosetClient, cluster: string, retryTimeoutMs: number): Promise<Outcome> {
+async function testClusterBackup(client: KlosetClient, cluster: string, retryTimeoutMs: number): Promise<Outcome> {
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );
@@ -84,7 +84,7 @@ async function backUp(client: KlosetClient, cluster: string, retryTimeoutMs: num
   }
 }
 
-async function notify(client: KlosetClient, webhook: string): Promise<Outcome> {
+async function testWebhookDelivery(client: KlosetClient, webhook: string): Promise<Outcome> {
   const { delivered, error } = await bodyOf(
     client.POST('/v1/webhooks/{webhook}/test', { params: { path: { webhook } } }),
   );

@@ -61,7 +61,7 @@ export async function processBackup(
   try {
     if (job.data.step === 'read') await startAttempt(run);
     return await runWithCancellationCheck(
-      () => requireStillCurrent(run),
+      () => requireAttemptStillActive(run),
       signal,
       async (allowed) => {
         if (job.data.step === 'read') {
@@ -90,7 +90,7 @@ async function startAttempt({ staging, job }: BackupRun): Promise<void> {
 }
 
 /** Throws if the backup was cancelled, a chunk job failed, or the attempt was superseded. */
-async function requireStillCurrent({ redis, staging, job }: BackupRun): Promise<void> {
+async function requireAttemptStillActive({ redis, staging, job }: BackupRun): Promise<void> {
   const { backup, attempt, step } = job.data;
   await assertNotCancelled(redis, backup);
   const failure = await readChildFailure(redis, job);

@@ -1,7 +1,7 @@
 import { type Order, type OrderKind } from '@etcd-kloset/jobs/internal';
 import {
   KlosetStoreError,
-  acceptHistory,
+  acceptSnapshotAnomalies,
   clusterById,
   listCluster,
   pinSnapshot,
@@ -51,7 +51,7 @@ export async function executeOrder(
   // Accept only up to the snapshot that the user reviewed. The expected backup interval comes from all
   // snapshots.
   const { current } = await planForget(cluster, { rules: { last: -1 }, signal });
-  await acceptHistory(cluster, { upTo: snapshot, arrived, every: current?.every }, now);
+  await acceptSnapshotAnomalies(cluster, { upTo: snapshot, arrived, every: current?.every }, now);
 }
 
 function unsignedOrderError(task: OrderKind): PlatformError {

@@ -12,7 +12,7 @@ import {
   timeStage,
 } from '@etcd-kloset/pipeline';
 import { type AttachOptions, readAttachedFiles } from './attachments/read-attachments.ts';
-import { draftChanges } from './incremental/draft-changes.ts';
+import { storeChangesAndDraftRecord } from './incremental/draft-changes.ts';
 import { readChanges } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
@@ -20,7 +20,7 @@ import { compareHashes, unprovenVerdict, type Verdict } from './3-prove/compare-
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
-import { describeSource } from './1-take/describe-source.ts';
+import { describeSourceCluster } from './1-take/describe-source.ts';
 import { memberLabel, spoolSnapshotStream } from './1-take/take-stream.ts';
 import { makeDraft } from './make-draft.ts';
 
@@ -204,7 +204,7 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
   const facts = { ...buildSourceFacts(options), ...changes.facts, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
-  const made = await draftChanges({ ...recorded, cluster, read: parent, sink, facts }, changes);
+  const made = await storeChangesAndDraftRecord({ ...recorded, cluster, read: parent, sink, facts }, changes);
   return { ...made, cluster, sink };
 }
 
@@ -243,7 +243,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     facts: {
       ...buildSourceFacts(options),
       time: taken.time,
-      etcd: describeSource(client, source, ranked),
+      etcd: describeSourceCluster(client, source, ranked),
       revisionAtLeast: Number(atLeast ?? 0n),
     },
     prove: async (rows, { revision, compactRevision }) => {

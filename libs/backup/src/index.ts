@@ -3,7 +3,7 @@ export { type Verdict } from './3-prove/compare-hashes.ts';
 export { type ChunkSink, createLocalSink, encryptionTarget } from './4-store/chunk-sink.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
-export { confirmExistingSnapshot, requireComplete } from './5-commit/commit.ts';
+export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';
 export { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
 export { backupCluster, requireProof } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';

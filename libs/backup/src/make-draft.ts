@@ -9,7 +9,7 @@ import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from 
 import { buildIncrementalBasis, isRebuiltBucket } from './4-store/rebuild-incremental-buckets.ts';
 import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-cluster-name.ts';
 import {
-  selectReusableParts,
+  selectReusableParentChunks,
   readParent,
   type ReadParent,
   findChunksInMinimumStorage,
@@ -167,5 +167,5 @@ async function chooseParent(
     judgedBefore === true
       ? latest
       : await chooseParentFromSameCluster(cluster, latest, facts.etcd.clusterId, warn);
-  return { ...selectReusableParts(own, encoding, warn), read: own };
+  return { ...selectReusableParentChunks(own, encoding, warn), read: own };
 }

@@ -25,7 +25,7 @@ import {
   type Write,
 } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
-import { selectReusableParts, readParent } from './4-store/parent-snapshot.ts';
+import { selectReusableParentChunks, readParent } from './4-store/parent-snapshot.ts';
 import { commitSnapshotRecord } from './5-commit/commit.ts';
 import { SimulatedCluster } from './spec-support/simulated-cluster.ts';
 import { encodeWrites, readStoredRows, storeWrites } from './spec-support/row-store.ts';
@@ -100,7 +100,7 @@ async function backUp(rows: readonly Write[], revision: number): Promise<string>
   const warnings: string[] = [];
   const warn = (sentence: string): void => void warnings.push(sentence);
   const read = await readParent(cluster, warn);
-  const parent = selectReusableParts(read, 'rows', warn);
+  const parent = selectReusableParentChunks(read, 'rows', warn);
   const before = parent.map && { tables: parent.map.tables, rowChunks: parent.chunks };
   const { stored, map } = await storeWrites(test, scratch, threads, rows, before);
   const status = new StatusHash().addBucket(Buffer.from('key'));

@@ -8,7 +8,7 @@ import {
   createMasterBundle,
   createStore,
   createCredentialRing,
-  ensureConfig,
+  ensureClusterConfigObject,
   changeLogObjectName,
   type SegmentDescription,
   issueWriterCredential,
@@ -42,7 +42,7 @@ beforeEach(async () => {
   bundle = createMasterBundle();
   const ring = ownerRing(bundle);
   cluster = clusterByName(await createStore(storage, ring.store, []), ring, 'prod');
-  await ensureConfig(cluster, 'prod', [], now);
+  await ensureClusterConfigObject(cluster, 'prod', [], now);
 });
 afterEach(async () => {
   await storage.close();

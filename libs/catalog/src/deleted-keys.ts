@@ -6,7 +6,7 @@
  */
 import { resourceKind } from '@etcd-kloset/change-log';
 import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
-import { isRoutineKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
+import { isRoutinelyDeletedKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
 import { type RestorePointCatalog } from './restore-point-catalog.ts';
 import { createWriteTimeLookup, type WriteTimeBound } from './write-time.ts';
 
@@ -64,7 +64,7 @@ export async function listDeletedKeys(
     await withView(snapshot, revision, async (view) => {
       const isWanted = (key: string): boolean =>
         !found.has(key) &&
-        (routine || !isRoutineKind(resourceKind(Buffer.from(key, 'latin1')))) &&
+        (routine || !isRoutinelyDeletedKind(resourceKind(Buffer.from(key, 'latin1')))) &&
         matches(key, view.kubernetes);
       for (const { entry, at } of ((await view.deleted?.(isWanted)) ?? []).toSorted((a, b) => a.at - b.at)) {
         const deletedAt = findTime(at)!;
@@ -121,7 +121,7 @@ function mayHaveDeletions(
   return (
     activity?.some(
       ({ minute, kind, deleted }) =>
-        deleted > 0 && (routine || !isRoutineKind(kind)) && minute * 60_000 <= +(until ?? Infinity),
+        deleted > 0 && (routine || !isRoutinelyDeletedKind(kind)) && minute * 60_000 <= +(until ?? Infinity),
     ) ?? true
   );
 }

@@ -200,7 +200,7 @@ async function resolveTime(
 
   const holder = isLatest ? after : Date.parse(named.time) >= time.getTime() ? named : undefined;
   const previous = isLatest ? before : holder === undefined ? named : undefined;
-  const alternative = previous && (await describeLastState(cluster, previous, time, signal));
+  const alternative = previous && (await describeLastRestorePointBefore(cluster, previous, time, signal));
   if (holder === undefined) throw nothingStoredSinceError(named, isLatest, time, alternative);
   const at = await resolveTimeByLeaseRenewals(cluster, holder, time, alternative, signal);
   return { snapshot: holder.id, revision: at.revision, at, warnings: [] };
@@ -215,7 +215,7 @@ function uncertaintyWarnings({ revision, uncertainUpTo }: RevisionAtTime, time: 
 }
 
 /** Names the last state that is known to be from before the time. */
-async function describeLastState(
+async function describeLastRestorePointBefore(
   cluster: Cluster,
   previous: SnapshotSummary,
   time: Date,

@@ -1,7 +1,7 @@
 import {
   collectActivity,
   findMassDeletions,
-  isRoutineKind,
+  isRoutinelyDeletedKind,
   type MassDeletion,
   type MassDeletionPolicy,
 } from '@etcd-kloset/kloset';
@@ -60,7 +60,7 @@ export function summarizeTimeline(
       writes: entries.reduce((sum, { written }) => sum + written, 0),
       deletions: entries.reduce((sum, { deleted }) => sum + deleted, 0),
       routineDeletions: entries.reduce(
-        (sum, { kind, deleted }) => sum + (isRoutineKind(kind) ? deleted : 0),
+        (sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? deleted : 0),
         0,
       ),
     })),

@@ -3,7 +3,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
 import { putRetraction } from '@etcd-kloset/kloset';
 import { PipelineError, requireSaneClock } from '@etcd-kloset/pipeline';
-import { collectHashes, DEFAULT_HASH_INTERVAL_MS, describeDisagreement } from './compaction-hashes.ts';
+import { collectDistinctVoterHashes, DEFAULT_HASH_INTERVAL_MS, describeDisagreement } from './compaction-hashes.ts';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { ContactMonitor } from './contact-monitor.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
@@ -266,7 +266,7 @@ export class ClusterWatcher {
     chain.compactionCheckedAt = performance.now();
     chain.isCollecting = true;
     const collectAndRecordHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
-      const hashes = await collectHashes(client, revision, onlyFromMemory);
+      const hashes = await collectDistinctVoterHashes(client, revision, onlyFromMemory);
       if (chain !== this.#chain || hashes.length === 0) return false;
       chain.hashedAt = performance.now();
       this.#shared.pending.recordHashes(hashes);

@@ -16,7 +16,7 @@ export function keepsCompactionHashes(version: string): boolean {
  * @param onlyFromMemory asks only members that keep the hash of a compaction
  * @returns one entry for each distinct answer
  */
-export async function collectHashes(
+export async function collectDistinctVoterHashes(
   client: EtcdClient,
   revision: number,
   onlyFromMemory: boolean,

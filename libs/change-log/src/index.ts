@@ -14,6 +14,6 @@ export { SharedMemoryBudget } from './memory-budget.ts';
 export { replayChangeLog } from './replay.ts';
 export { withSegmentChunks } from './segment-storage.ts';
 export { type StoredUntil } from './stored-until-tracker.ts';
-export { verifyChangeLog, verifyRestorePoint } from './verify.ts';
+export { verifyChangeLog, verifyReplayAgainstRecordedHashes } from './verify.ts';
 export { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 export { PendingSegment } from './pending-segment.ts';

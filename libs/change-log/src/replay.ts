@@ -1,6 +1,6 @@
 import {
   chunkName,
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   type Cluster,
   computeRowColumns,
   type DecodedRows,
@@ -179,7 +179,7 @@ class ReplayedChunks {
     this.#reached = { revision: to, crc: crcAt(to) };
     const section = buildTableSection({ digest, size: segment.rows.size }, columns);
     const { columns: _columns, ...described } = section;
-    const [use] = createChunkUses([
+    const [use] = createEmptyLiveRowTrackers([
       { ...described, table: '', section: this.#untabled.length, live: undefined },
     ]);
     for (let row = 0; row < columns.count; row++) {

@@ -51,14 +51,14 @@ const NO_KEY = new Uint8Array(0);
  * @param segments of its timeline
  * @throws KlosetStoreError; the signal's reason
  */
-export async function verifyRestorePoint(
+export async function verifyReplayAgainstRecordedHashes(
   state: OpenedSnapshot,
   segments: readonly SegmentOutline[],
   signal?: AbortSignal,
 ): Promise<Verification> {
   const base = (state.whole ?? state).summary;
   const { revision } = state.summary;
-  const hashes = usableHashes(base, segments);
+  const hashes = selectRecomputableHashes(base, segments);
   const before = hashes.findLast((each) => each.revision <= revision)?.revision;
   const known = before ?? (base.proof === 'proven' ? base.revision : undefined);
   const after =
@@ -96,7 +96,7 @@ export async function verifyChangeLog(
     readonly signal?: AbortSignal | undefined;
   },
 ): Promise<Verification> {
-  const hashes = usableHashes(snapshot.summary, segments).filter(({ revision }) => revision <= upTo);
+  const hashes = selectRecomputableHashes(snapshot.summary, segments).filter(({ revision }) => revision <= upTo);
   const last = hashes.at(-1)?.revision;
   const state = last === undefined ? undefined : await replayIfPossible(snapshot, last, segments, signal);
   if (state === undefined) return { status: 'unverified', verifiedUpTo: undefined };
@@ -109,7 +109,7 @@ export async function verifyChangeLog(
 }
 
 /** The hashes that can be recomputed from a snapshot and the change log after it, by revision. */
-function usableHashes(base: SnapshotSummary, segments: readonly SegmentOutline[]): readonly RecordedHash[] {
+function selectRecomputableHashes(base: SnapshotSummary, segments: readonly SegmentOutline[]): readonly RecordedHash[] {
   const { reached } = planReplay(base, Infinity, segments);
   return segments
     .flatMap(({ hashes = [] }) => hashes)

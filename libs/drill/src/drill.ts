@@ -211,7 +211,7 @@ async function runStages(
   const { revision = taken.summary.revision } = options;
   const snapshot =
     revision === taken.summary.revision ? taken : await deriveSnapshotAtRevision(taken, revision, signal);
-  const summary = summaryToVerify(snapshot);
+  const summary = summaryWithoutInapplicableProof(snapshot);
   found.summary = summary;
   requireCompatibleEtcd(summary, tools);
   const reading = performance.now() - begun;
@@ -241,7 +241,7 @@ async function runStages(
     etcd = running;
     await runTimedStage('compare', async () => {
       try {
-        found.answer = await queryEtcd(running, comparableRevision(summary), id);
+        found.answer = await queryEtcdAtRevision(running, comparableRevision(summary), id);
       } catch (error) {
         throw await running.whyFailed(error);
       }
@@ -251,9 +251,9 @@ async function runStages(
     await verifyChangeLogAfter(taken, found, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
-        runProbe(probe, probeEnvironment(running.endpoint, summary), place, signal),
+        runProbe(probe, buildProbeEnvironment(running.endpoint, summary), place, signal),
       );
-    if (found.confirmedBy === undefined && probe === undefined) throw notConfirmedError(id);
+    if (found.confirmedBy === undefined && probe === undefined) throw unverifiableOpaqueSnapshotError(id);
     found.confirmedBy ??= 'probe';
   } finally {
     rows?.close();
@@ -286,7 +286,7 @@ async function verifyChangeLogAfter(
 const LOG_BYTES = 128_000_000;
 
 /** Drops the proof for another revision, because the members verified only the state that was backed up. */
-function summaryToVerify({ summary, whole }: OpenedSnapshot): SnapshotSummary {
+function summaryWithoutInapplicableProof({ summary, whole }: OpenedSnapshot): SnapshotSummary {
   return whole === undefined
     ? summary
     : { ...summary, hashKV: [], proof: 'unproven', proofReason: undefined };
@@ -332,7 +332,7 @@ async function readRestoredRows(
 }
 
 /** @param wanted the revision to query; expiring leases may have advanced etcd beyond it since it started */
-async function queryEtcd(
+async function queryEtcdAtRevision(
   { reader }: ThrowawayEtcd,
   wanted: number | undefined,
   id: string,
@@ -363,7 +363,7 @@ async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['war
   if (doubt !== undefined) warn?.(doubt);
 }
 
-function probeEnvironment(
+function buildProbeEnvironment(
   endpoint: string,
   { id, cluster, revision }: SnapshotSummary,
 ): Record<string, string> {
@@ -402,7 +402,7 @@ function warnIfKeysVanished(
   return before;
 }
 
-function notConfirmedError(id: string): PipelineError {
+function unverifiableOpaqueSnapshotError(id: string): PipelineError {
   return new PipelineError(
     'drill.not-confirmed',
     `etcd serves snapshot ${id}, but its data cannot be verified: it is an opaque snapshot, stored without decoding`,

@@ -1,6 +1,6 @@
-import { collectProblems, type HostError } from './errors.ts';
+import { runAndCollectHostError, type HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
-import { type HostMember, type HostTls, toTlsList } from './host-member.ts';
+import { type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
 import { isUnresolved } from './shell-commands.ts';
 import { parseGoFlags, findCommand } from './find-etcd-command.ts';
 import { type Manifest, resolveCommandLine } from './static-pods.ts';
@@ -35,7 +35,7 @@ export async function findApiServerPod(
     );
     if (found === undefined) continue;
     const options = [...parseGoFlags(found.args)];
-    const configured = await collectProblems(problems, () =>
+    const configured = await runAndCollectHostError(problems, () =>
       readOpenshiftOptions(files, options, container.onHost),
     );
     return describeApiServer([...options, ...(configured ?? [])], container.onHost);
@@ -57,7 +57,7 @@ export function describeApiServer(options: Options, onHost: OnHost): ApiServer {
     etcdPrefix: last.get('etcd-prefix'),
     encryptionConfig: optionHostPath('encryption-provider-config'),
     etcdServers: (last.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
-    clientTls: toTlsList(
+    clientTls: tlsFilesIfComplete(
       optionHostPath('etcd-cafile'),
       optionHostPath('etcd-certfile'),
       optionHostPath('etcd-keyfile'),

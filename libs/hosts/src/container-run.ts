@@ -22,7 +22,7 @@ export async function parseContainerRun(
   const options: (readonly [name: string, value: string])[] = [];
   while (args[0]?.startsWith('-') === true) {
     const word = args.shift()!;
-    const [name, value] = splitPair(word);
+    const [name, value] = splitNameAndValue(word);
     if (!SWITCHES.test(word)) options.push([name, value ?? args.shift() ?? '']);
   }
   const optionValues = (...names: string[]): string[] =>
@@ -34,7 +34,7 @@ export async function parseContainerRun(
   for (const file of optionValues('--env-file'))
     lines.push(...((await readHostText(files, file)) ?? '').split('\n'));
   const variables = new Map<string, string>();
-  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(splitPair)) {
+  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(splitNameAndValue)) {
     if (value !== undefined) variables.set(name.trim(), value);
   }
   const mounts = [
@@ -51,14 +51,14 @@ export async function parseContainerRun(
   };
 }
 
-function splitPair(text: string): [name: string, value: string | undefined] {
+function splitNameAndValue(text: string): [name: string, value: string | undefined] {
   const at = text.indexOf('=');
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
 /** @returns the source and the target */
 function parseMount(text: string): string[] {
-  const fields = new Map(text.split(',').map(splitPair));
+  const fields = new Map(text.split(',').map(splitNameAndValue));
   return [
     fields.get('source') ?? fields.get('src') ?? '',
     fields.get('target') ?? fields.get('destination') ?? fields.get('dst') ?? '',

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type ApiServer } from './api-server.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, existsOnHost } from './host-files.ts';
-import { type FoundHost, type HostMember, type HostTls, toTlsList } from './host-member.ts';
+import { type FoundHost, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
 import { isUnresolved } from './shell-commands.ts';
 
 /** etcd's own defaults. */
@@ -106,7 +106,7 @@ function memberTls({ settings, onHost }: EtcdStart): HostTls[] {
     const value = settings.get(flag);
     return value === undefined || isUnresolved(value) ? undefined : onHost(path.posix.normalize(value));
   };
-  return toTlsList(
+  return tlsFilesIfComplete(
     settingHostPath('trusted-ca-file'),
     settingHostPath('cert-file'),
     settingHostPath('key-file'),

@@ -1,6 +1,6 @@
 import { type ApiServer, findApiServerPod } from './api-server.ts';
 import { describeMember } from './describe-member.ts';
-import { collectProblems, HostError } from './errors.ts';
+import { runAndCollectHostError, HostError } from './errors.ts';
 import { findEtcdPods, findMovedEtcdPods, listEtcdClientManifests } from './etcd-pods.ts';
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
@@ -50,7 +50,7 @@ export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}):
   // The manifest of the API server may have been moved away together with etcd's.
   const findApiServerBesideEtcd = async (): Promise<ApiServer | undefined> => {
     const manifests = await Promise.all(
-      start.manifests.map((file) => collectProblems([], () => readManifest(files, file))),
+      start.manifests.map((file) => runAndCollectHostError([], () => readManifest(files, file))),
     );
     return findApiServerPod(
       files,
@@ -93,14 +93,14 @@ interface HostScan {
 async function scanHost(files: HostFiles): Promise<HostScan> {
   const problems: HostError[] = [];
   const folder =
-    (await collectProblems(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
+    (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, folder, problems);
-  const used = [...((await collectProblems(problems, () => findEtcdPods(files, manifests))) ?? [])];
+  const used = [...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? [])];
   const unused: EtcdStart[] = [];
   const looked = [folder];
 
   for (const kind of ['k3s', 'rke2'] as const) {
-    const start = await collectProblems(problems, async () => {
+    const start = await runAndCollectHostError(problems, async () => {
       const settings = await readServerSettings(files, kind);
       looked.push(settings.folder);
       return findEmbeddedEtcd(files, kind, settings, problems);
@@ -111,7 +111,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const { services, apiServer } = await findEtcdServices(files, problems);
   looked.push(...UNIT_FOLDERS);
   for (const { start, isEnabled } of services) {
-    const isUsed = isEnabled || (await hasData(files, start));
+    const isUsed = isEnabled || (await hasMemberDataFolder(files, start));
     (isUsed ? used : unused).push({ ...start, manifests: listEtcdClientManifests(manifests) });
   }
   return {
@@ -124,7 +124,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   };
 }
 
-async function hasData(files: HostFiles, { settings, onHost }: EtcdStart): Promise<boolean> {
+async function hasMemberDataFolder(files: HostFiles, { settings, onHost }: EtcdStart): Promise<boolean> {
   const folder = onHost(settings.get('data-dir') ?? '');
   return folder !== undefined && (await existsOnHost(files, `${folder}/member`));
 }
@@ -143,18 +143,18 @@ function chooseMemberStart(starts: readonly EtcdStart[], named: string | undefin
       'host.no-such-member',
       `No etcd member on this host has the unit or manifest ${named!}.`,
       {
-        advice: `This host has ${starts.map(formatStartSource).join(', ')}.`,
+        advice: `This host has ${starts.map(formatUnitOrSourceFile).join(', ')}.`,
       },
     );
   }
   if (fitting.length <= 1) return fitting[0];
-  const names = fitting.map(formatStartSource);
+  const names = fitting.map(formatUnitOrSourceFile);
   throw new HostError('host.several', `Several etcd members run on this host: ${names.join(', ')}.`, {
     advice: `Select one, for example with --member ${names[0]!}.`,
     context: { members: names.join(' ') },
   });
 }
 
-function formatStartSource({ toldBy, unit }: EtcdStart): string {
+function formatUnitOrSourceFile({ toldBy, unit }: EtcdStart): string {
   return unit ?? toldBy;
 }

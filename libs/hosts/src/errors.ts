@@ -19,7 +19,7 @@ export class HostError extends KlosetError<HostErrorCode> {}
  * Runs `step`. If it throws a HostError, adds that to `problems` and returns undefined, so that detection can
  * continue.
  */
-export async function collectProblems<T>(
+export async function runAndCollectHostError<T>(
   problems: HostError[],
   step: () => Promise<T>,
 ): Promise<T | undefined> {

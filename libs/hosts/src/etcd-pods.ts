@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { collectProblems } from './errors.ts';
+import { runAndCollectHostError } from './errors.ts';
 import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { type HostKind, type HostTls } from './host-member.ts';
@@ -126,14 +126,14 @@ async function readMovedManifests(files: HostFiles, folder: string): Promise<Man
     const file = `${folder}/${name}`;
     if (!(await isTrustedFile(files, file))) continue;
     // Files that are not valid manifests are ignored here.
-    const manifest = await collectProblems([], () => readManifest(files, file));
+    const manifest = await runAndCollectHostError([], () => readManifest(files, file));
     if (manifest !== undefined) manifests.push(manifest);
   }
   return manifests;
 }
 
 async function tryListFolder(files: HostFiles, folder: string): Promise<string[]> {
-  return (await collectProblems([], () => listHostFolder(files, folder))) ?? [];
+  return (await runAndCollectHostError([], () => listHostFolder(files, folder))) ?? [];
 }
 
 /** Any user can write to /tmp, so only files of root or of the current user are trusted. */

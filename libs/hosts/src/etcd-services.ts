@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { type ApiServer, describeApiServer } from './api-server.ts';
 import { parseContainerRun } from './container-run.ts';
-import { collectProblems, type HostError } from './errors.ts';
+import { runAndCollectHostError, type HostError } from './errors.ts';
 import { imageVersion } from './etcd-pods.ts';
 import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';
 import { installedVersion } from './etcd-tools.ts';
@@ -25,9 +25,9 @@ interface EtcdServices {
 export async function findEtcdServices(files: HostFiles, problems: HostError[]): Promise<EtcdServices> {
   const services: EtcdService[] = [];
   let apiServer: ApiServer | undefined;
-  const units = await collectProblems(problems, () => findUnits(files, /etcd/));
+  const units = await runAndCollectHostError(problems, () => findUnits(files, /etcd/));
   for (const unit of units ?? []) {
-    await collectProblems(problems, async () => {
+    await runAndCollectHostError(problems, async () => {
       const service = await readService(files, unit);
       const start = await parseEtcdService(files, unit, service);
       if (start !== undefined) services.push({ start, isEnabled: unit.isEnabled });

@@ -1,7 +1,7 @@
 import { type ApiServer } from './api-server.ts';
 import { HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
-import { type HostKind, type HostMember, type HostTls, toTlsList } from './host-member.ts';
+import { type HostKind, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
 import { type Variables } from './shell-commands.ts';
 import { parseGoFlags, type StartedCommand } from './find-etcd-command.ts';
 import { getField, parseYaml, asString } from './yaml.ts';
@@ -96,7 +96,7 @@ export function etcdctlTls(variables: Variables, onHost: EtcdStart['onHost']): H
     const file = variables.get(name);
     return file === undefined ? undefined : onHost(file);
   };
-  return toTlsList(
+  return tlsFilesIfComplete(
     variableHostPath('ETCDCTL_CACERT'),
     variableHostPath('ETCDCTL_CERT'),
     variableHostPath('ETCDCTL_KEY'),

@@ -59,7 +59,7 @@ export interface HostTls {
 }
 
 /** Returns a list of one certificate, or an empty list if one of its three files is unknown. */
-export function toTlsList(
+export function tlsFilesIfComplete(
   caFile: string | undefined,
   certFile: string | undefined,
   keyFile: string | undefined,

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { describeApiServer } from './api-server.ts';
-import { collectProblems, HostError } from './errors.ts';
+import { runAndCollectHostError, HostError } from './errors.ts';
 import { findEtcdPods } from './etcd-pods.ts';
 import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
@@ -84,7 +84,7 @@ async function readConfigFlags(
   for (const file of [config, ...more.map((name) => `${config}.d/${name}`)]) {
     const text = (await readHostText(files, file)) ?? '';
     const parse = () => Promise.resolve(parseYamlEntries(text, file));
-    const entries = await (malformed === undefined ? parse() : collectProblems(malformed, parse));
+    const entries = await (malformed === undefined ? parse() : runAndCollectHostError(malformed, parse));
     for (const [key, value] of entries ?? []) {
       const name = key.replace(/\+$/, '');
       const before = name === key ? [] : (all.get(name) ?? []);
@@ -118,8 +118,8 @@ export async function findEmbeddedEtcd(
     return undefined;
   }
   const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);
-  const pod = (await collectProblems(problems, () => findEtcdPods(files, manifests, kind)))?.[0];
-  const settings = new Map(await etcdConfiguration(files, `${etcd}/config`));
+  const pod = (await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind)))?.[0];
+  const settings = new Map(await readEmbeddedEtcdSettings(files, `${etcd}/config`));
   // The member name has a random suffix, and is stored in its own file.
   const name = (await readHostText(files, `${etcd}/name`))?.trim();
   if (name !== undefined) settings.set('name', name);
@@ -176,7 +176,7 @@ async function findOtherDatastore(
  * Reads etcd's configuration. After a member has joined, that may omit its advertised peer URLs, so its
  * listen URLs are the default.
  */
-async function etcdConfiguration(files: HostFiles, file: string): Promise<EtcdSettings> {
+async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise<EtcdSettings> {
   const text = await readHostText(files, file);
   if (text === undefined) return new Map();
   const settings = parseConfigFile(text, file);

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { collectProblems, type HostError } from './errors.ts';
+import { runAndCollectHostError, type HostError } from './errors.ts';
 import { type HostFiles, listHostFolder, readHostText } from './host-files.ts';
 import { type Variables } from './shell-commands.ts';
 import { getField, asList, parseYaml, asString } from './yaml.ts';
@@ -58,12 +58,12 @@ export async function readManifestFolder(
   folder: string,
   problems: HostError[],
 ): Promise<Manifest[]> {
-  const names = await collectProblems(problems, () => listHostFolder(files, folder));
+  const names = await runAndCollectHostError(problems, () => listHostFolder(files, folder));
   const manifests: Manifest[] = [];
   for (const name of names ?? []) {
     if (name.startsWith('.')) continue;
     const file = path.posix.join(folder, name);
-    const manifest = await collectProblems(problems, () => readManifest(files, file));
+    const manifest = await runAndCollectHostError(problems, () => readManifest(files, file));
     if (manifest !== undefined) manifests.push(manifest);
   }
   return manifests;

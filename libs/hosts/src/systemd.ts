@@ -118,7 +118,7 @@ export async function readService(
   );
   // `EnvironmentFile=` overrides `Environment=`.
   for (const named of listSettingValues(settings, 'EnvironmentFile')) {
-    for (const file of await matchHostFiles(files, expand(named).replace(/^-/, ''))) {
+    for (const file of await globHostFiles(files, expand(named).replace(/^-/, ''))) {
       for (const [name, value] of parseEnvironmentFile((await readHostText(files, file)) ?? '')) {
         variables.set(name, value);
       }
@@ -135,7 +135,7 @@ export async function readService(
 }
 
 /** Lists the host files that match a pattern such as `*.conf`. Only its last part may have wildcards. */
-async function matchHostFiles(files: HostFiles, pattern: string): Promise<string[]> {
+async function globHostFiles(files: HostFiles, pattern: string): Promise<string[]> {
   const { dir, base } = path.posix.parse(pattern);
   const names = await listHostFolder(files, dir);
   return names.filter((name) => path.posix.matchesGlob(name, base)).map((name) => path.posix.join(dir, name));

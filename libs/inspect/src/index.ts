@@ -3,7 +3,7 @@ export {
   changesBetween,
   type ChangesOptions,
   type Content,
-  decodeContent,
+  decryptAndDecodeValue,
   listEntriesForChanges,
   type ReadValue,
 } from './keys/changes.ts';
@@ -55,7 +55,7 @@ export {
   candidateKeysForName,
   resolveKeyRange,
   requireOneKubernetesCluster,
-  readKnownTypes,
+  readApiServicesAndCrds,
   expandKindAndNames,
 } from './keys/resolve-names.ts';
 export { type ClusterView, viewCluster } from './keys/view-cluster.ts';
@@ -67,13 +67,13 @@ export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
 export { type MemberData, readKnownMembers, readMemberData } from './summary/member-data.ts';
 export { type Sizes, measureStoreSizes } from './summary/store-sizes.ts';
 export {
-  keepsLaterLease,
+  keepsLeaseAttachedSinceBackup,
   type KeyChoice,
   type KeyPair,
-  pairKeys,
+  findSelectedKeysInBothViews,
   planWriteBack,
   skipChangedKeys,
   type WriteBackPlan,
 } from './write-back/plan-write-back.ts';
 export { replacePrefix } from './write-back/replace-prefix.ts';
-export { leaseTtl, withExpiredLeases, writeBack, type WriteOutcome } from './write-back/write-back.ts';
+export { leaseTtl, withShortTtlsForMissingLeases, writeBack, type WriteOutcome } from './write-back/write-back.ts';

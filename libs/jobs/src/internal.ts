@@ -31,6 +31,6 @@ export {
 } from './stores/last-runs.ts';
 export { maintenanceJobSchema, type MaintenanceJob } from './stores/store-jobs.ts';
 export { postToWebhook, type ReadFailure, type WebhookTarget } from './webhooks/deliver.ts';
-export { resolveGuarded } from './webhooks/public-address-lookup.ts';
+export { resolveAllowedAddresses } from './webhooks/public-address-lookup.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';

@@ -5,7 +5,7 @@
 
 export {
   type ChunkUse,
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   isLive,
   iterateLiveRows,
   type LoadTable,
@@ -14,7 +14,7 @@ export {
   withLiveMap,
 } from './rows/live-rows.ts';
 export { matchRowsAgainstParent } from './rows/match-rows.ts';
-export { chunksToRewrite, DEFAULT_REWRITE, chooseItemsToMerge } from './rows/choose-chunks-to-rewrite.ts';
+export { chunksToRewrite, DEFAULT_REWRITE, chooseIndexesForSizeTieredMerge } from './rows/choose-chunks-to-rewrite.ts';
 export { computeRowColumns, buildTableSection } from './rows/build-table-section.ts';
 export {
   type IndexedChunk,
@@ -35,7 +35,7 @@ export {
   chunkName,
   clusterPrefix,
   CLUSTERS_PREFIX,
-  configName,
+  clusterConfigObjectName,
   epochName,
   changeLogObjectName,
   hourOfId,
@@ -95,14 +95,14 @@ export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './stor
 export {
   listClusterIds,
   resolveClusterName,
-  ensureConfig,
+  ensureClusterConfigObject,
   listClusters,
-  listConfigs,
+  listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
-  readDefinition,
-  requireIntactConfig,
+  readClusterDefinition,
+  requireIntactClusterConfigObject,
   type StoredDefinition,
-  writeDefinition,
+  writeClusterDefinition,
 } from './cluster/cluster-config.ts';
 export {
   type Cluster,
@@ -125,7 +125,7 @@ export {
   type EncryptedObject,
   encryptTable,
   type SnapshotContent,
-  withoutFallbacks,
+  withoutCacheOrOlderVersions,
   decryptRecordSummary,
 } from './cluster/cluster-folder.ts';
 export { arrivedAfterEpochEnd, detectLateArrival } from './keys/late-writes-with-retired-keys.ts';
@@ -234,7 +234,7 @@ export {
   readUnverifiedReplacements,
   readReplacements,
   type Replacement,
-  findStillLost,
+  findStillLostChunks,
 } from './damage/replacements.ts';
 export { type DeletionTimings, deletionTimings, type RecoveredObject, type Store } from './store/store.ts';
 export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
@@ -256,7 +256,7 @@ export {
   issueWriterCredential,
 } from './keys/credential.ts';
 export {
-  checkKeyFile,
+  requireKeyFileMatchesDigest,
   epochOfKeyFile,
   KEY_FOLDER,
   type KeyFileFor,
@@ -312,7 +312,7 @@ export {
   type KeepReason,
 } from './retention/choose-snapshots-to-keep.ts';
 export {
-  acceptHistory,
+  acceptSnapshotAnomalies,
   applyForgetPlan,
   forgetSnapshot,
   type ForgetPlan,
@@ -327,7 +327,7 @@ export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {
   collectActivity,
   findMassDeletions,
-  isRoutineKind,
+  isRoutinelyDeletedKind,
   MASS_DELETION_LOOKBACK_MS,
   type MassDeletion,
   type MassDeletionPolicy,

@@ -15,7 +15,7 @@ export {
   openPackedFile,
   type PackedFile,
 } from './archives/open-compressed-file.ts';
-export { collectHead, type Packing, splitHead } from './archives/decompress.ts';
+export { readFirstBytesAndClose, type Packing, consumeFirstBytes } from './archives/decompress.ts';
 export { writeTar } from './archives/write-tar.ts';
 export {
   type AttachmentFile,

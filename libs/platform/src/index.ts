@@ -33,7 +33,7 @@ export { configurationJsonSchema } from './config/json-schema.ts';
 export { rebuildOnChange } from './config/live-configuration.ts';
 export { effectiveRpoSeconds, findScheduleWarning } from './config/schedule-warning.ts';
 export { configurationFrom, loadConfiguration } from './config/load-configuration.ts';
-export { combineGroups } from './auth/combine-groups.ts';
+export { combineGroupPermissions } from './auth/combine-groups.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';
 export { readSecretSync } from './config/source/variables.ts';
 export { type ConfigurationInput } from './config/schema/file-schema.ts';
@@ -54,15 +54,15 @@ export {
   signOrder,
 } from './registry/definition-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
-export { toEditableDefinition, parseRequest } from './registry/parse-definition.ts';
+export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
 export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';
-export { type Boot, createStop, type ServiceName, type Stop, whenAborted } from './service/boot.ts';
+export { type Boot, createShutdownController, type ServiceName, type Stop, whenAborted } from './service/boot.ts';
 export { BOOT, bootModule } from './service/boot.module.ts';
 export { createServiceInfrastructure } from './service/create-boot.ts';
 export {
   countBuffersAsHeap,
   formatFatalError,
-  guardProcess,
+  installSignalAndCrashHandlers,
   runService,
   serveUntilStopped,
 } from './service/run-service.ts';

@@ -7,12 +7,12 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
-import { copyConfigs, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
+import { copyClusterConfigObjects, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
 import { RETRY_ADVICE } from './copy-snapshot.ts';
 import { type CopyPlan, type FailedCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';
 import {
   copyRequiredObjects,
-  listTarget,
+  listTargetObjects,
   readLossMarkers,
   protectRequiredObjects,
 } from './required-objects.ts';
@@ -56,11 +56,11 @@ export async function copyPlannedSnapshots(
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missing.length > 0) {
       await renewRootCopyIfDue(folder, listing);
-      await copyConfigs(source, target, cluster, listing.configs, warn);
+      await copyClusterConfigObjects(source, target, cluster, listing.configs, warn);
     }
     const lossMarkers = await readLossMarkers(source, cluster);
     // List the target again, because the plan may be hours old.
-    let look = await listTarget(target, cluster, lossMarkers, waiting);
+    let look = await listTargetObjects(target, cluster, lossMarkers, waiting);
     for (const snapshot of missing) {
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
@@ -96,7 +96,7 @@ export async function copyPlannedSnapshots(
       }
     }
     const ids = [...copied.keys()];
-    if (ids.length > 0) await requireAllListed(folder, copied, [...needed.values()], waiting);
+    if (ids.length > 0) await requireCopiedObjectsInTarget(folder, copied, [...needed.values()], waiting);
     const isNew = (snapshot: string): boolean => !recorded.has(snapshot);
     warnIfForgottenInTarget(to, listing, ids.filter(isNew), warn);
     return { copied: ids, failed };
@@ -106,7 +106,7 @@ export async function copyPlannedSnapshots(
 }
 
 /** @throws KlosetStoreError `store.incomplete` */
-async function requireAllListed(
+async function requireCopiedObjectsInTarget(
   target: { readonly store: Store; readonly id: string },
   copied: ReadonlyMap<string, Date>,
   needed: readonly NeededObject[],

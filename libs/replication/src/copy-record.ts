@@ -1,8 +1,8 @@
 import {
   type ClusterListing,
-  configName,
+  clusterConfigObjectName,
   getObject,
-  listConfigs,
+  listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
   MAX_RECORD_BYTES,
   type NeededObject,
@@ -10,7 +10,7 @@ import {
   readObject,
   parseSnapshotRecord,
   RECORD_BYTES,
-  requireIntactConfig,
+  requireIntactClusterConfigObject,
   snapshotName,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -101,19 +101,19 @@ function conflictingRecordError(name: string, to: Store): PipelineError {
  *
  * @param there the configuration numbers in the target
  */
-export async function copyConfigs(
+export async function copyClusterConfigObjects(
   from: Store,
   to: Store,
   cluster: string,
   there: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): Promise<void> {
-  for (const number of await listConfigs({ store: from, id: cluster })) {
+  for (const number of await listClusterConfigNumbers({ store: from, id: cluster })) {
     if (there.includes(number)) continue;
-    const name = configName(cluster, Number(number));
+    const name = clusterConfigObjectName(cluster, Number(number));
     try {
       const bytes = await readObject(from, name, MAX_CONFIG_BYTES, (read) => {
-        requireIntactConfig(read, name);
+        requireIntactClusterConfigObject(read, name);
         return read;
       });
       await putObject(to, name, bytes);

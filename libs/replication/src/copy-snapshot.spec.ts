@@ -1,6 +1,6 @@
 import {
   chunkName,
-  configName,
+  clusterConfigObjectName,
   changeLogObjectName,
   markerName,
   noteName,
@@ -59,7 +59,7 @@ describe('copying a snapshot', () => {
     expect(puts.at(-1)).toBe(first.names.at(-1));
     const there = await readAllObjects(stores.to.storage);
     const here = await readAllObjects(stores.from.storage);
-    for (const name of [...first.names, configName(stores.test.cluster.id, CONFIG)]) {
+    for (const name of [...first.names, clusterConfigObjectName(stores.test.cluster.id, CONFIG)]) {
       expect(there.get(name)).toBe(here.get(name));
     }
   });
@@ -116,7 +116,7 @@ describe('copying a snapshot', () => {
   });
 
   it('skips a corrupt configuration with a warning', async () => {
-    await spoil(stores.from, configName(stores.test.cluster.id, CONFIG), flipped);
+    await spoil(stores.from, clusterConfigObjectName(stores.test.cluster.id, CONFIG), flipped);
     const warnings: string[] = [];
     await copySnapshot(stores.from, stores.to, place(first), { warn: (sentence) => warnings.push(sentence) });
     expect(warnings).toEqual([expect.stringMatching(/config\/00000001 is damaged/)]);

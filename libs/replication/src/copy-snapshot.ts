@@ -1,12 +1,12 @@
 import { renewRootCopyIfDue, type Store } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
-import { requireComplete } from '@etcd-kloset/backup';
+import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
 import { copyChangeLog } from './copy-change-log.ts';
-import { copyConfigs, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
+import { copyClusterConfigObjects, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
 import { requireSameKeys } from './key-files.ts';
 import {
   copyRequiredObjects,
-  listTarget,
+  listTargetObjects,
   readLossMarkers,
   protectRequiredObjects,
 } from './required-objects.ts';
@@ -85,7 +85,7 @@ async function copyObjectsAndRecord(
   const lossMarkers = await readLossMarkers(from, cluster);
   const target = { store: to, id: cluster };
   const waiting = { signal, onWait: warn };
-  const look = await listTarget(to, cluster, lossMarkers, waiting);
+  const look = await listTargetObjects(to, cluster, lossMarkers, waiting);
   const { since, there, needed } = await protectRequiredObjects(
     from,
     to,
@@ -109,12 +109,12 @@ async function copyObjectsAndRecord(
   };
   if (missing.length > 0) await renewRootCopyIfDue(target, listing);
   const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, there, reportCopiedBytes);
-  await copyConfigs(from, to, cluster, listing.configs, warn);
+  await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
   await copyRecord(to, cluster, snapshot, record, isThere);
   if (!isThere) reportCopiedBytes(recordBytes);
   const carriedNeeds = needs.filter((need) => !lost.has(need));
   if (done.objects > 0) {
-    await requireComplete(target, snapshot, carriedNeeds, { since, again: RETRY_ADVICE, ...waiting });
+    await requireRecordAndObjectsStored(target, snapshot, carriedNeeds, { since, again: RETRY_ADVICE, ...waiting });
     if (!isThere) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
   const present = carriedNeeds.length + 1 - done.objects;

@@ -1,5 +1,5 @@
 import {
-  checkKeyFile,
+  requireKeyFileMatchesDigest,
   isObjectError,
   createStoreWithSameKeys,
   epochName,
@@ -152,7 +152,7 @@ async function keyFileNames(storage: Storage): Promise<string[]> {
 /** @throws KlosetStoreError `object.rotten`, `object.missing` */
 async function readKeyFile(store: Store, name: string): Promise<Buffer> {
   return readObject(store, KEYS_PREFIX + name, MAX_KEY_FILE_BYTES, (bytes) => {
-    checkKeyFile(name, bytes);
+    requireKeyFileMatchesDigest(name, bytes);
     return bytes;
   });
 }

@@ -14,7 +14,7 @@ import {
   readUnverifiedReplacements,
   requireIntactMarker,
   type Replacement,
-  findStillLost,
+  findStillLostChunks,
   type Store,
 } from '@etcd-kloset/kloset';
 import { copyObjects, createTargetObjectIndex, type TargetObjects } from './target-objects.ts';
@@ -97,12 +97,12 @@ export async function findRequiredObjects(
   const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
     replacements.has(digest) &&
     theirs.has(digest) &&
-    replacementRows(theirs.get(digest)!) >= replacementRows(replacements.get(digest)!);
+    countReplacementRows(theirs.get(digest)!) >= countReplacementRows(replacements.get(digest)!);
   // If the snapshot is incomplete in both stores, only objects that the source really has can be copied.
   const isIncompleteInTarget = markers.incomplete.includes(snapshot);
   const gone =
     isIncomplete && isIncompleteInTarget
-      ? await findStillLost(
+      ? await findStillLostChunks(
           source,
           lossMarkers.replaced,
           absent.flatMap(({ kind, digest }) =>
@@ -126,7 +126,7 @@ interface TargetListing extends Awaited<ReturnType<typeof listReusableObjects>> 
   readonly there: TargetObjects;
 }
 
-export async function listTarget(
+export async function listTargetObjects(
   to: Store,
   cluster: string,
   lossMarkers: LossMarkers,
@@ -158,7 +158,7 @@ export async function protectRequiredObjects(
 }
 
 /** The rows in a replacement chunk. Replacement tables are always complete, so they all compare as equal. */
-function replacementRows(replacement: Replacement): number {
+function countReplacementRows(replacement: Replacement): number {
   return replacement.kind === 'chunk' ? replacement.rows : 0;
 }
 

@@ -26,7 +26,7 @@ import { requireBumpable } from './bump-revision.ts';
 import { isKeyBucket, planFileLayout, restoreMismatchError } from './file-layout.ts';
 import { isLeaseBucket, type GuessedLease } from './lease-rows.ts';
 import { MAX_PARTS_IN_FLIGHT } from './pipelined-file-writer.ts';
-import { computeDerivedState } from './rows-for-revision-or-prefix.ts';
+import { selectRowsAndLeasesToRestore } from './rows-for-revision-or-prefix.ts';
 
 /** How the restored file should differ from the snapshot. */
 export interface FileOptions {
@@ -108,7 +108,7 @@ async function planFileFromRows(
   const { rowChunks, leases } =
     snapshot.whole === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
-      : await computeDerivedState(snapshot, ownLeases, loadTable);
+      : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
   const map = { ...snapshot.map, rowChunks };
   const laidOut = await planFileLayout({ ...snapshot, map }, others, leases?.rows, loadTable, bumpRevision);
   const { plan, buckets, statusHash, revision } = laidOut;

@@ -81,11 +81,11 @@ export {
 export { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
-  verifyState,
+  determineVerificationStatus,
   restorePointNotes,
   encryptionNotes,
   restoreNotices,
-  stateWarnings,
+  alarmAndAuthWarnings,
 } from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';

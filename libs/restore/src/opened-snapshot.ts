@@ -1,5 +1,5 @@
 import {
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   isObjectError,
   findSnapshot,
   type KeyRing,
@@ -19,7 +19,7 @@ import {
   timeOfId,
 } from '@etcd-kloset/kloset';
 import { createEventLoopYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
-import { collectLeaseTtls, replayChangeLog, verifyRestorePoint } from '@etcd-kloset/change-log';
+import { collectLeaseTtls, replayChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
 
 /**
  * @param reference `latest`, an id, or a prefix of an id
@@ -176,7 +176,7 @@ export async function deriveSnapshotAtRevision(
   if (needsReplay(summary, revision)) return replayForRestore(snapshot, revision, signal);
   requireRevisionInSnapshot(summary, revision);
   if (revision === revisionRange(summary).to) return snapshot;
-  const uses = createChunkUses(map.rowChunks);
+  const uses = createEmptyLiveRowTrackers(map.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
   let total = 0;
   let last = 0;
@@ -227,7 +227,7 @@ async function replayForRestore(
     ...state,
     summary: { ...state.summary, compactRevision },
     leaseTtls: collectLeaseTtls(segments, revision),
-    verify: () => verifyRestorePoint(state, segments, signal),
+    verify: () => verifyReplayAgainstRecordedHashes(state, segments, signal),
   };
 }
 

@@ -23,7 +23,7 @@ export function restoreNotices(
             `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
           ]),
       ...proofWarnings(summary),
-      ...stateWarnings(state, 'snapshot'),
+      ...alarmAndAuthWarnings(state, 'snapshot'),
       ...(summary.encoding === 'opaque'
         ? [
             `the database could not be decoded, so it was stored unchanged: ${summary.opaqueReason ?? 'the reason is unknown'}`,
@@ -73,7 +73,7 @@ export function leaseWarning(leases: readonly GuessedLease[]): string {
 }
 
 /** How far the state to be restored is confirmed by etcd's hashes. */
-export async function verifyState({
+export async function determineVerificationStatus({
   summary,
   verify,
 }: Pick<OpenedSnapshot, 'summary' | 'verify'>): Promise<Verification> {
@@ -125,7 +125,7 @@ function proofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']
 }
 
 /** Warns about restored state other than keys: alarms and authentication. */
-export function stateWarnings(
+export function alarmAndAuthWarnings(
   { alarms, authEnabled }: Pick<StoredState, 'alarms' | 'authEnabled'>,
   what: 'snapshot' | 'member',
 ): string[] {

@@ -12,7 +12,7 @@ import {
   type Verification,
 } from '@etcd-kloset/pipeline';
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
-import { leaseWarning, describeVerification, verifyState } from './restore-notices.ts';
+import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
 import { syncFolder } from './folders.ts';
 
@@ -72,7 +72,7 @@ async function writeRestoredFile(
     const restored = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
     const { statusHash, revision, leasesMade } = restored;
     if (restored.guessedLeases.length > 0) observer.warn?.(leaseWarning(restored.guessedLeases));
-    const verification = await verifyState(snapshot);
+    const verification = await determineVerificationStatus(snapshot);
     // The proof of a snapshot is already part of its restore notices.
     if (snapshot.verify !== undefined)
       (verification.status === 'verified' ? observer.note : observer.warn)?.(

@@ -1,5 +1,5 @@
 import {
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   type LoadTable,
   markLive,
   type PlainBucketRow,
@@ -35,7 +35,7 @@ const NO_KEY = new Uint8Array(0);
  * @param ownLeases the backed-up rows of the bucket `lease`
  * @throws KlosetStoreError
  */
-export async function computeDerivedState(
+export async function selectRowsAndLeasesToRestore(
   snapshot: OpenedSnapshot,
   ownLeases: readonly PlainBucketRow[],
   loadTable: LoadTable,
@@ -43,7 +43,7 @@ export async function computeDerivedState(
   const { map, below, whole } = snapshot;
   const upTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
-  const uses = createChunkUses(map.rowChunks);
+  const uses = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
   const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : whole?.summary.rows.total);
   let rowsBefore = 0;

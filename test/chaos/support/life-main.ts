@@ -8,7 +8,7 @@
  */
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
-  acceptHistory,
+  acceptSnapshotAnomalies,
   checkStore,
   clusterByName,
   applyForgetPlan,
@@ -83,7 +83,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
     for (const store of stores) {
       const cluster = clusterByName(store, ring, 'prod');
       const plan = await planForget(cluster, { rules: { last: 4 } });
-      if (plan.stopped !== undefined) await acceptHistory(cluster, plan.current!, new Date());
+      if (plan.stopped !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, new Date());
       await applyForgetPlan({ ...plan, stopped: undefined });
       for (const { stopped, freed } of (await prune(store, ring)).clusters) {
         if (freed.objects > 0) console.log(`freed ${freed.objects}`);

@@ -1,6 +1,6 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
-  acceptHistory,
+  acceptSnapshotAnomalies,
   checkStore,
   applyForgetPlan,
   forgetSnapshot,
@@ -100,7 +100,7 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
     run: async (stores, isAlone) => {
       const cluster = two.cluster(stores[at]);
       const plan = await planForget(cluster, { rules });
-      if (plan.stopped !== undefined) await acceptHistory(cluster, plan.current!, two.clock.now);
+      if (plan.stopped !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, two.clock.now);
       for (const id of await applyForgetPlan({ ...plan, stopped: undefined }, two.clock.now)) {
         const known = two.sides[at].snapshots.get(id)!;
         assertInvariant(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);

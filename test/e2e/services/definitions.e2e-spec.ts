@@ -18,8 +18,8 @@ import {
   clusterByName,
   openCredentialFile,
   openStore,
-  readDefinition,
-  writeDefinition,
+  readClusterDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { newDefinitionKeys, buildSignedEnvelope, parseSigningKey } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
@@ -128,10 +128,10 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
 
   it('is not sent to an endpoint in a definition that was forged with the writer key', async () => {
     await inStore(async (cluster) => {
-      const { definition: found } = (await readDefinition(cluster))!;
+      const { definition: found } = (await readClusterDefinition(cluster))!;
       const forged = { name: CLUSTER, ...definition(foreign) };
       const sealed = { ...(found as object), ...buildSignedEnvelope(cluster.ring, CLUSTER, forged) };
-      await writeDefinition(cluster, CLUSTER, { definition: sealed }, new Date());
+      await writeClusterDefinition(cluster, CLUSTER, { definition: sealed }, new Date());
       await system.redis.client.hset(registry(), `main/${CLUSTER}`, JSON.stringify({ version: 9, sealed }));
     });
     const reason = await tryBackup();
@@ -144,7 +144,7 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
     const key = parseSigningKey(readFileSync(at('signing.key'), 'utf8'));
     await inStore(async (cluster) => {
       const linked = { name: CLUSTER, ...definition(foreign, 'red/password') };
-      await writeDefinition(
+      await writeClusterDefinition(
         cluster,
         CLUSTER,
         (number) =>

@@ -16,7 +16,7 @@ const ENCRYPTION = { alg: 'dir', enc: 'A256GCM' };
  * process
  * @param purpose separates the keys, so that a token cannot be used for another purpose
  */
-export function createTokens(signing: KeyObject | undefined, purpose: string): Tokens {
+export function createTokenCipher(signing: KeyObject | undefined, purpose: string): Tokens {
   const secret = signing?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
   const key = new Uint8Array(hkdfSync('sha256', secret, '', `etcd-kloset ${purpose} v1`, 32));
   return {

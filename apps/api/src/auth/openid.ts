@@ -3,7 +3,7 @@ import { type ApiConfig, type Boot, readSecretSync } from '@etcd-kloset/platform
 import { type ClientAuth, type Configuration, type IDToken } from 'openid-client';
 import { ApiError } from '../api-error.ts';
 import { listMatchingGroups, hasGroupOverage, readClaim } from './openid-claims.ts';
-import { createTokens } from './encrypted-tokens.ts';
+import { createTokenCipher } from './encrypted-tokens.ts';
 
 type Provider = NonNullable<ApiConfig['openid']>;
 
@@ -55,7 +55,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
   const { issuer, scopes } = provider;
   const home = `${publicUrl.replace(/\/$/, '')}/`;
   const callback = `${home}v1/session/openid/callback`;
-  const tokens = createTokens(definitionKeys.signing, 'sign-in');
+  const tokens = createTokenCipher(definitionKeys.signing, 'sign-in');
   // Fail at startup if the client secret is unreadable.
   readClientSecret(provider);
   return {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { keys as names, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Boot, type Principal, BOOT, combineGroups } from '@etcd-kloset/platform';
+import { type Boot, type Principal, BOOT, combineGroupPermissions } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type CookieOptions, type Request, type Response } from 'express';
 import { LRUCache } from 'lru-cache';
@@ -8,7 +8,7 @@ import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { ApiKeysService } from './api-keys.service.ts';
 import { readCookie } from './cookies.ts';
 import { type Person } from './openid.ts';
-import { createTokens, type Tokens } from './encrypted-tokens.ts';
+import { createTokenCipher, type Tokens } from './encrypted-tokens.ts';
 
 /** The session of a signed-in browser. */
 export interface Session {
@@ -49,8 +49,8 @@ export class SessionsService {
     this.#redis = redis;
     this.#redisMonitor = redisMonitor;
     const { signing } = boot.definitionKeys;
-    this.#tokens = createTokens(signing, 'session');
-    this.#signOutTokens = createTokens(signing, 'sign-out');
+    this.#tokens = createTokenCipher(signing, 'session');
+    this.#signOutTokens = createTokenCipher(signing, 'sign-out');
     if (signing === undefined) {
       boot.log.info(
         'Browser sessions are valid only on this replica, because definitions.signingKeyFile is not set.',
@@ -122,7 +122,7 @@ export class SessionsService {
     const groups = openid.groups.filter(({ group }) => own.includes(group));
     // Without its first group, the session could see other clusters than the person signed in for.
     return groups.some(({ group }) => group === holder.group)
-      ? combineGroups(holder.name, groups)
+      ? combineGroupPermissions(holder.name, groups)
       : undefined;
   }
 

@@ -59,11 +59,11 @@ export class ClusterBackupQueue {
       if ((await this.#queue.getJob(request.request)) !== undefined) return request.request;
       const unfinished = await this.#listUnfinished();
       for (const job of unfinished) {
-        const merged = mergeRequest(job.data, request, delayMs);
+        const merged = mergeRequestIntoJob(job.data, request, delayMs);
         if (merged !== undefined && (await this.#updateUnlessTaken(job, merged))) return job.data.backup;
       }
       // A schedule adds no labels, so it adds at most one backup beyond the limit.
-      if (unfinished.length >= MAX_UNFINISHED_BACKUPS && !isScheduled(request))
+      if (unfinished.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
         throw tooManyBackupsError(request);
       await this.#append(request, delayMs, unfinished.at(-1));
       return request.request;
@@ -178,7 +178,7 @@ export function waitsForEarlierBackup(job: QueuedJob): boolean {
   return !wasStarted(job) && job.data.after !== undefined && job.delay === HOLD_MS;
 }
 
-function isScheduled({ trigger, labels }: RequestJob): boolean {
+function isUnlabelledScheduledRequest({ trigger, labels }: RequestJob): boolean {
   return (trigger === 'schedule' || trigger === 'catch-up') && labels === undefined;
 }
 
@@ -200,7 +200,7 @@ async function releaseFirstBackup(job: QueuedJob, othersWait: boolean): Promise<
 }
 
 /** The job's data with the request's labels and requester, or undefined if one snapshot cannot hold both sets of labels. */
-function mergeRequest(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
+function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
   const own = job.labels ?? {};
   const added = Object.entries(request.labels ?? {}).filter(([key, value]) => own[key] !== value);
   if (added.some(([key]) => Object.hasOwn(own, key))) return undefined;

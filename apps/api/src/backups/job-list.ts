@@ -64,7 +64,7 @@ async function* iterateAllJobs(
   ];
   for (const part of parts) {
     for await (const batch of part) {
-      const views = await Promise.all(batch.map((found) => describeIfWanted(redis, found, filter)));
+      const views = await Promise.all(batch.map((found) => describeJobIfMatching(redis, found, filter)));
       for (const [at, view] of views.entries()) {
         if (view !== undefined && isStateWanted(view.state)) yield [batch[at]!, view];
       }
@@ -72,7 +72,7 @@ async function* iterateAllJobs(
   }
 }
 
-async function describeIfWanted(
+async function describeJobIfMatching(
   redis: RedisHandle,
   { queue, id, state }: Found,
   filter: JobFilter,

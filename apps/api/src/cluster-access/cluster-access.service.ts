@@ -53,7 +53,7 @@ export class ClusterAccessService {
    * @throws PlatformError `cluster.unknown`; JobsError `redis.unreachable`
    */
   async requireCluster(principal: Principal, name: string): Promise<RegisteredCluster> {
-    return requireVisible(principal, name, await this.#find(name));
+    return requireVisibleCluster(principal, name, await this.#find(name));
   }
 
   /**
@@ -65,7 +65,7 @@ export class ClusterAccessService {
   async requireFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
     // Check access first, so that an unauthorized caller causes no store request.
     await this.requireCluster(principal, name);
-    return requireVisible(
+    return requireVisibleCluster(
       principal,
       name,
       await this.#redisMonitor.runIfAvailable(() => this.#boot.registry.getFromStore(name)),
@@ -81,7 +81,7 @@ export class ClusterAccessService {
       return await this.requireCluster(principal, name);
     } catch (error) {
       if (!(error instanceof JobsError) || !this.#wasRead) throw error;
-      return requireVisible(
+      return requireVisibleCluster(
         principal,
         name,
         this.#known.find((cluster) => cluster.name === name),
@@ -146,7 +146,7 @@ export class ClusterAccessService {
   }
 }
 
-function requireVisible(
+function requireVisibleCluster(
   principal: Principal,
   name: string,
   cluster: RegisteredCluster | undefined,

@@ -6,7 +6,7 @@ import { type ClusterView } from '../contract/routes/clusters.ts';
 import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds } from '../schedules/continuous-backup-lag.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewest } from '../store-index/store-state.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 
 /** A store that hangs must not block a registration. */
@@ -37,7 +37,7 @@ export class ClusterHealthService {
       incomplete = [],
       revoked = [],
       findings,
-    } = findNewest(state, cluster.name);
+    } = findNewestClusterSnapshots(state, cluster.name);
     const rpoSeconds = effectiveRpoSeconds(cluster);
     const evidence = {
       storeError:
@@ -59,7 +59,7 @@ export class ClusterHealthService {
   async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
     const { client } = this.redis;
     await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], SCAN_TIMEOUT_MS);
-    const { newest } = findNewest(this.storeIndex.get(store), name);
+    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     // A snapshot that is dated in the future would sort after all of the new cluster's own.
     const isUsable = newest !== undefined && Date.parse(newest.time) <= Date.now();
     await orRedisError(

@@ -12,7 +12,7 @@ import { nextRuns } from '../schedules/due-times.ts';
 import { readFirstSeenTime, computeRpoTimes } from '../schedules/rpo.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type Newest, type StoreState, findIndexedCluster, findNewest } from '../store-index/store-state.ts';
+import { type Newest, type StoreState, findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { describeConnection } from './connection-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ClusterHealthService } from './cluster-health.service.ts';
@@ -57,7 +57,7 @@ export class ClusterViewService {
   async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
     const cluster = { ...registered, objectiveSeconds: effectiveRpoSeconds(registered) };
     const state = this.storeIndex.get(cluster.store);
-    const { newest, newestProven, snapshots, findings } = findNewest(state, cluster.name);
+    const { newest, newestProven, snapshots, findings } = findNewestClusterSnapshots(state, cluster.name);
     const [next] = nextRuns(cluster, now, 1);
     const failed = await this.#readLastFailure(cluster, newest);
     const status = {

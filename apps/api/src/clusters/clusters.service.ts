@@ -32,7 +32,7 @@ import {
   waitForAllWithTimeout,
 } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewest } from '../store-index/store-state.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
@@ -283,7 +283,7 @@ async function requireAccessToExistingBackups(
     storeIndex.all().map(({ name }) => storeIndex.scanCluster(name, cluster)),
     LIMIT_MS,
   );
-  const newest = storeIndex.all().flatMap((state) => findNewest(state, cluster).newest ?? []);
+  const newest = storeIndex.all().flatMap((state) => findNewestClusterSnapshots(state, cluster).newest ?? []);
   if (newest.every(({ labels }) => maySeeCluster(principal, labels))) return;
   throw new ApiError(
     'auth.limited',

@@ -7,7 +7,7 @@ import {
   resolveAttachments,
   resolveConnection,
   mergeCredentials,
-  parseRequest,
+  parseDefinitionFromRequest,
   storeHangsError,
 } from '@etcd-kloset/platform';
 import { withTimeout } from '@etcd-kloset/timing';
@@ -80,7 +80,7 @@ async function prepareUnsavedConnection(
   saved: RegisteredCluster | undefined,
 ): Promise<() => Connection> {
   const { definition, credentials } = await mergeCredentials(
-    parseRequest({ name: saved?.name ?? 'unsaved', store: 'unsaved', ...request }, { secretsFolder }),
+    parseDefinitionFromRequest({ name: saved?.name ?? 'unsaved', store: 'unsaved', ...request }, { secretsFolder }),
     request.credentials,
     saved && { definition: saved, decrypt: async () => (await registry.readSecrets(saved)).credentials },
   );

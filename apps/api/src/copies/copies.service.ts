@@ -69,7 +69,7 @@ export class CopiesService {
     if (queue === undefined || source === undefined) throw notReplicatedError(found, to);
     const before = await this.#readState(source, to);
     if (before.state === 'copied' || before.state === 'running')
-      throw notWaitingError(found, to, before.state);
+      throw copyAlreadyStartedError(found, to, before.state);
     const folder = this.#findFolder(source)!;
     const { cluster, id: snapshot, store: from } = source;
     return this.redisMonitor.runIfAvailable(async () => {
@@ -123,7 +123,7 @@ function notReplicatedError({ id }: FoundSnapshot, store: string): ApiError {
   });
 }
 
-function notWaitingError({ id }: FoundSnapshot, store: string, state: 'copied' | 'running'): ApiError {
+function copyAlreadyStartedError({ id }: FoundSnapshot, store: string, state: 'copied' | 'running'): ApiError {
   return new ApiError(
     'copy.not-waiting',
     state === 'copied'

@@ -43,7 +43,7 @@ export function reconcileCopies(
   const away = new Set<string>();
   const rounds = keepRunning({ name: 'copies', log, everyMs: config.api.storeScan }, async (signal) => {
     const isBack = listReplicationStores(replications).filter((store) =>
-      trackStoreRecovery(storeIndex, away, store),
+      trackStoreBecameReachable(storeIndex, away, store),
     );
     for (const replication of replications) {
       signal.throwIfAborted();
@@ -94,7 +94,7 @@ function listReplicationStores(
   return [...new Set(replications.flatMap(({ from, to }) => [from, to]))];
 }
 
-function trackStoreRecovery(
+function trackStoreBecameReachable(
   storeIndex: Pick<StoreIndexService, 'get'>,
   away: Set<string>,
   store: string,
@@ -145,7 +145,7 @@ async function queueMissingCopies(
     signal.throwIfAborted();
     // An unscanned target may already have the snapshot.
     if (isTargetKnown)
-      await addCopy(queue, toCopyJob(replication, snapshot), createSettledCopyCheck(source, target));
+      await addCopy(queue, toCopyJob(replication, snapshot), createSkipRequeueCheck(source, target));
     const state = await readCopyState(queue, target, snapshot);
     if (state.state === 'failed') await emitCopyFailed(redis, replication, snapshot, state);
     return state;
@@ -170,7 +170,7 @@ function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: Sou
   return { version: 1, from, to, cluster, folder, snapshot };
 }
 
-function createSettledCopyCheck(source: StoreState, target: StoreState): IsSettledCopy {
+function createSkipRequeueCheck(source: StoreState, target: StoreState): IsSettledCopy {
   return (job, state) => {
     if (state === 'completed') return finishedSinceLastScan(job, target);
     const isWorthIt = source.error === undefined && target.error === undefined;

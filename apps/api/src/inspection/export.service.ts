@@ -10,7 +10,7 @@ import {
   type KeyView,
   latin1,
   requireOneKubernetesCluster,
-  readKnownTypes,
+  readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
 import { writeTar } from '@etcd-kloset/pipeline';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
@@ -86,7 +86,7 @@ export class ExportService {
                   'Content-Disposition': `attachment; filename="${found.id}.tar"`,
                 });
               }
-              const options = { opener, all, types: await readKnownTypes(held.view, entries), signal };
+              const options = { opener, all, types: await readApiServicesAndCrds(held.view, entries), signal };
               const result = await exportObjects(
                 readable,
                 entries,

@@ -85,7 +85,7 @@ export class KeysService {
             listingItemDocument,
           );
       const { revision, compactRevision } = view;
-      return { ...describeSource(look), revision, compactRevision, items, ...rest };
+      return { ...toSnapshotLocationFields(look), revision, compactRevision, items, ...rest };
     });
   }
 
@@ -100,7 +100,7 @@ export class KeysService {
       const versions = await findKeyVersions(look.view, query, look.held.defined);
       const end = from + query.limit;
       return {
-        ...describeSource(look),
+        ...toSnapshotLocationFields(look),
         items: versions.slice(from, end).map(keyDocument),
         ...(end < versions.length && { next: encodeCursor([look.found.id, end]) }),
       };
@@ -116,7 +116,7 @@ export class KeysService {
   ): Promise<object> {
     const which = await this.restorePoints.resolve(caller, { ...query, snapshot: reference }, response);
     return this.reader.withAuditedValue(caller, which, (look, entry, value) => ({
-      ...describeSource(look),
+      ...toSnapshotLocationFields(look),
       ...keyDocument(entry),
       ...valueDocument(value, query),
     }));
@@ -172,7 +172,7 @@ function lowercaseAscii(latin1: string): string {
   return latin1.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-function describeSource({ found: { id, cluster, store } }: OpenedView): object {
+function toSnapshotLocationFields({ found: { id, cluster, store } }: OpenedView): object {
   return { snapshot: id, cluster, store };
 }
 

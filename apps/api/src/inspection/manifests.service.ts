@@ -5,7 +5,7 @@ import {
   formatKey,
   type KeyView,
   latin1,
-  readKnownTypes,
+  readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -50,7 +50,7 @@ export class ManifestsService {
   /** The manifest of one object, as YAML. */
   read(caller: Principal, which: ValueQuery): Promise<string> {
     return this.reader.withAuditedValue(caller, which, async ({ held }, entry, value) =>
-      renderManifest(entry, value, which.showSecrets, await readKnownTypes(held.view, [entry])),
+      renderManifest(entry, value, which.showSecrets, await readApiServicesAndCrds(held.view, [entry])),
     );
   }
 
@@ -105,7 +105,7 @@ export class ManifestsService {
           const readable = showSecrets
             ? view
             : withoutSecrets(view, opener, (entry) => outcomes.set(entry, 'secret'));
-          const options = { opener, all, types: await readKnownTypes(held.view, entries), signal };
+          const options = { opener, all, types: await readApiServicesAndCrds(held.view, entries), signal };
           const { madeAgain } = await exportObjects(readable, entries, options, (file) => {
             const isManifest = file.path.endsWith('.yaml');
             outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');

@@ -6,7 +6,7 @@ import { CopiesService } from '../copies/copies.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewest } from '../store-index/store-state.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { observeMetrics } from './observe-metrics.ts';
 import { observeRedis } from './observe-redis.ts';
 import { findOverdueDrills } from './overdue-drills.ts';
@@ -30,7 +30,7 @@ export class MetricsTasks extends BackgroundService {
     const clustersWithSnapshots = () =>
       this.clusterAccess
         .listLastKnown()
-        .filter(({ name, store }) => findNewest(this.storeIndex.get(store), name).newest !== undefined);
+        .filter(({ name, store }) => findNewestClusterSnapshots(this.storeIndex.get(store), name).newest !== undefined);
     return [
       observeMetrics(this.boot, {
         redis: this.redis,

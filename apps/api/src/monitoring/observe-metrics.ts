@@ -30,7 +30,7 @@ import {
 import { computeRpoTimes } from '../schedules/rpo.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findIndexedCluster, findNewest } from '../store-index/store-state.ts';
+import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { assessRpo } from '@etcd-kloset/catalog';
 
 interface MetricSources {
@@ -56,7 +56,7 @@ export function observeMetrics(
     clusterAccess.listLastKnown().map((cluster) => ({
       ...cluster,
       objectiveSeconds: effectiveRpoSeconds(cluster),
-      ...findNewest(storeIndex.get(cluster.store), cluster.name),
+      ...findNewestClusterSnapshots(storeIndex.get(cluster.store), cluster.name),
     }));
   const listQueueNames = (): readonly QueueName[] => [
     REQUESTS_QUEUE,

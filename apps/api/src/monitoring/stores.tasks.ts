@@ -26,7 +26,7 @@ export class StoreScanTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { redis, config } = this.boot;
-    const definitions = syncRegistry(this.boot);
+    const definitions = startClusterRegistrySync(this.boot);
     return [
       definitions,
       watchStores(this.boot, {
@@ -53,7 +53,7 @@ export class StoreScanTasks extends BackgroundService {
  * Changes through the API update the cache directly. Other changes, such as a restored store, are detected
  * when the store is measured, because polling would cost one listing per cluster.
  */
-function syncRegistry({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
+function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
   let reported = new Set<string>();
   let isDue = true;
   let readAt = 0;

@@ -10,7 +10,7 @@ import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { createScanCoordinator, type ScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewest } from '../store-index/store-state.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { runScanRound } from './watch-stores.ts';
 
 const CLUSTERS = Array.from({ length: 40 }, (_, at) => `cluster-${at}`);
@@ -89,7 +89,7 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
       .flatMap(({ requests }) => requests)
       .filter((operation) => operation === 'list' || operation === 'folders').length;
   const counts = (cluster: string): (number | undefined)[] =>
-    replicas.map(({ storeIndex }) => findNewest(storeIndex.get('main'), cluster).snapshots);
+    replicas.map(({ storeIndex }) => findNewestClusterSnapshots(storeIndex.get('main'), cluster).snapshots);
   const found = async (): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).flatMap(([, fields]) =>
       fields[1] === 'snapshot.found' ? [fields[3]!] : [],

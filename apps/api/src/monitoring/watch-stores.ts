@@ -63,7 +63,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       // The scan task below wakes this task.
       if (!isMeasurementDue(storeIndex.get(name)!)) return;
       try {
-        await measureUntilComplete(boot, redis, storeIndex, name, signal);
+        await measureUntilNewestIsComplete(boot, redis, storeIndex, name, signal);
         await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
       } catch (error) {
         failedAt = performance.now();
@@ -138,7 +138,7 @@ export async function runScanRound(
 }
 
 /** Measures the store, and repeats until each cluster's newest verified snapshot has all its objects. */
-async function measureUntilComplete(
+async function measureUntilNewestIsComplete(
   { log }: Pick<Boot, 'log'>,
   redis: RedisHandle,
   storeIndex: StoreIndexService,

@@ -4,7 +4,7 @@ import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import {
   type ClusterSnapshots,
   findIndexedCluster,
-  findNewest,
+  findNewestClusterSnapshots,
   type StoreState,
 } from '../store-index/store-state.ts';
 import { nextRuns } from './due-times.ts';
@@ -89,7 +89,7 @@ async function computeRpoState(
   cluster: WithObjective,
   now: Date,
 ): Promise<RpoState | undefined> {
-  const { newestProven, snapshots } = findNewest(state, cluster.name);
+  const { newestProven, snapshots } = findNewestClusterSnapshots(state, cluster.name);
   if (snapshots === undefined) return undefined;
   const provenAt = newestProven === undefined ? undefined : Date.parse(newestProven.time);
   const since = await readRpoPeriodStart(redis, cluster.name, provenAt, now);

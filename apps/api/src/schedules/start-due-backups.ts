@@ -17,7 +17,7 @@ import { type Job } from 'bullmq';
 import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewest } from '../store-index/store-state.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { jitterDelayMs, lastDueTime } from './due-times.ts';
 
 /**
@@ -65,7 +65,7 @@ export async function startDueBackups(
   const now = clock();
   const state = storeIndex.get(store);
   const isSeen = state?.scannedAt !== undefined;
-  const { newest } = findNewest(state, name);
+  const { newest } = findNewestClusterSnapshots(state, name);
   const newestAt = newest === undefined ? undefined : new Date(newest.time);
   const times = scheduleFingerprint(schedule);
   let since = now;

@@ -21,7 +21,7 @@ import { StoreIndexService } from './store-index.service.ts';
 import {
   type ClusterSnapshots,
   type Newest,
-  findNewest,
+  findNewestClusterSnapshots,
   sumStreamedBytes,
   unreadableIds,
 } from './store-state.ts';
@@ -71,7 +71,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
   const hourly = (count: number, from = 0): MadeUpSnapshot[] =>
     Array.from({ length: count }, (_, at) => ({ time: new Date((from + at) * HOUR_MS) }));
   const known = (storeIndex: StoreIndexService, cluster = 'a'): Newest =>
-    findNewest(storeIndex.get('main'), cluster);
+    findNewestClusterSnapshots(storeIndex.get('main'), cluster);
   async function recordFor(id: string): Promise<string> {
     const names = await readdir(store.url, { recursive: true });
     return path.join(

@@ -165,7 +165,7 @@ export class StoreIndexService {
     await this.#summarizeOlder(name, signal);
     const doubted = [
       ...listNewestVerified(this.#states.get(name)!),
-      ...listLocations(this.#states.get(name)!.incomplete),
+      ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
     const { ids, ...measures } = await measureStore(opened, doubted, signal);
     const unreadable = [...this.#states.get(name)!.contents].filter(
@@ -299,6 +299,6 @@ function groupIdsByFolder(places: readonly SnapshotLocation[]): Map<string, Set<
   return new Map([...grouped].map(([folder, its]) => [folder, new Set(its.map(({ id }) => id))]));
 }
 
-function listLocations(incomplete: StoreState['incomplete']): SnapshotLocation[] {
+function listIncompleteSnapshots(incomplete: StoreState['incomplete']): SnapshotLocation[] {
   return [...incomplete].flatMap(([folder, ids]) => Array.from(ids, (id) => ({ folder, id })));
 }

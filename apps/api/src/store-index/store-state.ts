@@ -196,7 +196,7 @@ const UNKNOWN: Newest = { newest: undefined, newestProven: undefined, snapshots:
  * A cluster's newest snapshot and newest verified snapshot. A verified snapshot counts only if the last
  * measurement did not find it incomplete.
  */
-export function findNewest(state: StoreState | undefined, cluster: string): Newest {
+export function findNewestClusterSnapshots(state: StoreState | undefined, cluster: string): Newest {
   if (state?.scannedAt === undefined) return UNKNOWN;
   const folder = findFolder(state.contents, cluster);
   if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };

@@ -12,7 +12,7 @@ import {
   revisionRange,
   readAlarmsAndAuthState,
   streamOpenedSnapshot,
-  verifyState,
+  determineVerificationStatus,
 } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
@@ -55,7 +55,7 @@ export class RestorePlanService {
       const file = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
       await file.close();
 
-      const verification = await verifyState(whole);
+      const verification = await determineVerificationStatus(whole);
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
       const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
       const state =

@@ -2,7 +2,7 @@ import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
-import { createTokens, type Tokens } from '../auth/encrypted-tokens.ts';
+import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
 import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type createTicket, type TicketView } from '../contract/routes/tickets.ts';
@@ -30,7 +30,7 @@ export class TicketsService {
   readonly #tokens: Tokens;
 
   constructor(@Inject(BOOT) { definitionKeys }: Boot) {
-    this.#tokens = createTokens(definitionKeys.signing, 'download ticket');
+    this.#tokens = createTokenCipher(definitionKeys.signing, 'download ticket');
   }
 
   /** The audit event is emitted first, so that no ticket goes unrecorded. */

@@ -13,7 +13,7 @@ import { type WebhookJobQueue, type WebhookQueues } from '../queues/webhook-queu
  * Limits a queue, across all replicas, to one notification per second, sent in order. That is Slack's rate limit, and is below
  * those of Teams and PagerDuty. The settings are kept in Redis, which can lose them.
  */
-export async function limitRate(
+export async function configureQueueRateLimit(
   queue: WebhookJobQueue,
   { format }: Pick<WebhookConfig, 'format'>,
 ): Promise<void> {

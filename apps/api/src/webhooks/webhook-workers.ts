@@ -31,7 +31,7 @@ import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { OpenProblems } from './route-alerts.ts';
-import { limitRate } from './queue-upkeep.ts';
+import { configureQueueRateLimit } from './queue-upkeep.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */
 const POLL_INTERVAL_MS = 1000;
@@ -145,7 +145,7 @@ function createDeliveryProcessor(
   return async (job, _token, signal) => {
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
-    if (isFailing && isStale(job)) throw expiredError(webhook);
+    if (isFailing && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
     const resolved = await new OpenProblems(redis, webhook).recheckBeforeDelivery(
       job.data,
       job.attemptsStarted > 1,
@@ -177,7 +177,7 @@ function webhookRemovedError(name: string): JobsError {
  * Whether a job has waited for its first attempt longer than the whole retry period. Such jobs would pile up
  * behind an unresponsive receiver.
  */
-function isStale({ attemptsStarted, timestamp }: Job): boolean {
+function isExpiredBeforeFirstAttempt({ attemptsStarted, timestamp }: Job): boolean {
   return attemptsStarted <= 1 && Date.now() - timestamp > RECEIVER_OUTAGE_MS;
 }
 
@@ -227,7 +227,7 @@ export function forwardToWebhooks(
             if (!(await matchesClusterSelector(webhook, event.data, clusterAccess))) return;
             await new OpenProblems(redis, webhook).enqueueIfWanted(event, async (resolves) => {
               const queue = queues.webhooks.of(webhook.name);
-              await limitRate(queue, webhook);
+              await configureQueueRateLimit(queue, webhook);
               await queueWebhook(queue, webhook.name, fileNames.hide(event), resolves);
               workers.wake(webhook.name);
             });

@@ -6,7 +6,7 @@ import {
   PlatformError,
   checkDependencies,
   type DependencyResult,
-  requireConfigurationContent,
+  requireUsableConfigurationFile,
 } from '@etcd-kloset/platform/configuration';
 import { type Action } from '../commands/command.ts';
 import { type configCheckOptions } from '../commands/config.ts';
@@ -19,7 +19,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
   const config = ((): ReturnType<typeof loadConfiguration> | PlatformError => {
     try {
       const loaded = loadConfiguration(given[0], environment);
-      requireConfigurationContent(loaded);
+      requireUsableConfigurationFile(loaded);
       return loaded;
     } catch (error) {
       // An invalid configuration is this command's regular result. A missing file is an error.

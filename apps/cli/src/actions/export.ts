@@ -14,7 +14,7 @@ import {
   type KeyView,
   resolveKeyRange,
   requireOneKubernetesCluster,
-  readKnownTypes,
+  readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
 import { PipelineError } from '@etcd-kloset/pipeline';
 import { CliError } from '../cli-error.ts';
@@ -57,7 +57,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     const result = await reading(
       () => listChunksForEntries(entries),
       async () => {
-        const types = await readKnownTypes(view, entries);
+        const types = await readApiServicesAndCrds(view, entries);
         const { all: areAll, recreate } = options;
         return exportObjects(
           view,

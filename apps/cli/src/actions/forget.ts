@@ -1,6 +1,6 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
-  acceptHistory,
+  acceptSnapshotAnomalies,
   findSnapshot,
   applyForgetPlan,
   forgetSnapshot,
@@ -128,7 +128,7 @@ async function forgetByRules(
     const first = await plan();
     const isAccepted = first.stopped !== undefined && options.accept === true && options.dryRun !== true;
     if (isAccepted)
-      await acceptHistory(
+      await acceptSnapshotAnomalies(
         cluster,
         { ...first.current!, every: options.backupInterval ?? first.current!.every },
         new Date(),

@@ -18,7 +18,7 @@ import {
   type KeyVersion,
   findEntriesByName,
   findVersionsByName,
-  readKnownTypes,
+  readApiServicesAndCrds,
   expandKindAndNames,
 } from '@etcd-kloset/inspect';
 import { type Action, type Invocation } from '../commands/command.ts';
@@ -54,7 +54,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
       () => listChunksForEntries(entries),
       () => readValues(view, entries),
     );
-    const types = options.manifest === true ? await readKnownTypes(view, entries) : undefined;
+    const types = options.manifest === true ? await readApiServicesAndCrds(view, entries) : undefined;
     const isAsked = options.format !== undefined || options.manifest === true;
     const opener =
       format === undefined ? undefined : await loadValueDecryptor(snapshot, options.encryptionConfig, signal);

@@ -35,7 +35,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   const found = await stat(argument).catch(() => undefined);
   requirePresetForAttachRoot(options);
   if (input === undefined && found?.isDirectory() === true) return importFromFolder(file, invocation);
-  const settings = importSettings(invocation);
+  const settings = buildCommonImportOptions(invocation);
   const clock = createStageTimer();
   const imported = await withStore(invocation, 'backup', async (store, ring) =>
     importSnapshot({
@@ -69,7 +69,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
 };
 
 /** The settings that are the same for a single file and for a folder. */
-function importSettings({ options, report, signal }: ImportInvocation) {
+function buildCommonImportOptions({ options, report, signal }: ImportInvocation) {
   return {
     skipHashCheck: options.skipHashCheck,
     labels: collectLabels(options.label),
@@ -96,7 +96,7 @@ export async function importFromFolder(folder: string, invocation: ImportInvocat
       'Import that file separately.',
     );
   }
-  const settings = importSettings(invocation);
+  const settings = buildCommonImportOptions(invocation);
   const { cluster, outcomes } = await withStore(invocation, 'backup', async (store, ring) => {
     const name = await requireClusterName(options.cluster, ring, store);
     const all = await importFolder({

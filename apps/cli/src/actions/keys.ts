@@ -1,7 +1,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import {
   readEpochStartTimes,
-  checkKeyFile,
+  requireKeyFileMatchesDigest,
   type Credential,
   epochOfKeyFile,
   type StoredKeyFile,
@@ -163,7 +163,7 @@ export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
     return { name: file.name, label, kinds: [], epoch, damage };
   }
   try {
-    checkKeyFile(file.name, file.bytes);
+    requireKeyFileMatchesDigest(file.name, file.bytes);
     return { name: file.name, label, kinds: keyFileKinds(file), epoch, damage: undefined };
   } catch (error) {
     return { name: file.name, label, kinds: [], epoch, damage: describeError(error) };

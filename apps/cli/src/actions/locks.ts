@@ -25,7 +25,7 @@ export const locksList: Action<typeof locksListOptions> = async ({ options, envi
         ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
       ].join('\n'),
     );
-    return isComplete(survey) && survey.unlocked.count === 0 ? 0 : 1;
+    return hasNoMissingOrUnreadableObjects(survey) && survey.unlocked.count === 0 ? 0 : 1;
   });
 
 function formatLockAdvice(isAnyLocked: boolean): string {
@@ -66,7 +66,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
           ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
         ].join('\n'),
     );
-    return isComplete(before) && failed.count === 0 ? 0 : 1;
+    return hasNoMissingOrUnreadableObjects(before) && failed.count === 0 ? 0 : 1;
   });
 
 /** Returns the lock period from the store URL, or else the bucket's default. */
@@ -85,7 +85,7 @@ function lockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
 }
 
 /** Whether all records are readable and every object that they need exists. */
-export function isComplete({ missing, unreadable }: LockSurvey): boolean {
+export function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): boolean {
   return missing.count === 0 && unreadable.count === 0;
 }
 

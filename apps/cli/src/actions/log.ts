@@ -9,7 +9,7 @@ import {
 import { type Resource, toJson } from '@etcd-kloset/kubernetes';
 import {
   listChunksForHistory,
-  decodeContent,
+  decryptAndDecodeValue,
   readCustomResources,
   formatNamespaceSuffix,
   type KeyEvent,
@@ -35,7 +35,7 @@ import { shellCommand } from '../output/shell-command.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
 import { type LineStyler } from '../output/escaping-writer.ts';
 import { loadValueDecryptor } from '../store/encrypted-values.ts';
-import { createThawingReader, catchEarlyExit } from '../store/with-snapshot-view.ts';
+import { createThawingReader, catchColdStorageExit } from '../store/with-snapshot-view.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
@@ -46,7 +46,7 @@ type LogInvocation = Invocation<typeof logOptions>;
 export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const [words] = invocation.arguments as [string];
-  return catchEarlyExit(() =>
+  return catchColdStorageExit(() =>
     withStore(invocation, 'decrypt', async (store, ring) => {
       await requireCluster(store, ring, options.cluster);
       const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
@@ -128,7 +128,7 @@ async function printHistory(
       const values = new Map<unknown, ReadValue>();
       await read(entries, (at, value) => {
         const bytes = new Uint8Array(value);
-        values.set(entries[at], { bytes, content: decodeContent(key, bytes, opener) });
+        values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, opener) });
       });
       for (const event of part) {
         const holder = findDeletedValueSource(event, last);

@@ -58,7 +58,7 @@ export const recoverAgent: Action<typeof agentOptions> = async ({ options, repor
     }
   };
   process.stdout.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
-  await Promise.race([serve(), waitForSilence(reader, signal)]);
+  await Promise.race([serve(), waitForHeartbeatTimeout(reader, signal)]);
   ending.abort();
   await Promise.race([Promise.all(running), sleep(GRACE_MS)]);
   // A half-open connection would keep standard input, and with it this process and its lock, alive.
@@ -69,7 +69,7 @@ export const recoverAgent: Action<typeof agentOptions> = async ({ options, repor
  * Resolves when the pings stop. It counts intervals instead of time, because reading a large database blocks
  * this process.
  */
-async function waitForSilence(reader: FrameReader, signal: AbortSignal): Promise<void> {
+async function waitForHeartbeatTimeout(reader: FrameReader, signal: AbortSignal): Promise<void> {
   for (let missed = 0; missed < MISSED_PINGS && !signal.aborted;) {
     const before = reader.received;
     await sleep(PING_MS, undefined, { signal }).catch(() => undefined);

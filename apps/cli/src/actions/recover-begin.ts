@@ -32,7 +32,7 @@ import {
   writeJournal,
 } from '../recover/journal.ts';
 import { listMemberFolders, type RecoverableMember } from '../recover/member-folders.ts';
-import { listExcludedMembers, chooseNewMembers, findOldMembers, requireStopped } from '../recover/members.ts';
+import { listExcludedMembers, chooseNewMembers, findOldMembers, requireMembersStopped } from '../recover/members.ts';
 import { describeNewCluster, listOtherHostNotes } from '../recover/other-host-instructions.ts';
 import {
   countRestoredBytes,
@@ -148,7 +148,7 @@ export async function beginRecovery(
       ? await planAttachmentRestore(context, snapshot!, member.name)
       : { lines: [] as const };
   await confirmPlan(invocation, [...elsewhere, ...lines, formatSteps(steps)].join('\n'));
-  await requireStopped(files, member, left);
+  await requireMembersStopped(files, member, left);
   // Programs inside etcd's container disappear when it stops, so they are copied first.
   const begun = await writeJournal(files, { ...journal, tools: await copyToolsOutOfContainer(files, tools) });
   return finishRecovery(invocation, context, begun, steps);

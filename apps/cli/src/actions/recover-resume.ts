@@ -14,7 +14,7 @@ import {
   writePlanFile,
 } from '../recover/journal.ts';
 import { recoveryFolderNames } from '../recover/member-folders.ts';
-import { listExcludedMembers, formatMemberName, requireStopped, withOldMembers } from '../recover/members.ts';
+import { listExcludedMembers, formatMemberName, requireMembersStopped, withOldMembers } from '../recover/members.ts';
 import {
   describeNewCluster,
   listRejoinInstructions,
@@ -56,7 +56,7 @@ export async function resumeLocalRecovery(
     const behind = listExcludedMembers(old, cluster.members, journal.host);
     const elsewhere = listOtherHostNotes(journal.host, cluster, old, behind, false);
     await confirmPlan(invocation, [...elsewhere, formatSteps(left)].join('\n'));
-    if (!journal.done.includes('start')) await requireStopped(context.files, journal.host, behind);
+    if (!journal.done.includes('start')) await requireMembersStopped(context.files, journal.host, behind);
   }
   return finishRecovery(invocation, context, journal, steps);
 }

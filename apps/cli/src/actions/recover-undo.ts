@@ -20,7 +20,7 @@ import {
 import { readHostMemberData, isFolder, recoveryFolderNames } from '../recover/member-folders.ts';
 import { listFileRemovalSteps } from '../recover/restore-attachments.ts';
 import { runSteps, undoSteps } from '../recover/steps.ts';
-import { listUndoWarnings, planUndo, readOldData, requireOldData } from '../recover/undo-revision.ts';
+import { listUndoWarnings, planUndo, readPreRecoveryData, requirePreRecoveryData } from '../recover/undo-revision.ts';
 
 /** Undoes the last recovery on this host, by restoring the data that it moved aside. */
 export async function undoLocalRecovery(
@@ -35,11 +35,11 @@ export async function undoLocalRecovery(
     if (away !== undefined) return removeRestoredFiles(invocation, away);
     throw new CliError('recover.nothing-there', 'there is no recovery to undo on this host');
   }
-  await requireOldData(context, journal);
+  await requirePreRecoveryData(context, journal);
   if (journal.state !== 'undoing') {
     const { revisions, firstOn } = await assessUndo(context, journal);
     const servedRevision = findJournalRevision(journal) + (revisions ?? 0);
-    const old = await readOldData(files, journal);
+    const old = await readPreRecoveryData(files, journal);
     const undoPlan = planUndo(
       { ...journal, servedRevision },
       old,

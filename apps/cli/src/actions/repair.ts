@@ -39,7 +39,7 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
     {
       ...invocation,
       options: { ...options, ...keys },
-      sourceOf: (option) => findOptionSource(invocation, option),
+      sourceOf: (option) => optionSourceIgnoringLimitedKeys(invocation, option),
     },
     'decrypt',
     async (store, ring) => {
@@ -74,7 +74,7 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
   return failed.length + planned.length + left.length === 0 ? 0 : 1;
 };
 
-function findOptionSource(
+function optionSourceIgnoringLimitedKeys(
   { sourceOf }: RepairInvocation,
   option: string,
 ): ReturnType<RepairInvocation['sourceOf']> {

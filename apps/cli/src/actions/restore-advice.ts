@@ -201,7 +201,7 @@ export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOpti
 }
 
 /** Returns the revision bump to write into a snapshot file, which is 0 unless one was requested. */
-export function resolveFileBump(
+export function resolveSnapshotFileRevisionBump(
   snapshot: Pick<OpenedSnapshot, 'summary'>,
   invocation: BumpInvocation,
 ): number {

@@ -36,7 +36,7 @@ import { UsageError } from '../usage-error.ts';
 import {
   nextStepsForFile,
   commandsWithoutEtcdutl,
-  resolveFileBump,
+  resolveSnapshotFileRevisionBump,
   stepsBeforeStart,
   nextSteps,
   buildOtherMemberCommands,
@@ -63,7 +63,7 @@ interface Prepared {
 }
 
 export const restore: Action<typeof restoreOptions> = async (invocation) => {
-  requireTarget(invocation);
+  requireValidDestinationOptions(invocation);
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
@@ -90,7 +90,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
     const { output, dataDir, thawPlan: plan } = invocation.options;
     if (output !== undefined && plan !== true) await requireFreeOutput(output);
-    if (output !== undefined && resolveFileBump(snapshot, invocation) > 0) requireBumpable(snapshot.summary);
+    if (output !== undefined && resolveSnapshotFileRevisionBump(snapshot, invocation) > 0) requireBumpable(snapshot.summary);
     if (dataDir !== undefined && plan !== true) await planDataDirWithFallback(snapshot, dataDir, invocation);
     const words = replaceReferenceWithId(invocation.words, typed, snapshot.summary.id);
     const frozen = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
@@ -123,7 +123,7 @@ function replaceReferenceWithId(words: readonly string[], reference: string, id:
     : words;
 }
 
-function requireTarget({ options, sourceOf, arguments: [, below] }: RestoreInvocation): void {
+function requireValidDestinationOptions({ options, sourceOf, arguments: [, below] }: RestoreInvocation): void {
   if (options.output === '-') {
     throw new UsageError(
       '--output - is not standard output: the snapshot is verified while it is written, so a pipe could receive corrupt data.',
@@ -284,7 +284,7 @@ async function restoreSnapshotFile(
   // There are few other objects, so the heap may grow by 300 % between full collections.
   setFlagsFromString('--heap-growing-percent=300');
   const restored = await restoreToFile(snapshot, output, {
-    bumpRevision: resolveFileBump(snapshot, invocation),
+    bumpRevision: resolveSnapshotFileRevisionBump(snapshot, invocation),
     progress: report.progress,
     note: report.note,
     warn: report.warn,

@@ -25,7 +25,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
       summary: snapshot.summary,
       loss: snapshot.loss,
       counts: isCountable
-        ? await countUnlessCold(() => countKeys(snapshot, { progress: report.progress, signal }))
+        ? await countKeysUnlessFrozen(() => countKeys(snapshot, { progress: report.progress, signal }))
         : undefined,
     };
   });
@@ -36,7 +36,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
 };
 
 /** Counting keys is not worth a retrieval from cold storage. */
-async function countUnlessCold(count: () => Promise<KeyCounts>): Promise<KeyCounts | 'frozen'> {
+async function countKeysUnlessFrozen(count: () => Promise<KeyCounts>): Promise<KeyCounts | 'frozen'> {
   try {
     return await count();
   } catch (error) {

@@ -52,7 +52,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
 
 function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
   const hasLabels = listed.some(({ summary: { labels } }) => Object.keys(labels).length > 0);
-  const hasStates = listed.some((each) => formatState(each) !== '');
+  const hasStates = listed.some((each) => formatSnapshotFlags(each) !== '');
   return formatTable(
     [
       { title: 'SNAPSHOT' },
@@ -77,13 +77,13 @@ function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
       formatBytes(summary.bytes.stream),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
-      ...(hasStates ? [formatState(said)] : []),
+      ...(hasStates ? [formatSnapshotFlags(said)] : []),
       ...(hasLabels ? [formatLabels(summary.labels)] : []),
     ]),
   );
 }
 
-function formatState({ isPinned, isIncomplete }: Pick<ListedSnapshot, 'isPinned' | 'isIncomplete'>): string {
+function formatSnapshotFlags({ isPinned, isIncomplete }: Pick<ListedSnapshot, 'isPinned' | 'isIncomplete'>): string {
   return [...(isPinned ? ['pinned'] : []), ...(isIncomplete ? ['incomplete'] : [])].join(', ');
 }
 

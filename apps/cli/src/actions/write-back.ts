@@ -12,7 +12,7 @@ import {
   type KeyPair,
   type KeyView,
   latin1,
-  pairKeys,
+  findSelectedKeysInBothViews,
   planWriteBack,
   viewCluster,
   viewSnapshot,
@@ -20,7 +20,7 @@ import {
   writeBack as writeKeys,
   type WriteBackPlan,
   type WriteOutcome,
-  withExpiredLeases,
+  withShortTtlsForMissingLeases,
 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { storedLeases, revisionRange } from '@etcd-kloset/restore';
@@ -76,7 +76,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const { summary } = snapshot;
       await requireSameCluster({ then, now, summary, endpoints: options.endpoints }, invocation);
       const choices = await resolveKeyArguments(words, options.prefix === true, [then, now], report.note);
-      const pairs = await pairKeys(then, now, choices, signal);
+      const pairs = await findSelectedKeysInBothViews(then, now, choices, signal);
       const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.then ?? []));
       const prefixes = [...then.kubernetes, ...now.kubernetes];
       const isKubernetesKey = (key: string): boolean => prefixes.some((each) => key.startsWith(each));
@@ -96,7 +96,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || objects.length > 0);
-      const leases = attachesLeases ? withExpiredLeases(await storedLeases(snapshot), objects) : undefined;
+      const leases = attachesLeases ? withShortTtlsForMissingLeases(await storedLeases(snapshot), objects) : undefined;
       const facts = { then, now, summary, plan, leases, objects, endpoints: options.endpoints };
       const preview = formatPreview(facts);
       refuseKubernetesObjects(facts, invocation);
@@ -261,13 +261,13 @@ async function resolveKeyArguments(
     const key = parseKey(word);
     const isFolder = isPrefix || word.endsWith('/');
     const folder = isFolder ? key : Buffer.concat([key, Buffer.from('/')]);
-    if (!isFolder && (await existsInAny(views, (view) => findEntry(view, key)))) {
+    if (!isFolder && (await existsInAnyView(views, (view) => findEntry(view, key)))) {
       choices.push({ key, isPrefix: false });
-      if (await existsInAny(views, (view) => firstKeyWithPrefix(view, folder)))
+      if (await existsInAnyView(views, (view) => firstKeyWithPrefix(view, folder)))
         note(`${word} selects only that key: use ${word}/ for the keys under it`);
     } else if (
       (isFolder || word !== '') &&
-      (await existsInAny(views, (view) => firstKeyWithPrefix(view, folder)))
+      (await existsInAnyView(views, (view) => firstKeyWithPrefix(view, folder)))
     ) {
       choices.push({ key: folder, isPrefix: true });
     } else throw noSuchKeyError(word, views);
@@ -275,7 +275,7 @@ async function resolveKeyArguments(
   return choices;
 }
 
-async function existsInAny(
+async function existsInAnyView(
   views: readonly KeyView[],
   find: (view: KeyView) => Promise<KeyEntry | undefined>,
 ): Promise<boolean> {

@@ -135,7 +135,7 @@ async function isSameLocation(one: Storage, other: Storage): Promise<boolean> {
   const place = parseBucketLocation(one.url);
   if (place !== parseBucketLocation(other.url) || !(await haveSameModificationTimes(one, other)))
     return false;
-  return place !== undefined || probeAppearsInBoth(one, other);
+  return place !== undefined || probeForSharedStorage(one, other);
 }
 
 async function isSameFolder(one: string, other: string): Promise<boolean> {
@@ -182,7 +182,7 @@ async function modifiedAtSecond(storage: Storage, name: string): Promise<number 
  * Writes a probe object to one storage and looks for it in the other. Links, mounts, `~` and host aliases
  * mean that URLs cannot reveal this. If writing is not permitted, the stores are assumed to be different.
  */
-async function probeAppearsInBoth(one: Storage, other: Storage): Promise<boolean> {
+async function probeForSharedStorage(one: Storage, other: Storage): Promise<boolean> {
   const name = `same-place-${randomBytes(8).toString('hex')}`;
   if ((await ignoreObjectErrors(other.put(name, []))) === undefined) return false;
   try {

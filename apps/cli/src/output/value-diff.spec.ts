@@ -1,12 +1,12 @@
 import { parseObjectKey, createDecryptor } from '@etcd-kloset/kubernetes';
-import { decodeContent, type ReadValue } from '@etcd-kloset/inspect';
+import { decryptAndDecodeValue, type ReadValue } from '@etcd-kloset/inspect';
 import { diffValueLines, formatKeyName } from './value-diff.ts';
 
 const opener = createDecryptor([]);
 
 function value(of: string | Uint8Array | object): ReadValue {
   const bytes = Buffer.from(typeof of === 'string' || of instanceof Uint8Array ? of : JSON.stringify(of));
-  return { bytes, content: decodeContent(Buffer.from('/registry/x'), bytes, opener) };
+  return { bytes, content: decryptAndDecodeValue(Buffer.from('/registry/x'), bytes, opener) };
 }
 const changed = (
   before: Parameters<typeof value>[0],

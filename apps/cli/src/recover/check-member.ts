@@ -66,7 +66,7 @@ export async function checkMember(context: RecoveryContext, journal: Journal): P
     others: true,
   });
   if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
-  if (isRefusal(client)) {
+  if (isConnectionSettingsError(client)) {
     // A retry would be refused too, so the API server must not be kept waiting.
     report.warn(
       `etcd is running, but it refused the connection, so check it yourself with etcdctl. ${client.message}`,
@@ -96,7 +96,7 @@ export async function checkRestoredMember(
   const before = names.slice(0, names.indexOf(host.name));
   const client = await connectToMember(context, journal, { retryTimeoutMs: START_MS });
   if (client instanceof EtcdError) {
-    if (!isRefusal(client)) throw notServingError(`etcd is not serving: ${client.message}`);
+    if (!isConnectionSettingsError(client)) throw notServingError(`etcd is not serving: ${client.message}`);
     context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${client.message}`);
     return { before };
   }
@@ -186,15 +186,15 @@ export async function connectToMember(
     } catch (error) {
       signal.throwIfAborted();
       if (!(error instanceof EtcdError)) throw error;
-      if (isRefusal(error) || Date.now() > until) return error;
+      if (isConnectionSettingsError(error) || Date.now() > until) return error;
       await sleep(POLL_MS, undefined, { signal });
     }
   }
 }
 
-export function isRefusal({ code, context, failures }: EtcdError): boolean {
+export function isConnectionSettingsError({ code, context, failures }: EtcdError): boolean {
   // A failed handshake is not a refusal: a member that is starting or stopping drops connections.
-  return (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isRefusal);
+  return (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isConnectionSettingsError);
 }
 
 async function compareWithSnapshot(

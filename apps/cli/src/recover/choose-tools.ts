@@ -35,9 +35,9 @@ interface RestoreTools {
 function selectRestoreTool(all: readonly EtcdTool[], version: string | undefined): RestoreTools {
   const tools = all.filter(canRestore);
   return {
-    tool: selectBestTool(tools.filter(isTrusted), version),
+    tool: selectBestTool(tools.filter(isNotFromImage), version),
     inImage: selectBestTool(
-      tools.filter((tool) => !isTrusted(tool)),
+      tools.filter((tool) => !isNotFromImage(tool)),
       version,
     ),
   };
@@ -64,7 +64,7 @@ export async function findHostTools(
   const choose = (all: readonly EtcdTool[]) => ({
     ...selectRestoreTool(all, version),
     etcd: selectBestTool(
-      all.filter((tool) => tool.program === 'etcd' && isTrusted(tool)),
+      all.filter((tool) => tool.program === 'etcd' && isNotFromImage(tool)),
       member.version,
     ),
   });
@@ -155,7 +155,7 @@ export function isSameMinor(version: string | undefined, wanted: string | undefi
   return version !== undefined && (wanted === undefined || parseMinor(version) === parseMinor(wanted));
 }
 
-function isTrusted({ from }: EtcdTool): boolean {
+function isNotFromImage({ from }: EtcdTool): boolean {
   return from !== 'image';
 }
 

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startEtcd, stopHost } from './host-control.ts';
+import { startEtcd, stopEtcdAndControlPlane } from './host-control.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
@@ -31,7 +31,7 @@ it('waits for an etcd that still has its database open after the data was moved 
   await mkdir(path.join(root, 'proc/1'));
   await symlink(path.join(snap, 'db'), path.join(etcd, 'fd/9'));
   let hasStopped = false;
-  const stopping = stopHost({ files: { root }, member, signal }).then(() => (hasStopped = true));
+  const stopping = stopEtcdAndControlPlane({ files: { root }, member, signal }).then(() => (hasStopped = true));
   await sleep(300);
   expect(hasStopped).toBe(false);
   expect(await readdir(path.join(root, MANIFESTS))).toEqual([]);
@@ -40,7 +40,7 @@ it('waits for an etcd that still has its database open after the data was moved 
 });
 
 it('starts etcd from a manifest with any name, but never without data', async () => {
-  await stopHost({ files: { root }, member, signal });
+  await stopEtcdAndControlPlane({ files: { root }, member, signal });
   const starting = startEtcd({ files: { root }, member, signal });
   await expect(starting).rejects.toThrow('there is no etcd data in /var/lib/etcd');
   expect(await readdir(path.join(root, MANIFESTS))).toEqual([]);

@@ -35,7 +35,7 @@ interface HostContext {
  *
  * @throws CliError `recover.still-runs`, `recover.host-failed`
  */
-export async function stopHost({ files, member, signal }: HostContext): Promise<void> {
+export async function stopEtcdAndControlPlane({ files, member, signal }: HostContext): Promise<void> {
   for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
   if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
   const held = member.manifests.map((manifest) => disabledManifestPath(files, member, manifest));
@@ -95,7 +95,7 @@ async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMembe
  * cluster
  */
 export async function startEtcd({ files, member, signal }: HostContext): Promise<void> {
-  if (!(await hasData(files, member))) {
+  if (!(await hasMemberFolder(files, member))) {
     throw new CliError('recover.host-failed', `there is no etcd data in ${member.dataDir}`, {
       advice: 'Check that its disk is mounted, then run this command again to resume.',
     });
@@ -117,7 +117,7 @@ export async function startControlPlanePods({
   for (const manifest of member.manifests) await enableStaticPod(files, member, manifest);
 }
 
-export async function hasData(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
+export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
   return isFolder(resolveHostPath(files, path.join(dataDir, 'member')).here);
 }
 

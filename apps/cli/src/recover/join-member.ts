@@ -7,8 +7,8 @@ import { type EtcdClient, EtcdError, type Member } from '@etcd-kloset/etcd';
 import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
 import { chownContents, formatInitialCluster, removeTree } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { connectToMember, isRefusal } from './check-member.ts';
-import { stopHost } from './host-control.ts';
+import { connectToMember, isConnectionSettingsError } from './check-member.ts';
+import { stopEtcdAndControlPlane } from './host-control.ts';
 import { type RecoveryContext, STATE_FOLDER, writeStateFile } from './journal.ts';
 import {
   listMemberFolders,
@@ -55,7 +55,7 @@ export function removeJoinState({ root }: HostFiles): Promise<void> {
 export async function retireOldMember({ files, signal }: HostContext, state: JoinState): Promise<JoinState> {
   if (state.stage !== 'stopping') return state;
   await writeJoinState(files, state);
-  await stopHost({ files, member: state.host, signal });
+  await stopEtcdAndControlPlane({ files, member: state.host, signal });
   for (const folder of listMemberFolders(files, state.host))
     await moveIntoSubfolder(folder, recoveryFolderNames(state.id).before);
   return writeJoinState(files, { ...state, stage: 'emptied' });
@@ -120,7 +120,7 @@ export function addLearner(
   via: RecoverableMember,
   joining: RecoverableMember,
 ): Promise<string> {
-  return changeMembers(context, via, async (client) => {
+  return runMembershipChange(context, via, async (client) => {
     for (const stale of (await client.members()).filter((each) => isSameMember(each, joining)))
       await client.removeMember(stale);
     await client.addLearner(joining.peerUrls);
@@ -136,7 +136,7 @@ export function promoteLearner(
   via: RecoverableMember,
   joining: RecoverableMember,
 ): Promise<void> {
-  return changeMembers(context, via, async (client) => {
+  return runMembershipChange(context, via, async (client) => {
     const learner = (await client.members()).find((each) => isSameMember(each, joining));
     if (learner === undefined) {
       throw new CliError(
@@ -151,7 +151,7 @@ export function promoteLearner(
   });
 }
 
-async function changeMembers<T>(
+async function runMembershipChange<T>(
   context: HostContext,
   via: RecoverableMember,
   change: (client: EtcdClient) => Promise<T>,
@@ -163,7 +163,7 @@ async function changeMembers<T>(
       try {
         return await change(client);
       } catch (error) {
-        if (!(error instanceof EtcdError) || isRefusal(error) || Date.now() > until) throw error;
+        if (!(error instanceof EtcdError) || isConnectionSettingsError(error) || Date.now() > until) throw error;
         await sleep(500, undefined, { signal: context.signal });
       }
     }

@@ -169,7 +169,7 @@ export function listExcludedMembers(
  *
  * @throws CliError `recover.still-runs`
  */
-export async function requireStopped(
+export async function requireMembersStopped(
   files: HostFiles,
   { tls }: Pick<RecoverableMember, 'tls'>,
   members: readonly KnownMember[],

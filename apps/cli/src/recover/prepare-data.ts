@@ -39,7 +39,7 @@ export async function prepareRestoredData(
   const whole = await context.openSnapshot(plan.snapshot, plan.cluster);
   const snapshot = plan.isEarlier ? await deriveSnapshotAtRevision(whole, plan.revision, signal) : whole;
   const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
-  const target = await prepareTarget(files, member, recoveryFolderNames(journal.id).ready);
+  const target = await prepareRestoreFolders(files, member, recoveryFolderNames(journal.id).ready);
   if (target !== undefined) {
     const planned = await planDataDir(snapshot, {
       ...target,
@@ -50,7 +50,7 @@ export async function prepareRestoredData(
       clusterVersion,
       signal,
     });
-    await restoreToDataDir(snapshot, withOwner(planned, member), { ...report, signal });
+    await restoreToDataDir(snapshot, withFolderOwner(planned, member), { ...report, signal });
   }
   return predictHashAndAlarms(context, snapshot, plan.bumpRevision);
 }
@@ -78,18 +78,18 @@ export async function restoreFileIntoSubfolder(
 ): Promise<void> {
   for (const folder of listMemberFolders(files, host)) await removePartialRestore(folder, name);
   const planned = await planFileRestore({
-    ...(await prepareTarget(files, host, name))!,
+    ...(await prepareRestoreFolders(files, host, name))!,
     initialCluster: members,
     initialClusterToken: token,
     bumpRevision,
     etcdutl: tools.restore,
     signal,
   });
-  await restoreFileToDataDir(source, withOwner(planned, host), { ...report, signal });
+  await restoreFileToDataDir(source, withFolderOwner(planned, host), { ...report, signal });
 }
 
 /** Returns where `etcdutl` should write, or undefined if a complete restore is already there. */
-async function prepareTarget(
+async function prepareRestoreFolders(
   files: HostFiles,
   member: RecoverableMember,
   name: string,
@@ -125,7 +125,7 @@ async function computeExpectedHash(
   return computeExpectedHashKV(snapshot, bumpRevision, signal);
 }
 
-function withOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {
+function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {
   return { ...plan, dataDir: { ...plan.dataDir, owner }, walDir: plan.walDir && { ...plan.walDir, owner } };
 }
 

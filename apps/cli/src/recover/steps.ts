@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { checkMember } from './check-member.ts';
-import { hasData, startControlPlanePods, startEtcd, stopHost } from './host-control.ts';
+import { hasMemberFolder, startControlPlanePods, startEtcd, stopEtcdAndControlPlane } from './host-control.ts';
 import {
   type RecoveryContext,
   type Journal,
@@ -19,7 +19,7 @@ import {
 import { planAttachmentRestore, restoreAttachedFiles, listFileRemovalSteps } from './restore-attachments.ts';
 import { saveMemberAsSnapshot } from './save-member-as-snapshot.ts';
 import { deleteStaleLeases } from './stale-leases.ts';
-import { bumpOldData } from './undo-revision.ts';
+import { bumpPreRecoveryRevision } from './undo-revision.ts';
 
 /** One idempotent step of a recovery or an undo. Its name is stored in the journal. */
 export interface Step {
@@ -47,7 +47,7 @@ export function recoverySteps(
   const stop = (name: string): Step => ({
     name,
     what: `stop etcd${hasClients ? ' and the API server' : ''}: ${describeStopMethod(journal.host)}`,
-    act: async () => withoutJournalUpdate(stopHost(control)),
+    act: async () => withoutJournalUpdate(stopEtcdAndControlPlane(control)),
   });
   return [
     ...(journal.way === 'member'
@@ -85,7 +85,7 @@ export function recoverySteps(
       what: `move the old data to ${member.dataDir}/${names.before}; nothing is deleted`,
       act: async () => {
         // A resumed recovery may run this step long after `stop`, so etcd could be running again.
-        await stopHost(control);
+        await stopEtcdAndControlPlane(control);
         let hadData = false;
         for (const folder of listMemberFolders(files, member)) {
           await moveIntoSubfolder(folder, names.before);
@@ -98,7 +98,7 @@ export function recoverySteps(
       name: 'place',
       what: `move the restored data into place in ${member.dataDir}`,
       act: async () => {
-        await stopHost(control);
+        await stopEtcdAndControlPlane(control);
         // The WAL directory is moved first: an etcd that finds a database without a log would create a new
         // log.
         for (const folder of listMemberFolders(files, member).reverse())
@@ -158,7 +158,7 @@ export function undoSteps(context: RecoveryContext, journal: Journal): Step[] {
     what: 'start etcd and the control plane',
     act: async () => {
       // etcd would start an empty cluster, and the kubelets would then stop all their pods.
-      if (!(await hasData(files, member))) {
+      if (!(await hasMemberFolder(files, member))) {
         report.warn(`etcd stays stopped: there was no data in ${member.dataDir} before the recovery`);
         return {};
       }
@@ -177,13 +177,13 @@ export function undoSteps(context: RecoveryContext, journal: Journal): Step[] {
           {
             name: 'bump',
             what: `restore a copy of the old data, with a revision bump, into ${member.dataDir}/${names.bumped}`,
-            act: (now: Journal) => bumpOldData(context, now),
+            act: (now: Journal) => bumpPreRecoveryRevision(context, now),
           },
         ]),
     {
       name: 'stop',
       what: 'stop etcd and the control plane',
-      act: async () => withoutJournalUpdate(stopHost(control)),
+      act: async () => withoutJournalUpdate(stopEtcdAndControlPlane(control)),
     },
     // An interrupted recovery may not have moved the old data yet.
     ...(done.includes('aside')
@@ -192,7 +192,7 @@ export function undoSteps(context: RecoveryContext, journal: Journal): Step[] {
             name: 'aside',
             what: `move the restored data to ${member.dataDir}/${names.undone}; nothing is deleted`,
             act: async () => {
-              await stopHost(control);
+              await stopEtcdAndControlPlane(control);
               for (const folder of folders()) await moveIntoSubfolder(folder, names.undone);
               return {};
             },
@@ -203,7 +203,7 @@ export function undoSteps(context: RecoveryContext, journal: Journal): Step[] {
       name: 'place',
       what: `move the old data back into place in ${member.dataDir}`,
       act: async ({ undoPlan }) => {
-        await stopHost(control);
+        await stopEtcdAndControlPlane(control);
         const source = undoPlan === undefined ? names.before : names.bumped;
         for (const folder of folders().reverse()) await moveOutOfSubfolder(folder, source);
         return {};

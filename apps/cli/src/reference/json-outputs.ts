@@ -21,7 +21,7 @@ export interface JsonOutput {
 /** Maps each command name to the documents that the command can print. */
 export function findJsonOutputs(root: string): ReadonlyMap<string, readonly JsonOutput[]> {
   const source = path.join(root, 'apps/cli/src');
-  const program = createProgram(root, path.join(source, 'commands/all-commands.ts'));
+  const program = createTypeScriptProgram(root, path.join(source, 'commands/all-commands.ts'));
   const checker = program.getTypeChecker();
   const outputs = new Map<string, JsonOutput[]>();
   for (const file of program.getSourceFiles()) {
@@ -36,7 +36,7 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
 }
 
 /** Leaves out npm packages other than zod: no output has their types, and parsing them would triple the time. */
-function createProgram(root: string, entry: string): ts.Program {
+function createTypeScriptProgram(root: string, entry: string): ts.Program {
   const file = path.join(root, 'tsconfig.base.json');
   const { options } = ts.parseJsonConfigFileContent(
     ts.readConfigFile(file, (name) => ts.sys.readFile(name)).config,
@@ -88,7 +88,7 @@ function findReferences(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.
   const identifiers = nodes.filter(ts.isIdentifier);
   const names = new Set(identifiers.map(({ text }) => text));
   const direct = identifiers
-    .filter((each) => !isMemberName(each))
+    .filter((each) => !isPropertyName(each))
     .flatMap((each) => checker.resolveName(each.text, each, ts.SymbolFlags.Value, true) ?? []);
   // Of a module that is loaded with `import()`, the exports that this code mentions count as used.
   const imported = nodes
@@ -100,7 +100,7 @@ function findReferences(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.
   return [...direct, ...imported];
 }
 
-function isMemberName(node: ts.Identifier): boolean {
+function isPropertyName(node: ts.Identifier): boolean {
   const { parent } = node;
   return (ts.isPropertyAccessExpression(parent) || ts.isPropertyAssignment(parent)) && parent.name === node;
 }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
 import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
-import { isRefusal } from '../recover/check-member.ts';
+import { isConnectionSettingsError } from '../recover/check-member.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
 import { type JobContext, toConnection } from './job-context.ts';
 import { CliError } from '../cli-error.ts';
@@ -14,7 +14,7 @@ export async function fillVolume(task: FillVolumeTask, context: JobContext): Pro
   await requireAcceptedCredentials({ ...(await toConnection(task.etcd, context)), signal });
   const created = await mkdir(task.dataDir, { recursive: true });
   // A second attempt of the Job would find these folders, and could not tell them from the volume's own.
-  if (task.shareFiles && created !== undefined) await shareTree(created);
+  if (task.shareFiles && created !== undefined) await makeTreeWorldWritable(created);
   const plan = await planFileRestore({ ...task, signal });
   const file = await downloadWithTicket(task.source, context);
   await restoreFileToDataDir({ file, hasChecksum: true }, plan, {
@@ -22,7 +22,7 @@ export async function fillVolume(task: FillVolumeTask, context: JobContext): Pro
     warn: report.warn,
     signal,
   });
-  if (task.shareFiles) await shareTree(path.join(task.dataDir, 'member'));
+  if (task.shareFiles) await makeTreeWorldWritable(path.join(task.dataDir, 'member'));
   return `${plan.tool.program} ${plan.tool.version} created the data directory of ${task.name}`;
 }
 
@@ -32,7 +32,7 @@ async function requireAcceptedCredentials(connection: EtcdConnection): Promise<v
     (await connectEtcd(connection)).close();
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    if (!isRefusal(error)) return;
+    if (!isConnectionSettingsError(error)) return;
     throw new CliError('restore-job.no-access', error.message, {
       advice: 'Give credentials that this etcd accepts in into.tls and into.auth of a new RestoreRun.',
       cause: error,
@@ -40,7 +40,7 @@ async function requireAcceptedCredentials(connection: EtcdConnection): Promise<v
   }
 }
 
-async function shareTree(folder: string): Promise<void> {
+async function makeTreeWorldWritable(folder: string): Promise<void> {
   await chmod(folder, 0o777);
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true }))
     await chmod(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o777 : 0o666);

@@ -25,7 +25,7 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
   const connection = { ...(await toConnection(task.etcd, context)), ...timeouts, signal };
   const deadline = performance.now() + task.timeoutSeconds * 1000;
   for (;;) {
-    const { status, detail } = await checkCluster(task, connection, context).catch(
+    const { status, detail } = await checkRestoredClusterOnce(task, connection, context).catch(
       (error: unknown): Verdict => {
         if (!(error instanceof EtcdError) || signal.aborted) throw error;
         return {
@@ -44,7 +44,7 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
   }
 }
 
-async function checkCluster(
+async function checkRestoredClusterOnce(
   { initialCluster, initialClusterToken }: VerifyClusterTask,
   connection: EtcdConnection,
   { report }: JobContext,

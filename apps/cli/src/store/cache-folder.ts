@@ -27,7 +27,7 @@ export function resolveCacheFolder(
 ): string | undefined {
   if (cache === false) return undefined;
   if (cacheDir !== undefined) return path.resolve(cacheDir);
-  return userFolder('cache', environment);
+  return resolveXdgFolder('cache', environment);
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -44,7 +44,7 @@ const KINDS = {
  *
  * @returns undefined for a user without a home folder, as in containers
  */
-export function userFolder(kind: keyof typeof KINDS, environment: Environment): string | undefined {
+export function resolveXdgFolder(kind: keyof typeof KINDS, environment: Environment): string | undefined {
   const { variable, inHome } = KINDS[kind];
   const given = environment[variable];
   if (given !== undefined && path.isAbsolute(given)) return path.join(given, 'etcd-kloset');

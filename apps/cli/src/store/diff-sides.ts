@@ -7,7 +7,7 @@ import { type diffOptions } from '../commands/diff.ts';
 import { UsageError } from '../usage-error.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
 import { etcdConnection } from './etcd-connection.ts';
-import { type ReadWithThaw, catchEarlyExit, viewNamedSnapshot } from './with-snapshot-view.ts';
+import { type ReadWithThaw, catchColdStorageExit, viewNamedSnapshot } from './with-snapshot-view.ts';
 import { withStore } from './with-store.ts';
 
 type SidesInvocation = Invocation<typeof diffOptions>;
@@ -55,7 +55,7 @@ export async function withDiffSides(
       'Give --store STORE, or set ETCD_KLOSET_STORE. Write ./NAME for a file.',
     );
   }
-  return catchEarlyExit(() =>
+  return catchColdStorageExit(() =>
     withStore({ ...invocation, options: { ...invocation.options, store } }, 'decrypt', (opened, ring) =>
       openSides(invocation, wanted, { store: opened, ring }, work),
     ),

@@ -161,7 +161,7 @@ async function requireNewFile(file: string): Promise<void> {
   try {
     await lstat(file);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return requireFolder(path.dirname(file), file);
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return requireWritableFolder(path.dirname(file), file);
     throw new KlosetStoreError('key.file-failed', `The file ${file} cannot be created`, {
       advice: 'Check the path and the permissions.',
       cause: error,
@@ -174,7 +174,7 @@ async function requireNewFile(file: string): Promise<void> {
   );
 }
 
-async function requireFolder(folder: string, file: string): Promise<void> {
+async function requireWritableFolder(folder: string, file: string): Promise<void> {
   try {
     await access(folder, constants.W_OK);
   } catch (error) {

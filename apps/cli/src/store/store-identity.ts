@@ -4,7 +4,7 @@ import { type OpenStoreOptions, type Store } from '@etcd-kloset/kloset';
 import { chownFile, makeFolderForOwner, type Owner, type Storage } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
-import { userFolder } from './cache-folder.ts';
+import { resolveXdgFolder } from './cache-folder.ts';
 
 const MAY_BE_FORGED = 'Unless this is another store of yours, its contents may be forged.';
 
@@ -129,7 +129,7 @@ interface KnownStores {
 }
 
 export function openKnownStores(environment: Environment): KnownStores {
-  const folder = userFolder('state', environment);
+  const folder = resolveXdgFolder('state', environment);
   const file = folder && path.join(folder, 'known-stores');
   const findIdsAtAddress = async (address: string): Promise<readonly string[]> => {
     if (file === undefined) return [];

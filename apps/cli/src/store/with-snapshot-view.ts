@@ -46,7 +46,7 @@ export async function withSnapshotView(
   const [, name, at] = /^(.+)@(\d+)$/.exec(reference) ?? [];
   if (name !== undefined)
     throw new UsageError(`${reference} is not a snapshot.`, `Give ${name} and --revision ${at!}.`);
-  return catchEarlyExit(() =>
+  return catchColdStorageExit(() =>
     withStore(invocation, 'decrypt', async (store, ring) => {
       const at = await resolveRestorePoint({ store, ring }, reference, invocation.options, invocation);
       const { options, report, signal } = invocation;
@@ -70,7 +70,7 @@ interface SnapshotSelection {
 
 type ThawInvocation = Parameters<typeof thawIfNeeded>[1];
 
-/** Must be called within {@link catchEarlyExit}. */
+/** Must be called within {@link catchColdStorageExit}. */
 export async function viewNamedSnapshot(
   invocation: ThawInvocation & { readonly options: Pick<LookInvocation['options'], 'cluster'> },
   { store, ring, reference, revision }: SnapshotSelection,
@@ -95,7 +95,7 @@ export async function viewNamedSnapshot(
   }
 }
 
-/** Creates a {@link ReadWithThaw} for a cluster. Must be called within {@link catchEarlyExit}. */
+/** Creates a {@link ReadWithThaw} for a cluster. Must be called within {@link catchColdStorageExit}. */
 export function createThawingReader(
   invocation: ThawInvocation,
   cluster: Cluster,
@@ -119,7 +119,7 @@ export function createThawingReader(
 }
 
 /** Runs `work`. If it ends early because chunks are in cold storage, returns the exit code for that. */
-export async function catchEarlyExit(work: () => Promise<ExitCode>): Promise<ExitCode> {
+export async function catchColdStorageExit(work: () => Promise<ExitCode>): Promise<ExitCode> {
   try {
     return await work();
   } catch (error) {

@@ -24,14 +24,14 @@ export async function withStorage<T>(
   use: StorageOptions,
   work: (storage: Storage) => Promise<T>,
 ): Promise<T> {
-  return withOpeningStorage(url, use, async (opening) => work(await opening));
+  return withStoragePromise(url, use, async (opening) => work(await opening));
 }
 
 /**
  * Like `withStorage`, but starts `work` while the connection to a possibly distant server is still being set
  * up.
  */
-export async function withOpeningStorage<T>(
+export async function withStoragePromise<T>(
   url: string,
   { report, signal, create = false, retryTimeoutMs }: StorageOptions,
   work: (opening: Promise<Storage>) => Promise<T>,

@@ -20,7 +20,7 @@ import {
   type KeyContext,
   type KeyPurpose,
 } from './open-keys-from-options.ts';
-import { withOpeningStorage, withStorage, type StorageOptions } from './with-storage.ts';
+import { withStoragePromise, withStorage, type StorageOptions } from './with-storage.ts';
 
 interface StoreInvocation {
   readonly options: GivenKeys &
@@ -66,7 +66,7 @@ export async function withOpeningStore<T>(
   if (chooseKey(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
   const file = options.writerKeyFile!;
   const ring = await readCredentialRing(file, 'writer', report.warn);
-  return withOpeningStorage(options.store, storageOptions(invocation), (opening) => {
+  return withStoragePromise(options.store, storageOptions(invocation), (opening) => {
     const store = opening.then(async (storage) => {
       const opened = await openStoreWithCache(storage, invocation);
       requireStoreId(opened, options.storeId);

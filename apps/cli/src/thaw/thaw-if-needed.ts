@@ -80,7 +80,7 @@ export async function thawIfNeeded(
   const before = await wanted.plan();
   if (options.thawPlan === true) {
     printResult(
-      buildPlanResult(before, isThawComplete(before) ? {} : { next: nextCommand(invocation, before) }),
+      buildPlanResult(before, isThawComplete(before) ? {} : { next: buildRerunCommand(invocation, before) }),
     );
     return 0;
   }
@@ -92,7 +92,7 @@ export async function thawIfNeeded(
       );
       return undefined;
     }
-    printResult(buildPlanResult(before, { next: nextCommand(invocation, before) }));
+    printResult(buildPlanResult(before, { next: buildRerunCommand(invocation, before) }));
     return FROZEN_EXIT;
   }
   const wish: ThawParameters = { tier: options.thaw, days };
@@ -105,7 +105,7 @@ export async function thawIfNeeded(
   const after = await wanted.plan();
   if (isThawComplete(after)) return undefined;
   if (options.thawWait !== true) {
-    printResult(buildPlanResult(after, { asked, next: nextCommand(invocation, after) }));
+    printResult(buildPlanResult(after, { asked, next: buildRerunCommand(invocation, after) }));
     return FROZEN_EXIT;
   }
   report.note(
@@ -134,7 +134,7 @@ async function loadPrices(file: string | undefined, url: string): Promise<PriceL
  * Returns the command to run next: the same command line without `--thaw-plan`, and with `--thaw` if chunks
  * must still be requested.
  */
-function nextCommand({ words, options }: ThawInvocation, { frozen }: ThawPlan): string {
+function buildRerunCommand({ words, options }: ThawInvocation, { frozen }: ThawPlan): string {
   const kept = words.filter((word) => !/^--(no-)?(thaw-)?plan(=|$)/.test(word));
   const isToBeAsked = frozen.objects > 0 && options.thaw === undefined;
   // Options must come before `--`.

@@ -2,7 +2,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   bytesField,
   type ClusterView,
-  keepsLaterLease,
+  keepsLeaseAttachedSinceBackup,
   type KeyPair,
   formatKey,
   type KeyView,
@@ -153,7 +153,7 @@ function formatSkippedLeased(skipped: readonly KeyPair[]): string[] {
 
 function formatKeptLeases(writes: readonly KeyPair[]): string[] {
   return formatUnwritten(
-    writes.filter(keepsLaterLease),
+    writes.filter(keepsLeaseAttachedSinceBackup),
     'will keep a lease that was attached after the snapshot',
     'etcd deletes such a key when the lease expires. To drop the lease, delete the key first and then write it back.',
   );
@@ -250,7 +250,7 @@ export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, 
     writes: plan.writes.map((pair) => ({
       ...bytesField('key', pair.latin1),
       change: classifyChange(pair),
-      ...(keepsLaterLease(pair) && { keepsLease: formatLeaseId(pair.now!.lease) }),
+      ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.now!.lease) }),
       outcome: done?.outcomes.get(pair) ?? null,
     })),
     left: plan.left.map(({ latin1, then: before }) => ({

@@ -70,7 +70,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
             {shown === undefined ? (
               <Empty title="No drill has run yet" />
             ) : (
-              <Report report={shown} cluster={name} store={store} />
+              <DrillReportDetails report={shown} cluster={name} store={store} />
             )}
             {items.length > 1 && (
               <section>
@@ -98,7 +98,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
   );
 }
 
-function Report({
+function DrillReportDetails({
   report,
   cluster,
   store,

@@ -70,11 +70,11 @@ const STATEFUL_SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', plural: 'stat
 
 const SEE_MANUAL = 'See docs/services/hosted-control-planes.md.';
 
-function refuseOwnedBy(group: string, reason: string): Kind['restore'] {
+function refuseRestoreIfOwnedBy(group: string, reason: string): Kind['restore'] {
   return (set) => (isOwnedBy(set, group) ? `${reason} ${SEE_MANUAL}` : undefined);
 }
 
-function cannotPause(operator: string): string {
+function formatCannotPauseReason(operator: string): string {
   return `${operator} manages this etcd, and cannot be paused for one cluster.`;
 }
 
@@ -142,7 +142,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'etcd-druid': {
     ...{ apiVersion: 'druid.gardener.cloud/v1alpha1', kind: 'Etcd', plural: 'etcds' },
-    restore: refuseOwnedBy(
+    restore: refuseRestoreIfOwnedBy(
       'druid.gardener.cloud',
       "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
     ),
@@ -165,7 +165,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   k0smotron: {
     ...STATEFUL_SET,
     selector: 'component=etcd',
-    restore: refuseOwnedBy('k0smotron.io', cannotPause('k0smotron')),
+    restore: refuseRestoreIfOwnedBy('k0smotron.io', formatCannotPauseReason('k0smotron')),
     // A label `app` on the k0smotron Cluster replaces k0smotron's own.
     includes: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
@@ -196,7 +196,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'etcd-operator': {
     ...{ apiVersion: 'operator.etcd.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
-    restore: refuseOwnedBy('operator.etcd.io', cannotPause('etcd-operator')),
+    restore: refuseRestoreIfOwnedBy('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
     find({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
       // certificates.
@@ -226,7 +226,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   },
   'aenix-etcd-operator': {
     ...{ apiVersion: 'etcd.aenix.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
-    restore: refuseOwnedBy('etcd.aenix.io', cannotPause("Ænix's operator")),
+    restore: refuseRestoreIfOwnedBy('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
     find({ metadata: { name, namespace = '' }, spec }) {
       const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
       const host = `${service}.${namespace}.svc:${CLIENT_PORT}`;

@@ -52,7 +52,7 @@ export async function findTargets(
       // wrong settings.
       if (failed.has(kind) || (kind === 'statefulset' && failed.size > 0))
         throw new Error('an earlier entry in controller.discover failed');
-      objects = await listKind(kube, kind, selector);
+      objects = await listControlPlanesOfKind(kube, kind, selector);
     } catch (error) {
       failed.add(kind);
       skipped.push({ kind, object: `every ${KINDS[kind].kind}`, reason: describeError(error) });
@@ -71,7 +71,7 @@ export async function findTargets(
   return { targets: [...targets.values()], skipped };
 }
 
-async function listKind(
+async function listControlPlanesOfKind(
   kube: KubeClient,
   kind: DiscoveredKind,
   selector: string | undefined,

@@ -3,7 +3,7 @@ import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
 import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type Pause } from '../resources/restore-run.ts';
-import { unsupported } from '../restore-failure.ts';
+import { unsupportedFailure } from '../restore-failure.ts';
 import { findOwner, findWorkloads, type ProductSteps } from './product-steps.ts';
 
 const API = '/apis/hypershift.openshift.io/v1beta1';
@@ -30,7 +30,7 @@ export async function planHyperShiftRestore(
     controlPlane.metadata.annotations?.['hypershift.openshift.io/cluster']?.split('/') ?? [];
   // The annotation is the namespace's own claim. HyperShift derives the namespace's name from the HostedCluster, which proves it.
   if (namespace !== `${home}-${name.replaceAll('.', '-')}`) {
-    throw unsupported(
+    throw unsupportedFailure(
       `The HostedControlPlane ${controlPlane.metadata.name} does not name the HostedCluster of this namespace, so HyperShift cannot be paused.`,
     );
   }

@@ -4,7 +4,7 @@ import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
 import { namespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type RestoreSpec } from '../resources/restore-run.ts';
-import { notAllowed, unsupported } from '../restore-failure.ts';
+import { notAllowedFailure, unsupportedFailure } from '../restore-failure.ts';
 import { findWorkloads, type ProductSteps } from './product-steps.ts';
 
 const API = '/apis/kamaji.clastix.io/v1alpha1';
@@ -64,12 +64,12 @@ export async function planKamajiTenantRestore(
       : await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(dataStoreName)}`);
   const found = dataStore && locate(dataStore);
   if (tenant === undefined || typeof found !== 'object' || found.namespace !== runNamespace) {
-    throw notAllowed(
+    throw notAllowedFailure(
       `There is no TenantControlPlane ${namespace}/${name} whose etcd DataStore has its Secrets in this namespace. Create the RestoreRun in the namespace of the DataStore's BackupTarget.`,
     );
   }
   if (setup?.schema === undefined || setup.schema === '')
-    throw unsupported(
+    throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
   await requireOwnPrefix(kube, tenant);
@@ -90,7 +90,7 @@ async function requireOwnPrefix(kube: KubeRequests, tenant: TenantControlPlane):
       formatPrefix(other).startsWith(formatPrefix(tenant)),
   )?.metadata;
   if (neighbour === undefined) return;
-  throw unsupported(
+  throw unsupportedFailure(
     `The keys of ${neighbour.namespace!}/${neighbour.name} are also below ${formatPrefix(tenant)}, and would be replaced. To restore both tenants, pause and stop them yourself, and use into.prefix.`,
   );
 }

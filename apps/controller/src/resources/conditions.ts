@@ -30,7 +30,7 @@ const LONGEST_MESSAGE = 32_000;
  * Adds `observedGeneration` and `lastTransitionTime` to new conditions. The time changes only if the
  * condition's status changed.
  */
-export function stampConditions(
+export function withTransitionTimes(
   { metadata }: KubeObject,
   before: readonly Condition[] = [],
   now: readonly NewCondition[],

@@ -68,6 +68,6 @@ export function buildCrd(
   };
 }
 
-export function column(name: string, type: string, jsonPath: string, description?: string): object {
+export function printerColumn(name: string, type: string, jsonPath: string, description?: string): object {
   return { name, type, jsonPath, ...(description === undefined ? {} : { description }) };
 }

@@ -1,7 +1,7 @@
 import { configurationJsonSchema } from '@etcd-kloset/platform';
 import {
   buildCrd,
-  column,
+  printerColumn,
   CONDITIONS,
   integer,
   object,
@@ -19,25 +19,25 @@ import { DEFINITION, type Schema, defaultSecretKey, withSecretReferences } from 
 export function customResources(): object[] {
   return [
     buildCrd('BackupTarget', 'backuptargets', targetSpec(), TARGET_STATUS, [
-      column('Store', 'string', '.spec.store'),
-      column('Ready', 'string', conditionPath('Ready', 'status')),
+      printerColumn('Store', 'string', '.spec.store'),
+      printerColumn('Ready', 'string', conditionPath('Ready', 'status')),
       // wording: released
-      column('Objective', 'string', '.status.objective'),
+      printerColumn('Objective', 'string', '.status.objective'),
       // wording: released
-      column('Proven', 'date', '.status.newestProven.time', 'Age of the newest verified backup.'),
-      column('Revision', 'integer', '.status.newestProven.revision'),
-      column('Drill', 'string', '.status.drill.result'),
-      column('Drilled', 'date', '.status.drill.time'),
-      { ...column('Message', 'string', conditionPath('Ready', 'message')), priority: 1 },
+      printerColumn('Proven', 'date', '.status.newestProven.time', 'Age of the newest verified backup.'),
+      printerColumn('Revision', 'integer', '.status.newestProven.revision'),
+      printerColumn('Drill', 'string', '.status.drill.result'),
+      printerColumn('Drilled', 'date', '.status.drill.time'),
+      { ...printerColumn('Message', 'string', conditionPath('Ready', 'message')), priority: 1 },
     ]),
     buildCrd('BackupRun', 'backupruns', RUN_SPEC, RUN_STATUS, [
-      column('Target', 'string', '.spec.target'),
-      column('Type', 'string', '.spec.type'),
-      column('Phase', 'string', '.status.phase'),
-      column('Snapshot', 'string', '.status.snapshot'),
-      column('Proof', 'string', '.status.proof'),
-      { ...column('Message', 'string', '.status.error.message'), priority: 1 },
-      column('Age', 'date', '.metadata.creationTimestamp'),
+      printerColumn('Target', 'string', '.spec.target'),
+      printerColumn('Type', 'string', '.spec.type'),
+      printerColumn('Phase', 'string', '.status.phase'),
+      printerColumn('Snapshot', 'string', '.status.snapshot'),
+      printerColumn('Proof', 'string', '.status.proof'),
+      { ...printerColumn('Message', 'string', '.status.error.message'), priority: 1 },
+      printerColumn('Age', 'date', '.metadata.creationTimestamp'),
     ]),
   ];
 }

@@ -1,7 +1,7 @@
 import { GROUP } from './api-group.ts';
 import {
   buildCrd,
-  column,
+  printerColumn,
   CONDITIONS,
   integer,
   object,
@@ -17,12 +17,12 @@ import { type Schema } from './target-schema.ts';
 export function restoreRunResources(): object[] {
   return [
     buildCrd('RestoreRun', 'restoreruns', restoreSpec(), STATUS, [
-      column('From', 'string', '.spec.from.cluster'),
-      column('Phase', 'string', '.status.phase'),
-      column('Plan', 'string', '.status.plan.id'),
-      column('Outcome', 'string', '.status.outcome'),
-      column('Age', 'date', '.metadata.creationTimestamp'),
-      column('Message', 'string', '.status.message'),
+      printerColumn('From', 'string', '.spec.from.cluster'),
+      printerColumn('Phase', 'string', '.status.phase'),
+      printerColumn('Plan', 'string', '.status.plan.id'),
+      printerColumn('Outcome', 'string', '.status.outcome'),
+      printerColumn('Age', 'date', '.metadata.creationTimestamp'),
+      printerColumn('Message', 'string', '.status.message'),
     ]),
     ...admissionPolicy(),
   ];

@@ -76,10 +76,10 @@ export function toClusterDefinition(
   spec: TargetSpec,
   resolveReference: (entry: NamedEntry) => string | undefined,
 ): Record<string, unknown> {
-  return convertFields(spec, DEFINITION, resolveReference);
+  return resolveSecretReferenceFields(spec, DEFINITION, resolveReference);
 }
 
-function convertFields(
+function resolveSecretReferenceFields(
   given: Readonly<Record<string, unknown>>,
   { properties = {} }: Schema,
   resolveReference: (entry: NamedEntry) => string | undefined,
@@ -96,7 +96,7 @@ function convertFields(
       made[key] =
         property.properties === undefined || typeof value !== 'object'
           ? value
-          : convertFields(value as Record<string, unknown>, property, resolveReference);
+          : resolveSecretReferenceFields(value as Record<string, unknown>, property, resolveReference);
     }
   }
   return made;

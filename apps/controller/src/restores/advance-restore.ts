@@ -66,7 +66,7 @@ export async function advanceRestore(
     status: {
       ...recorded,
       message: result.message,
-      steps: updateCurrent(status, { message: result.message }),
+      steps: updateCurrentStep(status, { message: result.message }),
     },
     hasFailed,
   };
@@ -82,13 +82,13 @@ export function beginStep(status: RestoreStatus, name: StepName, now: Date): Res
 }
 
 function beginRollback(status: RestoreStatus, error: Failure, now: Date): RestoreStatus {
-  const steps = updateCurrent(status, { message: error.message, finishedAt: now.toISOString() });
+  const steps = updateCurrentStep(status, { message: error.message, finishedAt: now.toISOString() });
   const rollingBack = { ...status, steps, error, phase: 'RollingBack' } as const;
   return beginStep(rollingBack, listSteps(rollingBack)[0]!, now);
 }
 
 function finishStep(status: RestoreStatus, message: string, now: Date): RestoreStatus {
-  const finished = { ...status, steps: updateCurrent(status, { message, finishedAt: now.toISOString() }) };
+  const finished = { ...status, steps: updateCurrentStep(status, { message, finishedAt: now.toISOString() }) };
   const order = listSteps(status);
   const next = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
   return next === undefined ? finishRun(finished, now) : beginStep(finished, next, now);
@@ -118,6 +118,6 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
   };
 }
 
-function updateCurrent({ steps = [] }: RestoreStatus, change: Partial<StepRecord>): StepRecord[] {
+function updateCurrentStep({ steps = [] }: RestoreStatus, change: Partial<StepRecord>): StepRecord[] {
   return steps.with(-1, { ...steps.at(-1)!, ...change });
 }

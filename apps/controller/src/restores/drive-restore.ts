@@ -97,7 +97,7 @@ export async function driveRestore(options: DriveOptions, known: RestoreRun): Pr
       }
       // Unless the Lease was held throughout, another controller may have advanced the run since it was read.
       if (Date.now() >= heldUntil) continue;
-      if (!(await proceed(options, run, lock).catch(retryAfterConflict))) break;
+      if (!(await startOrAdvanceRun(options, run, lock).catch(retryAfterConflict))) break;
     }
     await lock.release();
   } finally {
@@ -115,7 +115,7 @@ function retryAfterConflict(error: unknown): true {
 }
 
 /** Starts an approved run, or calls its current step. Returns false if the run could not start. */
-async function proceed(options: DriveOptions, run: RestoreRun, lock: NamespaceLock): Promise<boolean> {
+async function startOrAdvanceRun(options: DriveOptions, run: RestoreRun, lock: NamespaceLock): Promise<boolean> {
   const { kube, log, pollMs, signal } = options;
   const fields = {
     restoreRun: `${run.metadata.namespace!}/${run.metadata.name}`,

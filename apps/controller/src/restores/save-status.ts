@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { objectPath } from '../kube/workloads.ts';
 import { GROUP, resourcePath, VERSION } from '../resources/api-group.ts';
-import { type NewCondition, progressCondition, stampConditions } from '../resources/conditions.ts';
+import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
 
 interface RunEvent {
@@ -22,7 +22,7 @@ const MAX_EVENT_MESSAGE = 1000;
  */
 export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: RestoreStatus): Promise<void> {
   const { namespace, name, generation: observedGeneration } = run.metadata;
-  const conditions = stampConditions(run, run.status?.conditions, buildConditions(next));
+  const conditions = withTransitionTimes(run, run.status?.conditions, buildConditions(next));
   const status = JSON.parse(JSON.stringify({ ...next, observedGeneration, conditions })) as RestoreStatus;
   if (isDeepStrictEqual(status, run.status)) return;
   const emitted = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);

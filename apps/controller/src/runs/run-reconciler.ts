@@ -5,7 +5,7 @@ import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace } from '../namespace-fairness.ts';
 import { type BackupRun, type RunStatus } from '../resources/backup-run.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
-import { type NewCondition, progressCondition, stampConditions } from '../resources/conditions.ts';
+import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { updateStatus } from '../resources/update-status.ts';
 import { formatClusterName } from '../targets/cluster-declaration.ts';
 import {
@@ -69,7 +69,7 @@ export class RunReconciler {
     const { waitsFor, ...status }: NextStatus = isFinished(run)
       ? run.status!
       : await this.#advanceWithDeadline(management, run, now);
-    const conditions = stampConditions(
+    const conditions = withTransitionTimes(
       run,
       run.status?.conditions,
       buildRunConditions(status, waitsFor),

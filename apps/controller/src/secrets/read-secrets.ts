@@ -33,7 +33,7 @@ export async function readCredentials(
   for (const { field, secretName, key } of listSecretReferences(spec)) {
     // Each Secret is read once, so that a certificate and its key come from the same version.
     const secret = secrets.get(secretName) ?? (await readSecret(kube, metadata.namespace!, secretName));
-    if (secret === undefined) throw missingSecret(secretName);
+    if (secret === undefined) throw missingSecretProblem(secretName);
     secrets.set(secretName, secret);
     const { data = {} } = secret;
     const bytes = Buffer.from(Object.hasOwn(data, key) ? data[key]! : '', 'base64');
@@ -61,7 +61,7 @@ export async function readAttachedSecrets(
   for (const { secretName, optional = false } of attach) {
     const secret = await readSecret(kube, metadata.namespace!, secretName);
     if (secret === undefined) {
-      if (!optional) throw missingSecret(secretName);
+      if (!optional) throw missingSecretProblem(secretName);
       missing.push(secretName);
       continue;
     }
@@ -96,6 +96,6 @@ export function secretPath(namespace: string, name: string): string {
   return `/api/v1/namespaces/${namespace}/secrets/${encodeURIComponent(name)}`;
 }
 
-function missingSecret(name: string): TargetProblem {
+function missingSecretProblem(name: string): TargetProblem {
   return new TargetProblem('SecretMissing', `The Secret ${name} does not exist in this namespace.`);
 }

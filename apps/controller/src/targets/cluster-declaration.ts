@@ -95,7 +95,7 @@ export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Dec
   return {
     cluster,
     definition: {
-      ...(spec.suspend === true ? suspend(definition) : definition),
+      ...(spec.suspend === true ? toSuspendedDefinition(definition) : definition),
       allowedEndpoints,
       labels: {
         ...mergeLabels(spec.labels, rule.labels),
@@ -110,7 +110,7 @@ export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Dec
  * Pauses the schedule and disables the RPO check and continuous backup, so that nothing connects to a
  * suspended cluster.
  */
-function suspend({
+function toSuspendedDefinition({
   schedule,
   objectiveSeconds: _rpo,
   followSeconds: _follow,

@@ -19,7 +19,7 @@ const KEYS: readonly (keyof ClusterView)[] = Object.keys(schema.shape) as (keyof
  * Whether the registered cluster equals this definition after defaults are applied. An invalid definition
  * never matches.
  */
-export function isRegistered(view: ClusterView, definition: object): boolean {
+export function matchesRegisteredDefinition(view: ClusterView, definition: object): boolean {
   const parsed = schema.safeParse(definition);
   if (!parsed.success) return false;
   const registered = Object.fromEntries(KEYS.map((key) => [key, view[key]]));

@@ -18,7 +18,7 @@ export function findRule(rules: readonly Rule[], { management, namespace }: Reso
   const found = rules.find(
     ({ clusters, namespaces }) =>
       (clusters === undefined || (management !== undefined && clusters.includes(management))) &&
-      namespaces.some((pattern) => matches(namespace, pattern)),
+      namespaces.some((pattern) => matchesGlob(namespace, pattern)),
   );
   if (found !== undefined) return found;
   throw new TargetProblem(
@@ -31,6 +31,6 @@ export function findRule(rules: readonly Rule[], { management, namespace }: Reso
  * In the pattern, `*` matches any characters. The rest needs no escaping, because it may only contain
  * characters of a namespace name.
  */
-export function matches(name: string, pattern: string): boolean {
+export function matchesGlob(name: string, pattern: string): boolean {
   return new RegExp(`^${pattern.replaceAll('*', '.*')}$`).test(name);
 }

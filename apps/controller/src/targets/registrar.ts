@@ -6,7 +6,7 @@ import { type BackupTarget } from '../resources/backup-target.ts';
 import { type SecretsState, type SecretTracker } from '../secrets/secret-tracker.ts';
 import { classifyError } from '../target-problem.ts';
 import { type Declaration, DECLARED } from './cluster-declaration.ts';
-import { isRegistered } from './is-registered.ts';
+import { matchesRegisteredDefinition } from './is-registered.ts';
 import { type Probes } from './probes.ts';
 
 /** How long to wait before repeating a request that the API rejected. */
@@ -61,7 +61,7 @@ export class Registrar {
     const age = performance.now() - (last?.at ?? -Infinity);
     const isCurrent = (found: ClusterView, { tag }: SecretsState): boolean =>
       found.credentialsTag === tag &&
-      isRegistered(found, declaration.definition) &&
+      matchesRegisteredDefinition(found, declaration.definition) &&
       !(age > RESEND_MS && this.#isUnreadable(found));
     if (view !== undefined && isCurrent(view, known)) return { view, missing: known.missing };
     if (

@@ -1,6 +1,6 @@
 import { type ClusterProbe, type ClusterView } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
-import { type NewCondition, progressCondition, stampConditions } from '../resources/conditions.ts';
+import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type BackupTarget, type SnapshotStatus, type TargetStatus } from '../resources/backup-target.ts';
 import { type Problem } from '../target-problem.ts';
 
@@ -20,10 +20,10 @@ export interface Findings {
 export function buildTargetStatus(target: BackupTarget, findings: Findings, now = new Date()): TargetStatus {
   const { cluster, view, firstBackup } = findings;
   const ready = buildReadyCondition(target, findings);
-  const conditions = stampConditions(
+  const conditions = withTransitionTimes(
     target,
     target.status?.conditions,
-    [ready, requireFirstBackup(buildProtectedCondition(view), findings), ...describeProgress(ready)],
+    [ready, withFirstBackupRequirement(buildProtectedCondition(view), findings), ...buildProgressConditions(ready)],
     now,
   );
   const common = {
@@ -59,7 +59,7 @@ export function unknownStatus(target: BackupTarget, message: string, now = new D
   return {
     ...target.status,
     observedGeneration: target.metadata.generation,
-    conditions: stampConditions(
+    conditions: withTransitionTimes(
       target,
       target.status?.conditions,
       [
@@ -78,13 +78,13 @@ export function unknownStatus(target: BackupTarget, message: string, now = new D
  */
 const STALLED_REASONS: readonly string[] = ['NotAllowed', 'Invalid', 'NameTaken', 'NoRoom'];
 
-function describeProgress(ready: NewCondition): NewCondition[] {
+function buildProgressConditions(ready: NewCondition): NewCondition[] {
   if (ready.status === 'True') return [];
   return [progressCondition(STALLED_REASONS.includes(ready.reason) ? 'Stalled' : 'Reconciling', ready)];
 }
 
 /** The snapshots of an earlier resource with the same name do not protect this one. */
-function requireFirstBackup(verdict: NewCondition, { view, firstBackup }: Findings): NewCondition {
+function withFirstBackupRequirement(verdict: NewCondition, { view, firstBackup }: Findings): NewCondition {
   if (firstBackup !== undefined || view?.status.newestProven === undefined) return verdict;
   const { failed } = view.status;
   const why = failed === undefined ? '' : ` The last backup failed: ${formatWithAdvice(failed)}`;

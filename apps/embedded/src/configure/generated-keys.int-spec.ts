@@ -5,8 +5,8 @@ import {
   clusterByName,
   openCredentialFile,
   openStore,
-  readDefinition,
-  writeDefinition,
+  readClusterDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { buildSignedEnvelope } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
@@ -30,12 +30,12 @@ describe('the keys for definitions in the state folder', () => {
     await withCluster(name, async (cluster) => {
       const definition = { name, store: 'local', endpoints: ['a:2379'] };
       const sealed = buildSignedEnvelope(cluster.ring, name, definition);
-      await writeDefinition(cluster, name, { definition: sealed }, new Date());
+      await writeClusterDefinition(cluster, name, { definition: sealed }, new Date());
     });
   }
   const isSigned = (name: string): Promise<boolean> =>
     withCluster(name, async (cluster) => {
-      const { definition } = (await readDefinition(cluster))!;
+      const { definition } = (await readClusterDefinition(cluster))!;
       return 'api' in (definition as object);
     });
   async function withCluster<T>(

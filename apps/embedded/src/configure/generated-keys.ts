@@ -24,7 +24,7 @@ export interface FirstKey {
 const NAME = 'first';
 
 export async function readOrCreateAdminKey(state: StateFolder): Promise<FirstKey> {
-  const { file, found } = await readKey(state);
+  const { file, found } = await readAdminKeyFile(state);
   if (found !== '') return { config: adminKeyConfig(hashApiKey(found)), file, token: undefined };
   const { token, hash } = newApiKey(NAME);
   const handle = await open(file, 'w', 0o600);
@@ -51,12 +51,12 @@ export async function findReplacedAdminKey(
   state: StateFolder,
   keys: readonly Pick<ApiKeyConfig, 'hash'>[],
 ): Promise<FormerKey | undefined> {
-  const { file, found } = await readKey(state);
+  const { file, found } = await readAdminKeyFile(state);
   const hash = hashApiKey(found);
   return found === '' || keys.some((key) => key.hash === hash) ? undefined : { file, hash };
 }
 
-async function readKey(state: StateFolder): Promise<{ readonly file: string; readonly found: string }> {
+async function readAdminKeyFile(state: StateFolder): Promise<{ readonly file: string; readonly found: string }> {
   const file = state.file('api-key');
   try {
     return { file, found: (await readFile(file, 'utf8')).trim() };

@@ -64,7 +64,7 @@ async function takeLock(lock: string, folder: string): Promise<void> {
   // Write the file completely before linking it, so that no reader sees a partial lock.
   await writeFile(own, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    while (!(await tryLink(own, lock))) {
+    while (!(await tryCreateLockLink(own, lock))) {
       const holder = await readLockHolder(lock);
       if (holder === 'gone') continue;
       if (isLockHolderAlive(holder)) throw folderInUseError(folder, holder);
@@ -75,7 +75,7 @@ async function takeLock(lock: string, folder: string): Promise<void> {
   }
 }
 
-async function tryLink(own: string, lock: string): Promise<boolean> {
+async function tryCreateLockLink(own: string, lock: string): Promise<boolean> {
   try {
     await link(own, lock);
     return true;
@@ -94,7 +94,7 @@ async function removeStaleLock(lock: string): Promise<void> {
   const own = `${guard}.${randomUUID()}`;
   await writeFile(own, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    if (!(await tryLink(own, guard))) {
+    if (!(await tryCreateLockLink(own, guard))) {
       await sleep(10);
       const dropping = await readLockHolder(guard);
       // The holder of the guard died while holding it.

@@ -3,7 +3,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { memberLabel } from './take-stream.ts';
 
 /** Builds the description of the source cluster for a snapshot's summary. */
-export function describeSource(
+export function describeSourceCluster(
   client: EtcdClient,
   { member, status }: RankedMember,
   ranked: readonly RankedMember[],

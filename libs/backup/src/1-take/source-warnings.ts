@@ -14,7 +14,7 @@ interface Compared {
  * Warns if the database has lost at least half of its rows. A compaction at the wrong revision can leave an
  * apparently healthy etcd with almost no keys (etcd issue 22376). The backup still succeeds.
  */
-export function warnIfRowsCollapsed(
+export function warnIfRowCountHalved(
   { warn }: Observer,
   parent: SnapshotSummary | undefined,
   { encoding, total }: Compared,
@@ -57,7 +57,7 @@ const V2_ADVICE =
  * Returns a warning if the cluster has data in etcd's old v2 API, which a snapshot does not contain. It
  * never throws, because a failed check must not prevent a backup.
  */
-export async function checkV2Data(
+export async function findV2DataWarning(
   client: Pick<EtcdClient, 'checkV2Data'>,
   { member, status }: RankedMember,
 ): Promise<string | undefined> {

@@ -15,7 +15,7 @@ import {
 } from '@etcd-kloset/pipeline';
 import { requireCaughtUp } from './require-member-caught-up.ts';
 import { type Intake, type IntakeOptions, StreamIntake } from './stream-intake.ts';
-import { checkV2Data } from './source-warnings.ts';
+import { findV2DataWarning } from './source-warnings.ts';
 
 /**
  * A member's snapshot stream that has been received and verified, with the state of the cluster at the time.
@@ -69,7 +69,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
       note?.(`reading member ${memberLabel(source.member)} at ${source.status!.endpoint}`);
       const time = options.now();
       // Runs in parallel with the stream, and finishes long before it.
-      const v2 = checkV2Data(client, source);
+      const v2 = findV2DataWarning(client, source);
       const { intake, threads } = await spoolFromMember(options, source, ranked, atLeast);
       warnAboutSourceMember(options, source, await v2);
       return { intake, threads, source, ranked, atLeast, time };

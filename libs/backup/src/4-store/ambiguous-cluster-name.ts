@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder, type Observer } from '@etcd-kloset/pipeline';
-import { selectReusableParts, readFirstReadable, type Parent, type ReadParent } from './parent-snapshot.ts';
+import { selectReusableParentChunks, readFirstReadableParent, type Parent, type ReadParent } from './parent-snapshot.ts';
 
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
@@ -49,7 +49,7 @@ export async function chooseParentFromSameCluster(
   if (latest === undefined || other === undefined || clusterId === undefined || other === clusterId)
     return read;
   if (latest.insteadOf !== undefined) {
-    const certain = await readFirstReadable(cluster, [{ id: latest.insteadOf }], read, warn);
+    const certain = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
     return certain.snapshot === undefined ? read : certain;
   }
   const before = read.listing.snapshots
@@ -58,7 +58,7 @@ export async function chooseParentFromSameCluster(
   const summaries = await mapConcurrently(before.reverse(), 4, (id) => tryReadSummary(cluster, id));
   const own = summaries.find((each) => each?.etcd.clusterId === clusterId);
   if (own === undefined) return read;
-  const parent = await readFirstReadable(cluster, [{ id: own.id }], read, warn);
+  const parent = await readFirstReadableParent(cluster, [{ id: own.id }], read, warn);
   return parent.snapshot === undefined ? read : { ...parent, rival: latest };
 }
 
@@ -83,7 +83,7 @@ interface Newcomer {
 }
 
 /** @returns the snapshot id for `insteadOf`, or undefined if the name appears to refer to this cluster */
-export function findLastUnambiguous(
+export function findLastUnambiguousSnapshotId(
   newcomer: Newcomer,
   { summary: parent }: Pick<Parent, 'summary'>,
   rival: SnapshotSummary | undefined,
@@ -114,8 +114,8 @@ export async function isRestoredFrom(
   warn: (sentence: string) => void,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const { summary, map, chunks } = selectReusableParts(
-    await readFirstReadable(cluster, [{ id }], read, warn),
+  const { summary, map, chunks } = selectReusableParentChunks(
+    await readFirstReadableParent(cluster, [{ id }], read, warn),
     'rows',
     warn,
   );

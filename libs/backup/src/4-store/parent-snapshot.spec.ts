@@ -18,7 +18,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { makeTestStore, sampleSummary, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { PipelineThreads } from '@etcd-kloset/pipeline';
 import { listNeededObjects, storeWrites } from '../spec-support/row-store.ts';
-import { selectReusableParts, readParent, findChunksInMinimumStorage } from './parent-snapshot.ts';
+import { selectReusableParentChunks, readParent, findChunksInMinimumStorage } from './parent-snapshot.ts';
 
 let scratch: ScratchFolder;
 let threads: PipelineThreads;
@@ -55,7 +55,7 @@ async function record(minute: number, changes: Partial<SnapshotSummary> = {}): P
 async function find(encoding: SnapshotSummary['encoding'] = 'rows', cluster = test.cluster) {
   const warnings: string[] = [];
   const warn = (warning: string): void => void warnings.push(warning);
-  const parent = selectReusableParts(await readParent(cluster, warn), encoding, warn);
+  const parent = selectReusableParentChunks(await readParent(cluster, warn), encoding, warn);
   return { parent, warnings };
 }
 async function spoil(name: string): Promise<void> {

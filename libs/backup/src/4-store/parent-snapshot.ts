@@ -53,7 +53,7 @@ export interface ReadParent {
 }
 
 /**
- * Finds the newest readable snapshot of the cluster and its reusable objects: see {@link selectReusableParts}. It does
+ * Finds the newest readable snapshot of the cluster and its reusable objects: see {@link selectReusableParentChunks}. It does
  * not depend on the new stream, so it can run in parallel with it.
  *
  * @param madeAt the time of an imported file; the snapshot just before that time shares the most rows with it
@@ -71,7 +71,7 @@ export async function readParent(
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
   const candidates = await sortByClosenessInTime(cluster, listing, madeAt);
-  return readFirstReadable(cluster, candidates, { listing, damaged }, warn);
+  return readFirstReadableParent(cluster, candidates, { listing, damaged }, warn);
 }
 
 /**
@@ -91,7 +91,7 @@ export async function renewKeyFileCopies(
 }
 
 /** Reads the first of the candidate snapshots that is readable. */
-export async function readFirstReadable(
+export async function readFirstReadableParent(
   cluster: Cluster,
   candidates: readonly Pick<LatestOfCluster, 'id' | 'content'>[],
   { listing, damaged }: Pick<ReadParent, 'listing' | 'damaged'>,
@@ -167,7 +167,7 @@ async function sortByClosenessInTime(
  * again. Nothing of another key epoch is reused, because its row hashes use another key and a snapshot refers
  * to only one epoch.
  */
-export function selectReusableParts(
+export function selectReusableParentChunks(
   { listing, snapshot, isOfOurEpoch, intactChunks, intactTables }: ReadParent,
   encoding: SnapshotSummary['encoding'],
   warn: (warning: string) => void,

@@ -1,5 +1,5 @@
 import {
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   type Cluster,
   markLive,
   type RowChunk,
@@ -64,7 +64,7 @@ export async function storeAddedRows(
   const tracker = createStoreProgressTracker(options);
   const newRows = rows.count - known;
   tracker.matched({ newRows, knownRows: known, rowsToStore: newRows });
-  const uses = createChunkUses(parent.chunks);
+  const uses = createEmptyLiveRowTrackers(parent.chunks);
   const writer = new ChunkWriter({
     ...options,
     jobOf: createRowsJobFactory(options),

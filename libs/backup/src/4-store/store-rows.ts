@@ -1,7 +1,7 @@
 import {
   chunksToRewrite,
   type ChunkUse,
-  createChunkUses,
+  createEmptyLiveRowTrackers,
   type Cluster,
   isObjectError,
   DEFAULT_REWRITE,
@@ -162,7 +162,7 @@ async function matchRowsWithParent(
   parent: readonly RowChunk[],
   loadTable: LoadTable,
 ): Promise<KnownRows> {
-  const uses = createChunkUses(parent);
+  const uses = createEmptyLiveRowTrackers(parent);
   let newRows = 0;
   let newBytes = 0;
   const yieldIfDue = createEventLoopYielder(signal);

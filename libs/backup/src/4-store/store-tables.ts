@@ -6,7 +6,7 @@ import {
   encryptTable,
   tableName,
   type TableSection,
-  chooseItemsToMerge,
+  chooseIndexesForSizeTieredMerge,
 } from '@etcd-kloset/kloset';
 import { type DraftSection } from './snapshot-draft.ts';
 import { type StoredChunk } from './chunk-sink.ts';
@@ -40,7 +40,7 @@ export async function storeTables(
   }));
   const newRows = written.reduce((sum, section) => sum + section.rows, 0);
   const sizes = tables.map(({ rows }) => rows);
-  const merge = new Set(chooseItemsToMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS));
+  const merge = new Set(chooseIndexesForSizeTieredMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS));
 
   const merged = await Promise.all(
     tables

@@ -1,7 +1,7 @@
 import {
   checkStore,
   clusterByName,
-  ensureConfig,
+  ensureClusterConfigObject,
   listCluster,
   openStore,
   ownerRing,
@@ -157,7 +157,7 @@ describe('a committed draft', () => {
   });
 
   it('rewrites a corrupt cluster configuration, and records a warning', async () => {
-    await ensureConfig(test.cluster, 'prod', [], now());
+    await ensureClusterConfigObject(test.cluster, 'prod', [], now());
     const drafted = await draft(makeWrites(10));
     const broken = { ...drafted, draft: { ...drafted.draft, newestConfig: '00000002' } };
     await test.storage.put(`clusters/${test.cluster.id}/config/00000002`, Buffer.from('not sealed'));

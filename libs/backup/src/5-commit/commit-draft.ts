@@ -1,6 +1,6 @@
 import {
   type Cluster,
-  ensureConfig,
+  ensureClusterConfigObject,
   KlosetStoreError,
   type LoadTable,
   recheckEpochBeforeCommit,
@@ -76,7 +76,7 @@ async function writeTablesAndRecord(
     now: now(),
     warn: (each) => options.warn?.(each),
   });
-  const sections = resolveSections(draft, stored);
+  const sections = buildTableSectionsFromDraft(draft, stored);
   const tableSizes = new Map(draft.tables.map(({ digest, size }) => [digest, size]));
   const warnings = [...draft.summary.warnings];
   const { newestConfig } = draft;
@@ -84,7 +84,7 @@ async function writeTablesAndRecord(
   clock.catch(() => undefined);
   const [tables] = await Promise.all([
     storeTables(cluster, draft.rowChunks, sections, tableSizes, loadTable),
-    ensureConfig(
+    ensureClusterConfigObject(
       cluster,
       draft.summary.cluster,
       newestConfig === undefined ? [] : [newestConfig],
@@ -115,7 +115,7 @@ async function writeTablesAndRecord(
   return timeStage(options, 'commit', committing);
 }
 
-function resolveSections(
+function buildTableSectionsFromDraft(
   draft: SnapshotDraft,
   storedOf: (sequence: number) => StoredChunk | undefined,
 ): TableSection[] {

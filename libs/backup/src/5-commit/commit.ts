@@ -6,7 +6,7 @@ import {
   readPlainRecord,
   encryptRecord,
   snapshotName,
-  withoutFallbacks,
+  withoutCacheOrOlderVersions,
   decryptRecordSummary,
   type PruneWaitOptions,
   type Cluster,
@@ -59,7 +59,7 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
   const since = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
-  await requireComplete(cluster, summary.id, needs, { since });
+  await requireRecordAndObjectsStored(cluster, summary.id, needs, { since });
   return final;
 }
 
@@ -76,13 +76,13 @@ export async function confirmExistingSnapshot(
   const record = await tryReadRecord(cluster, id);
   if (record === undefined) return undefined;
   const summary = decryptRecordSummary(cluster, id, record);
-  await requireComplete(cluster, id, record.needs);
+  await requireRecordAndObjectsStored(cluster, id, record.needs);
   return summary;
 }
 
 async function tryReadRecord(cluster: Cluster, id: string): Promise<PlainRecord | undefined> {
   try {
-    return await readPlainRecord(withoutFallbacks(cluster), id);
+    return await readPlainRecord(withoutCacheOrOlderVersions(cluster), id);
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'object.missing') return undefined;
     throw error;
@@ -127,7 +127,7 @@ interface CompleteOptions extends PruneWaitOptions {
  *
  * @throws KlosetStoreError `store.incomplete`
  */
-export async function requireComplete(
+export async function requireRecordAndObjectsStored(
   cluster: Pick<Cluster, 'store' | 'id'>,
   id: string,
   needs: readonly NeededObject[],

@@ -27,13 +27,13 @@ import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
   isRestoredFrom,
-  findLastUnambiguous,
+  findLastUnambiguousSnapshotId,
   type OwnParent,
   warnAboutAmbiguousName,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { type Parent } from '../4-store/parent-snapshot.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
-import { warnIfRowsCollapsed, warnIfOtherCluster } from '../1-take/source-warnings.ts';
+import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
 
 /** The metadata of a snapshot that does not come from its rows. */
 export interface SnapshotFacts {
@@ -111,9 +111,9 @@ export async function draftRecord(
   const clockOffsetMs = await options.clockOffset;
   const lastRowCrc = found.sequence && findFirstRowChecksums(found.sequence, found.revision)?.crc;
   const insteadOf = await resolveUnambiguousSnapshot(options, parent, stored, found);
-  if (options.isFollowed === true) await verifyChangeLog(options, etcd, found);
+  if (options.isFollowed === true) await compareChangeLogWithSnapshot(options, etcd, found);
   if (options.judgedBefore !== true) {
-    warnIfRowsCollapsed(options, parent.summary, found);
+    warnIfRowCountHalved(options, parent.summary, found);
     if (insteadOf !== undefined) warnAboutAmbiguousName(options, options.facts.clusterName, insteadOf);
     else warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
   }
@@ -167,7 +167,7 @@ async function addTimeline(
   };
 }
 
-async function verifyChangeLog(
+async function compareChangeLogWithSnapshot(
   options: RecordOptions,
   etcd: SnapshotSummary['etcd'],
   found: Found,
@@ -227,7 +227,7 @@ async function resolveUnambiguousSnapshot(
     rows: total,
     known: isCompared ? stored.knownRows : undefined,
   };
-  const id = findLastUnambiguous(newcomer, parent, parent.read.rival);
+  const id = findLastUnambiguousSnapshotId(newcomer, parent, parent.read.rival);
   // If the parent was itself ambiguous, check whether this cluster was restored from the last unambiguous
   // snapshot.
   const isOlder = id !== undefined && id === parent.summary?.insteadOf;

@@ -18,7 +18,7 @@ import {
   PipelineError,
   type PipelineThreads,
   requireSaneClock,
-  splitHead,
+  consumeFirstBytes,
   throttleProgress,
   TRAILER_BYTES,
 } from '@etcd-kloset/pipeline';
@@ -112,7 +112,7 @@ export async function importSnapshot(
     intake = await ingestFile(packed, options, threads, ring.idKey(cluster.id, ring.epoch));
     const doubt = describeChecksumMismatch(intake, file);
     if (doubt !== undefined && options.skipHashCheck !== true) throw digestMismatchError(doubt);
-    requireReadable(intake, file);
+    requireReadableByEtcd(intake, file);
     const { attachments: fromArchive, leftOut } = packed.others;
     const names = fromArchive.map(({ name }) => name);
     if (leftOut.length > 0)
@@ -185,7 +185,7 @@ async function ingestFile(
   const parts = packed.parts();
   let intake: StreamIntake | undefined;
   try {
-    const { head } = await splitHead(parts, HEAD_BYTES);
+    const { head } = await consumeFirstBytes(parts, HEAD_BYTES);
     const least = minimumDatabaseSize(head, file);
     // Fail before reading gigabytes. For a compressed file, the size is known only at the end.
     if (size !== undefined) requireNotTruncated(size, least, file, skipHashCheck);
@@ -256,7 +256,7 @@ function digestMismatchError(message: string): PipelineError {
 }
 
 /** Rejects a file that etcd could not read, because it would be useless for a restore. */
-function requireReadable({ analysis, size }: Intake, file: string): void {
+function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
   if (analysis.decoded) return;
   const { foreign, damaged, reason } = analysis;
   if (foreign) throw badFileError(`${file} is not an etcd database: ${reason}`);

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { clusterByName, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   badFileError,
-  collectHead,
+  readFirstBytesAndClose,
   inspectDatabaseHead,
   HEAD_BYTES,
   notADatabaseError,
@@ -170,7 +170,7 @@ interface FoundFile {
 async function inspectFile(file: string, now: Date): Promise<FoundFile> {
   const packed = await openPackedFile(file);
   try {
-    const head = await collectHead(packed.parts(), HEAD_BYTES);
+    const head = await readFirstBytesAndClose(packed.parts(), HEAD_BYTES);
     const found = inspectDatabaseHead(head);
     if (found.is === 'something-else') throw notADatabaseError(file, head, found.reason);
     return { file, madeAt: determineSnapshotTime({ ...packed, now }), digest: await readTrailer(packed) };

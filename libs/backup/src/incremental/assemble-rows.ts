@@ -87,7 +87,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   const since = Math.max(oldest, parent.revision);
   const listedAt = keepsParentRows ? since : Math.min(since + 1, reached);
 
-  const { written, living, listed, keptOfKubernetes } = await watchAndList(options, since, listedAt);
+  const { written, living, listed, keptOfKubernetes } = await watchWritesAndListKeys(options, since, listedAt);
   spooled.flush();
   // A member serves no listings while it computes a hash, so request this one now, while the tables are being
   // read.
@@ -150,7 +150,7 @@ interface ListedRow {
  * Runs the watch and the listing in parallel, because etcd sends a watch only 1,000 old revisions every 100
  * ms.
  */
-async function watchAndList(
+async function watchWritesAndListKeys(
   options: AssembleRowsOptions,
   since: number,
   listedAt: number,

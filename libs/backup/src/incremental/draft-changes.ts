@@ -3,7 +3,7 @@ import { LENGTH, ROW_U32, type RowSequence, StatusHash } from '@etcd-kloset/mvcc
 import { type KubernetesFindings, timeStage } from '@etcd-kloset/pipeline';
 import { rebuildBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
-import { selectReusableParts, type ReadParent } from '../4-store/parent-snapshot.ts';
+import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { storeAddedRows } from '../4-store/store-decoded-rows.ts';
 import { storeBuckets } from '../4-store/store-buckets-and-attachments.ts';
@@ -16,11 +16,11 @@ interface DraftChangesOptions extends Omit<RecordOptions, 'intake'> {
 }
 
 /** Stores the rows written since the parent snapshot, and drafts the record of the incremental snapshot. */
-export async function draftChanges(options: DraftChangesOptions, changes: ReadChanges): Promise<MadeDraft> {
+export async function storeChangesAndDraftRecord(options: DraftChangesOptions, changes: ReadChanges): Promise<MadeDraft> {
   const { cluster, read } = options;
   const { parent, rows, spooled, revision, compactRevision, verdict } = changes;
   const { basis, map, summary: before } = parent;
-  const chosen = { ...selectReusableParts(read, 'rows', createWarnCallback(options)), read };
+  const chosen = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
   const made = rebuildBuckets({ basis, buckets: before.buckets }, compactRevision, changes.leases);
   const known = rows.count - changes.added.count;
   const storing = storeAddedRows(

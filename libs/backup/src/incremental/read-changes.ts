@@ -10,9 +10,9 @@ import {
   timeStage,
 } from '@etcd-kloset/pipeline';
 import { LEASE_SECONDS } from '@etcd-kloset/restore';
-import { describeSource } from '../1-take/describe-source.ts';
+import { describeSourceCluster } from '../1-take/describe-source.ts';
 import { chooseSpoolFolder } from '../1-take/spool-file.ts';
-import { checkV2Data } from '../1-take/source-warnings.ts';
+import { findV2DataWarning } from '../1-take/source-warnings.ts';
 import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/take-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
@@ -118,7 +118,7 @@ async function attemptReadChanges(
   const ranked = await rankSnapshotSources(client);
   const source = ranked.find(({ excluded }) => excluded === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
-  const etcd = describeSource(client, source, ranked);
+  const etcd = describeSourceCluster(client, source, ranked);
   await requireUnchangedClusterState(client, parent, etcd, ranked);
 
   const received = client.receivedBytes;
@@ -145,7 +145,7 @@ async function attemptReadChanges(
   try {
     const reading = assembleRows({
       ...{ client, reached, spooled, placeOf, signal },
-      parent: describeParent(parent),
+      parent: toParentForRowAssembly(parent),
       hashAt: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
       loadTable: createTableLoader(cluster, map.tables),
@@ -153,9 +153,9 @@ async function attemptReadChanges(
     const changed = await timeStage(options, 'stream', reading);
     const receivedBytes = client.receivedBytes - received;
     const [verdict, lifetimes, ofV2] = await Promise.all([
-      timeStage(options, 'prove', verifyRows(asking, ranked, summary, changed, signal)),
+      timeStage(options, 'prove', verifyRowsAgainstMemberHashes(asking, ranked, summary, changed, signal)),
       readLeaseTtls(client, new Set([...leases, ...spooled.leases])),
-      checkV2Data(client, source),
+      findV2DataWarning(client, source),
     ]);
     warnAboutSkippedMembers(options, ranked);
     warnAboutSourceMember(options, source, ofV2);
@@ -178,7 +178,7 @@ async function attemptReadChanges(
   }
 }
 
-function describeParent({ summary, chunks }: BasisSnapshot): AssembleRowsOptions['parent'] {
+function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRowsOptions['parent'] {
   const { rows, bytes } = summary.buckets.find(({ name }) => name === 'key')!;
   return {
     ...summary,
@@ -191,7 +191,7 @@ function describeParent({ summary, chunks }: BasisSnapshot): AssembleRowsOptions
  * Verifies the assembled rows against the members' hashes.
  * @throws FullSnapshotNeeded; EtcdError
  */
-async function verifyRows(
+async function verifyRowsAgainstMemberHashes(
   asking: PendingHashes,
   ranked: readonly RankedMember[],
   before: SnapshotSummary,

@@ -1,7 +1,7 @@
 import { damagedFileError } from '../bolt-error.ts';
 import { compareRanges, readU64, toDataView } from './bytes.ts';
 import { BRANCH_ELEMENT_BYTES, BRANCH_PAGE, MAX_KEY_BYTES, PAGE_HEADER_BYTES } from './layout.ts';
-import { readPageHeader, requireLastPageUsed, requirePage } from './page-header.ts';
+import { readPageHeader, requireLastPageUsed, requirePageIdAndType } from './page-header.ts';
 
 /**
  * The children of a branch page, in key order. The keys are copies, so they stay valid while the pages below
@@ -20,7 +20,7 @@ export interface BranchPage {
  */
 export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPage {
   const header = readPageHeader(bytes, 0);
-  requirePage(header, BRANCH_PAGE, expectedId);
+  requirePageIdAndType(header, BRANCH_PAGE, expectedId);
   const { id: page, count } = header;
   let end = PAGE_HEADER_BYTES + count * BRANCH_ELEMENT_BYTES;
   if (count === 0 || end > bytes.length) {

@@ -1,7 +1,7 @@
 import { damagedFileError } from '../bolt-error.ts';
 import { compareRanges, toDataView } from './bytes.ts';
 import { BUCKET_ELEMENT, LEAF_ELEMENT_BYTES, LEAF_PAGE, MAX_KEY_BYTES, PAGE_HEADER_BYTES } from './layout.ts';
-import { readPageHeader, requireLastPageUsed, requirePage } from './page-header.ts';
+import { readPageHeader, requireLastPageUsed, requirePageIdAndType } from './page-header.ts';
 
 /**
  * The rows of one leaf page, as offsets into its bytes. `parse` validates the page once, and nothing is
@@ -33,7 +33,7 @@ export class LeafPage {
    */
   static parse(bytes: Uint8Array, expectedId: number | undefined): LeafPage {
     const header = readPageHeader(bytes, 0);
-    requirePage(header, LEAF_PAGE, expectedId);
+    requirePageIdAndType(header, LEAF_PAGE, expectedId);
     const { count } = header;
     let end = PAGE_HEADER_BYTES + count * LEAF_ELEMENT_BYTES;
     if (end > bytes.length) {

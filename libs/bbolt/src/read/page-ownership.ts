@@ -23,7 +23,7 @@ export class PageClaims {
     return {
       claim: (id, overflow) => {
         for (let page = id; page <= id + overflow; page++) {
-          if (!markPage(marks, page) || !this.claimPage(page, tree)) {
+          if (!markPageIfUnmarked(marks, page) || !this.claimPage(page, tree)) {
             throw damagedFileError('bbolt.page-twice', `Page ${page} is referenced twice.`, { page, by: id });
           }
         }
@@ -48,7 +48,7 @@ export interface PageWalk {
   claim(id: number, overflow: number): void;
 }
 
-function markPage(marks: Map<number, Uint8Array>, page: number): boolean {
+function markPageIfUnmarked(marks: Map<number, Uint8Array>, page: number): boolean {
   const number = Math.floor(page / CHUNK);
   let chunk = marks.get(number);
   if (chunk === undefined) marks.set(number, (chunk = new Uint8Array(CHUNK / 8)));

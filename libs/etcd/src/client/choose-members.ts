@@ -11,11 +11,11 @@ import { type MemberView, rankMembers, type RankedMember } from './rank-members.
  */
 export async function rankSnapshotSources(client: EtcdClient): Promise<RankedMember[]> {
   const [members, alarms] = await Promise.all([client.members(), readAlarms(client)]);
-  const views = await Promise.all(members.map((member) => readMemberView(client, member)));
+  const views = await Promise.all(members.map((member) => readMemberStatus(client, member)));
   return rankMembers(views, alarms);
 }
 
-async function readMemberView(client: EtcdClient, member: Member): Promise<MemberView> {
+async function readMemberStatus(client: EtcdClient, member: Member): Promise<MemberView> {
   return { member, status: await valueOrError(client.status(member)) };
 }
 

@@ -11,7 +11,7 @@ import {
   type ValueDecryptor,
   withoutNoise,
 } from '@etcd-kloset/kubernetes';
-import { type CompareOptions, compareViews, entriesToRead, type KeyWithValue } from './compare-views.ts';
+import { type CompareOptions, compareViews, listEntriesForComparison, type KeyWithValue } from './compare-views.ts';
 import { tryDecodeUtf8 } from './key-text.ts';
 import { type KeyView } from './key-view.ts';
 
@@ -89,8 +89,8 @@ export function listEntriesForChanges(
   before: KeyView,
   after: KeyView,
   options: Omit<ChangesOptions, 'opener' | 'onNoise'>,
-): ReturnType<typeof entriesToRead> {
-  return entriesToRead(before, after, withoutNoisyKeys(kubernetesPrefixes(before, after), options));
+): ReturnType<typeof listEntriesForComparison> {
+  return listEntriesForComparison(before, after, withoutNoisyKeys(kubernetesPrefixes(before, after), options));
 }
 
 function kubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
@@ -115,7 +115,7 @@ function withoutNoisyKeys(
 }
 
 function decodeFoundValue(found: KeyWithValue | undefined, opener: ValueDecryptor): ReadValue | undefined {
-  return found && { bytes: found.value, content: decodeContent(found.entry.key, found.value, opener) };
+  return found && { bytes: found.value, content: decryptAndDecodeValue(found.entry.key, found.value, opener) };
 }
 
 /** Compares decrypted objects, because Kubernetes may have re-encrypted an object without changing it. */
@@ -125,7 +125,7 @@ function isOnlyNoise(before: Content | undefined, after: Content | undefined): b
 }
 
 /** Decrypts a value if necessary, and decodes it as a Kubernetes object or as text where possible. */
-export function decodeContent(key: Uint8Array, value: Uint8Array, opener: ValueDecryptor): Content {
+export function decryptAndDecodeValue(key: Uint8Array, value: Uint8Array, opener: ValueDecryptor): Content {
   let opened = value;
   try {
     opened = opener.decrypt(key, value);

@@ -48,7 +48,7 @@ export async function* compareViews(
 ): AsyncGenerator<KeyDifference> {
   const { keysAtOnce = KEYS_AT_ONCE } = options;
   let pairs: Pair[] = [];
-  for await (const pair of pairsToRead(before, after, options)) {
+  for await (const pair of iteratePossiblyChangedKeys(before, after, options)) {
     pairs.push(pair);
     if (pairs.length < keysAtOnce) continue;
     yield* compareBatch(pairs, before, after, options);
@@ -57,7 +57,7 @@ export async function* compareViews(
   yield* compareBatch(pairs, before, after, options);
 }
 
-async function* pairsToRead(
+async function* iteratePossiblyChangedKeys(
   before: KeyView,
   after: KeyView,
   { isWanted, ...range }: CompareOptions,
@@ -131,16 +131,16 @@ async function* compareBatch(
   after: KeyView,
   { signal, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
 ): AsyncGenerator<KeyDifference> {
-  const fitsInMemory = pairs.reduce((sum, pair) => sum + estimatePairBytes(pair), 0) <= bytesAtOnce;
+  const fitsInMemory = pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
-  const left = fitsInMemory ? pairs : await dropEqualPairs(pairs, before, after, signal);
+  const left = fitsInMemory ? pairs : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
   for (let from = 0, to = 0; from < left.length; from = to) {
     for (
       let bytes = 0;
-      to < left.length && (to === from || bytes + estimatePairBytes(left[to]!) <= bytesAtOnce);
+      to < left.length && (to === from || bytes + estimateBeforeAndAfterValueBytes(left[to]!) <= bytesAtOnce);
       to++
     )
-      bytes += estimatePairBytes(left[to]!);
+      bytes += estimateBeforeAndAfterValueBytes(left[to]!);
     const part = left.slice(from, to);
     const [old, now] = await Promise.all([
       loadValues(
@@ -156,24 +156,24 @@ async function* compareBatch(
     ]);
     for (let i = 0; i < part.length; i++) {
       const difference = { before: old[i], after: now[i] };
-      if (!isEqual(difference)) yield difference;
+      if (!hasEqualValues(difference)) yield difference;
     }
   }
 }
 
 /** Estimates the bytes of a pair's values. A live cluster does not report a size until the value is read. */
-function estimatePairBytes({ before, after }: Pair): number {
+function estimateBeforeAndAfterValueBytes({ before, after }: Pair): number {
   const sizes = [before, after].flatMap((entry) => entry?.valueSize ?? []);
   const known = sizes.filter((size) => !Number.isNaN(size));
   return sizes.length * (known.length === 0 ? UNKNOWN_BYTES : Math.max(...known));
 }
 
-function mayBeEqual({ before, after }: Pair): boolean {
+function mayHaveEqualValues({ before, after }: Pair): boolean {
   if (before === undefined || after === undefined) return false;
   return before.valueSize === after.valueSize || Number.isNaN(before.valueSize + after.valueSize);
 }
 
-function isEqual({ before, after }: KeyDifference): boolean {
+function hasEqualValues({ before, after }: KeyDifference): boolean {
   return before !== undefined && after !== undefined && Buffer.compare(before.value, after.value) === 0;
 }
 
@@ -190,7 +190,7 @@ async function loadValues(
   return values;
 }
 
-async function dropEqualPairs(
+async function dropKeysWithEqualValueHashes(
   pairs: readonly Pair[],
   before: KeyView,
   after: KeyView,
@@ -198,7 +198,7 @@ async function dropEqualPairs(
 ): Promise<readonly Pair[]> {
   const hashValues = async (view: KeyView, side: keyof Pair): Promise<Buffer> => {
     const hashes = Buffer.alloc(pairs.length * HASH_BYTES);
-    const entries = pairs.map((pair) => (mayBeEqual(pair) ? pair[side] : undefined));
+    const entries = pairs.map((pair) => (mayHaveEqualValues(pair) ? pair[side] : undefined));
     await readSparseValues(view, entries, signal, (at, value) => {
       hashes.set(hash('sha256', value, 'buffer'), at * HASH_BYTES);
     });
@@ -207,7 +207,7 @@ async function dropEqualPairs(
   const [old, now] = await Promise.all([hashValues(before, 'before'), hashValues(after, 'after')]);
   return pairs.filter((pair, i) => {
     const [from, to] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
-    return !mayBeEqual(pair) || old.compare(now, from, to, from, to) !== 0;
+    return !mayHaveEqualValues(pair) || old.compare(now, from, to, from, to) !== 0;
   });
 }
 
@@ -228,13 +228,13 @@ async function readSparseValues(
 }
 
 /** Lists the entries whose values a comparison may read, so that a caller can thaw their chunks first. */
-export async function entriesToRead(
+export async function listEntriesForComparison(
   before: KeyView,
   after: KeyView,
   options: CompareOptions = {},
 ): Promise<{ readonly before: readonly KeyEntry[]; readonly after: readonly KeyEntry[] }> {
   const entries = { before: [] as KeyEntry[], after: [] as KeyEntry[] };
-  for await (const pair of pairsToRead(before, after, options)) {
+  for await (const pair of iteratePossiblyChangedKeys(before, after, options)) {
     if (pair.before !== undefined) entries.before.push(pair.before);
     if (pair.after !== undefined) entries.after.push(pair.after);
   }

@@ -1,4 +1,4 @@
-import { createChunkUses, markLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
+import { createEmptyLiveRowTrackers, markLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
 import { forEachKeyRow, type OpenedSnapshot, PipelineError, startsWith } from '@etcd-kloset/pipeline';
 import { revisionRange } from '@etcd-kloset/restore';
@@ -20,7 +20,7 @@ export async function narrowToPrefix(
   const { cluster, summary, map, whole = snapshot } = snapshot;
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
-  const uses = createChunkUses(map.rowChunks);
+  const uses = createEmptyLiveRowTrackers(map.rowChunks);
   const live = new LiveKeys();
   let total = 0;
   /** The revision of the first deletion after the last write. */

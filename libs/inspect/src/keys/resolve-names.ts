@@ -228,11 +228,11 @@ function tryResolveResourceKeys(
 export async function readCustomResources(...views: readonly KeyView[]): Promise<readonly Resource[]> {
   const all: Resource[] = [];
   for (const view of views)
-    all.push(...(await readDefinedResources(view, await listDefinitionEntries(view))));
+    all.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
   return all;
 }
 
-async function readDefinedResources(
+async function readResourcesFromCrds(
   view: KeyView,
   definitions: readonly KeyEntry[],
 ): Promise<readonly Resource[]> {
@@ -245,7 +245,7 @@ async function readDefinedResources(
   return resources;
 }
 
-async function listDefinitionEntries(view: KeyView): Promise<readonly KeyEntry[]> {
+async function listCrdEntries(view: KeyView): Promise<readonly KeyEntry[]> {
   const prefixes = view.kubernetes.map((prefix) => Buffer.from(prefix + DEFINITIONS));
   return (await Promise.all(prefixes.map((prefix) => listEntriesWithPrefix(view, prefix)))).flat();
 }
@@ -253,7 +253,7 @@ async function listDefinitionEntries(view: KeyView): Promise<readonly KeyEntry[]
 const API_SERVICES = 'apiregistration.k8s.io/apiservices/';
 
 /** Reads the API services and custom resource definitions needed to build manifests for the entries. */
-export async function readKnownTypes(view: KeyView, entries: readonly KeyEntry[]): Promise<KnownTypes> {
+export async function readApiServicesAndCrds(view: KeyView, entries: readonly KeyEntry[]): Promise<KnownTypes> {
   const wanted = new Set(
     entries.map(({ latin1: key }) => {
       const { resource, group = '' } = parseObjectKey(key, view.kubernetes) ?? {};
@@ -265,9 +265,9 @@ export async function readKnownTypes(view: KeyView, entries: readonly KeyEntry[]
   );
   return {
     apiServices: new Set((await Promise.all(services)).flat().map(lastPathComponent)),
-    customResources: await readDefinedResources(
+    customResources: await readResourcesFromCrds(
       view,
-      (await listDefinitionEntries(view)).filter((entry) => wanted.has(lastPathComponent(entry))),
+      (await listCrdEntries(view)).filter((entry) => wanted.has(lastPathComponent(entry))),
     ),
   };
 }
@@ -284,5 +284,5 @@ export async function listEntriesForNameLookup(
   namespace: string | undefined,
 ): Promise<readonly KeyEntry[]> {
   const versions = namespace === undefined ? [] : await versionsOfNamespace(view, namespace);
-  return [...(await listDefinitionEntries(view)), ...versions.filter(({ isDeleted }) => !isDeleted)];
+  return [...(await listCrdEntries(view)), ...versions.filter(({ isDeleted }) => !isDeleted)];
 }

@@ -1,8 +1,8 @@
-import { NO_PREFIX, countingPrefix } from './key-counts.ts';
+import { NO_PREFIX, groupingPrefixOfKey } from './key-counts.ts';
 
 const API_SERVERS = ['/registry/', '/clusters/a/'].map((prefix) => Buffer.from(prefix));
 
-describe('countingPrefix', () => {
+describe('groupingPrefixOfKey', () => {
   it.each([
     ['/registry/pods/default/web-1', '/registry/pods'],
     ['/registry/events/x', '/registry/events'],
@@ -19,16 +19,16 @@ describe('countingPrefix', () => {
     ['', NO_PREFIX],
     ['//x', '/'],
   ])('of %j is %j', (key, prefix) => {
-    expect(countingPrefix(Buffer.from(key), API_SERVERS)).toBe(prefix);
+    expect(groupingPrefixOfKey(Buffer.from(key), API_SERVERS)).toBe(prefix);
   });
 
   it('is the first path component when the prefix of the API server is the root', () => {
-    const of = (key: string): string => countingPrefix(Buffer.from(key), [Buffer.from('/')]);
+    const of = (key: string): string => groupingPrefixOfKey(Buffer.from(key), [Buffer.from('/')]);
     expect(['/pods/default/web', '/health', 'x'].map(of)).toEqual(['/pods', '/', NO_PREFIX]);
   });
 
   it('escapes bytes that are not printable', () => {
-    expect(countingPrefix(Buffer.from([0x00, 0xff, 0x5c, 0x41, 0x2f, 0x42]), API_SERVERS)).toBe(
+    expect(groupingPrefixOfKey(Buffer.from([0x00, 0xff, 0x5c, 0x41, 0x2f, 0x42]), API_SERVERS)).toBe(
       '\\x00\\xff\\x5cA',
     );
   });

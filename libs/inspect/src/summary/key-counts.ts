@@ -61,7 +61,7 @@ export async function countKeys(
   if (summary.encoding === 'rows') {
     for (const [at, chunk] of map.rowChunks.entries()) {
       signal?.throwIfAborted();
-      await countChunk(cluster, chunk, apiServers, groups, live);
+      await countKeysInChunk(cluster, chunk, apiServers, groups, live);
       bytes += chunk.objectSize;
       progress?.({ stage: 'check', objects: at + 1, bytes, expected });
     }
@@ -80,7 +80,7 @@ interface Group {
   bytes: number;
 }
 
-async function countChunk(
+async function countKeysInChunk(
   cluster: Cluster,
   chunk: RowChunk,
   apiServers: readonly Uint8Array[],
@@ -99,7 +99,7 @@ async function countChunk(
   for (let row = 0; row < rows.count; row++) {
     if (chunk.live !== undefined && (chunk.live[row >>> 3]! & (1 << (row & 7))) === 0) continue;
     const key = rows.userKey(row);
-    const group = groups.of(key === undefined ? RAW : countingPrefix(key, apiServers));
+    const group = groups.of(key === undefined ? RAW : groupingPrefixOfKey(key, apiServers));
     groups.all[group]!.rows++;
     groups.all[group]!.bytes += rows.size(row);
     if (key !== undefined) live.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), group);
@@ -133,7 +133,7 @@ export const NO_PREFIX = '(no prefix)';
  *
  * @param apiServers the key prefixes of the Kubernetes API servers, each with a slash at both ends
  */
-export function countingPrefix(key: Uint8Array, apiServers: readonly Uint8Array[]): string {
+export function groupingPrefixOfKey(key: Uint8Array, apiServers: readonly Uint8Array[]): string {
   const apiServer = apiServers.find((prefix) => startsWith(key, 0, key.length, prefix));
   const slash = key.indexOf(SLASH, apiServer?.length ?? 1);
   if (slash >= 0) return toPrintableText(key.subarray(0, slash));

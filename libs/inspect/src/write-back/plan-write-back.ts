@@ -15,7 +15,7 @@ export interface KeyPair {
 }
 
 /** Finds the selected keys in both views, in byte order. It reads no values. */
-export async function pairKeys(
+export async function findSelectedKeysInBothViews(
   then: KeyView,
   now: KeyView,
   choices: readonly KeyChoice[],
@@ -148,7 +148,7 @@ export async function skipChangedKeys(
  * Whether overwriting this key leaves it attached to a lease that it did not have in the backup. etcd then deletes the
  * restored value when that lease expires.
  */
-export function keepsLaterLease({ then, now }: KeyPair): boolean {
+export function keepsLeaseAttachedSinceBackup({ then, now }: KeyPair): boolean {
   return then !== undefined && now !== undefined && now.lease !== 0n && now.lease !== then.lease;
 }
 

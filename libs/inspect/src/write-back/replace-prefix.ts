@@ -6,8 +6,8 @@ import { parseLeaseTtls } from '@etcd-kloset/restore';
 import { type KeyView, latin1 } from '../keys/key-view.ts';
 import { viewCluster } from '../keys/view-cluster.ts';
 import { viewFile } from '../keys/view-file.ts';
-import { type KeyPair, pairKeys, planWriteBack } from './plan-write-back.ts';
-import { withExpiredLeases, writeBack } from './write-back.ts';
+import { type KeyPair, findSelectedKeysInBothViews, planWriteBack } from './plan-write-back.ts';
+import { withShortTtlsForMissingLeases, writeBack } from './write-back.ts';
 
 interface ReplaceOptions {
   /** Only finds the differences. */
@@ -42,7 +42,7 @@ export async function replacePrefix(
   try {
     const written = await findDifferences(source, connection, prefix, signal);
     if (dryRun) return { written, differing: [] };
-    const leases = withExpiredLeases(file === undefined ? new Map() : await readLeaseTtls(file), written);
+    const leases = withShortTtlsForMissingLeases(file === undefined ? new Map() : await readLeaseTtls(file), written);
     const client = await connectEtcd(connection);
     try {
       await writeBack(client, source, written, { leases, onOutcome: () => undefined, signal });
@@ -68,7 +68,7 @@ async function findDifferences(
 ): Promise<readonly KeyPair[]> {
   const live = await viewCluster(connection, { signal });
   try {
-    const pairs = await pairKeys(source, live, [{ key: prefix, isPrefix: true }], signal);
+    const pairs = await findSelectedKeysInBothViews(source, live, [{ key: prefix, isPrefix: true }], signal);
     const choices = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
     return (await planWriteBack(source, live, pairs, choices)).writes;
   } finally {

@@ -128,7 +128,7 @@ async function writeKeysInTransaction(
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.request-too-large') {
-        if (isRefused(error) && (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))) continue;
+        if (wasRejectedByAnyMember(error) && (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))) continue;
         if (error.retryable) onOutcome(pairs, 'not known');
         throw error;
       }
@@ -191,7 +191,7 @@ function leasesToAttach(pairs: readonly KeyPair[], leases: WriteBackOptions['lea
 }
 
 /** Whether any member rejected the request, regardless of how the attempts on other members ended. */
-function isRefused(error: EtcdError): boolean {
+function wasRejectedByAnyMember(error: EtcdError): boolean {
   return [error, ...error.failures].some(({ code }) => code === 'etcd.failed');
 }
 
@@ -213,7 +213,7 @@ async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): 
   for (let tries = 0; (await client.leaseTimeToLive(id)) === undefined; tries++) {
     if (failure !== undefined) {
       // Fail only after checking again, because a request whose response was lost may have granted the lease.
-      if (!isRefused(failure) || tries === MOST_TRIES) throw failure;
+      if (!wasRejectedByAnyMember(failure) || tries === MOST_TRIES) throw failure;
       await sleep(ENDING_MS);
     }
     try {
@@ -242,7 +242,7 @@ const EXPIRED_LEASE_TTL_SECONDS = 60;
  * Adds a short TTL for each lease of these Kubernetes objects that the snapshot lacks. Kubernetes uses leases for objects that must
  * expire, such as events and API server addresses. Without a lease, clients would be sent to such an address indefinitely.
  */
-export function withExpiredLeases(
+export function withShortTtlsForMissingLeases(
   stored: ReadonlyMap<bigint, number>,
   objects: readonly KeyPair[],
 ): ReadonlyMap<bigint, number> {

@@ -79,7 +79,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   const stream = keys.events(redis.prefix);
   const group = new ConsumerGroup(stream, options.group, options.consumer, connections, signal);
   const handle = (delivered: Delivered): Promise<void> =>
-    handleDelivered(group, delivered, { ...options, claimIdleMs, maxDeliveries });
+    processAndAcknowledgeEntry(group, delivered, { ...options, claimIdleMs, maxDeliveries });
   try {
     await consume();
   } finally {
@@ -147,7 +147,7 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
 type Options = ConsumeEventsOptions & { readonly claimIdleMs: number; readonly maxDeliveries: number };
 
 /** Passes an entry to the handler. The group redelivers the entry unless it is acknowledged here. */
-async function handleDelivered(group: ConsumerGroup, delivered: Delivered, options: Options): Promise<void> {
+async function processAndAcknowledgeEntry(group: ConsumerGroup, delivered: Delivered, options: Options): Promise<void> {
   const stopHeartbeat = startHeartbeat(group, delivered.id, options.claimIdleMs);
   try {
     if (await processEntry(delivered, options)) await group.acknowledge(delivered.id);

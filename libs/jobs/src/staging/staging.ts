@@ -177,7 +177,7 @@ export class Staging {
     return new Map(
       Object.entries(results!).map(([sequence, text]) => [
         Number(sequence),
-        { ...parseResult(text), mac: macs![sequence] },
+        { ...parseStoredChunk(text), mac: macs![sequence] },
       ]),
     );
   }
@@ -304,7 +304,7 @@ export async function countStoredChunks(
   { backup, attempt }: Omit<ChunkRef, 'sequence'>,
 ): Promise<{ readonly chunks: number; readonly bytes: number }> {
   const results = await orRedisError(client.hvals(keys.staging(prefix, 'results', backup, attempt)));
-  return { chunks: results.length, bytes: results.reduce((sum, text) => sum + parseResult(text).size, 0) };
+  return { chunks: results.length, bytes: results.reduce((sum, text) => sum + parseStoredChunk(text).size, 0) };
 }
 
 function supersededError(ref: AttemptRef): JobsError {
@@ -343,7 +343,7 @@ function parseChunkState(answer: unknown): ChunkState {
   }
 }
 
-function parseResult(text: string): StoredChunk {
+function parseStoredChunk(text: string): StoredChunk {
   const [digest = '', size = ''] = text.split(':');
   return { digest, size: Number(size) };
 }

@@ -1,7 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { JobsError } from '../errors.ts';
 import { type CloudEvent } from '../events/event-types.ts';
-import { assertPublicHost, guardedLookup, type Resolve } from './public-address-lookup.ts';
+import { assertPublicHost, createPublicAddressLookup, type Resolve } from './public-address-lookup.ts';
 import { type PostedAnswer, type PostLimits, postOnce } from './post-once.ts';
 import { signatureHeader, standardWebhookHeaders } from './signature.ts';
 
@@ -93,7 +93,7 @@ export async function postToWebhook(
       'content-length': body.byteLength,
     },
     ca: webhook.ca,
-    lookup: guardedLookup(allowPrivate, options.resolve),
+    lookup: createPublicAddressLookup(allowPrivate, options.resolve),
     limits: options.limits,
     signal: options.signal,
   });

@@ -1,12 +1,12 @@
 import { type LookupAddress } from 'node:dns';
 import fc from 'fast-check';
-import { guardedLookup, isPublicAddress } from './public-address-lookup.ts';
+import { createPublicAddressLookup, isPublicAddress } from './public-address-lookup.ts';
 
 type Found = string | LookupAddress[] | Error | undefined;
 
 /** Calls the lookup in both ways that sockets use: for all addresses and for one. */
 async function look(allowPrivate: boolean, addresses: readonly LookupAddress[]): Promise<[Found, Found]> {
-  const lookup = guardedLookup(allowPrivate, () => Promise.resolve(addresses));
+  const lookup = createPublicAddressLookup(allowPrivate, () => Promise.resolve(addresses));
   const ask = (all: boolean): Promise<Found> =>
     new Promise((resolve) => lookup('hooks.example', { all }, (error, found) => resolve(error ?? found)));
   return [await ask(true), await ask(false)];
@@ -16,7 +16,7 @@ const open = { address: '1.1.1.1', family: 4 };
 const alsoOpen = { address: '2606:4700:4700::1111', family: 6 };
 const inside = { address: '10.0.0.1', family: 4 };
 
-describe('guardedLookup', () => {
+describe('createPublicAddressLookup', () => {
   it('returns exactly the addresses that it checked', async () => {
     expect(await look(false, [open, alsoOpen])).toEqual([[open, alsoOpen], '1.1.1.1']);
     expect(await look(true, [inside])).toEqual([[inside], '10.0.0.1']);

@@ -19,9 +19,9 @@ export function assertPublicHost(host: string): void {
  * which prevents DNS rebinding. A name with any private address is rejected, because the socket could choose
  * any of them.
  */
-export function guardedLookup(allowPrivate: boolean, resolve: Resolve = resolveBySystem): LookupFunction {
+export function createPublicAddressLookup(allowPrivate: boolean, resolve: Resolve = resolveBySystem): LookupFunction {
   return (hostname, options, callback) => {
-    resolveGuarded(hostname, allowPrivate, resolve).then(
+    resolveAllowedAddresses(hostname, allowPrivate, resolve).then(
       (addresses) => {
         if (options.all === true) callback(null, [...addresses]);
         else callback(null, addresses[0]!.address, addresses[0]!.family);
@@ -34,7 +34,7 @@ export function guardedLookup(allowPrivate: boolean, resolve: Resolve = resolveB
 }
 
 /** Resolves a host name. Throws if any address is private, unless that is allowed. */
-export async function resolveGuarded(
+export async function resolveAllowedAddresses(
   hostname: string,
   allowPrivate: boolean,
   resolve: Resolve = resolveBySystem,

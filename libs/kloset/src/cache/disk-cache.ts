@@ -36,11 +36,11 @@ const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
 const PARTIAL_OBJECTS = /\/(key-sections|followed-heads)\//;
 
 function isCacheable(name: string): boolean {
-  return isAggregateEntry(name) || PARTIAL_OBJECTS.test(name) || CACHED_KINDS.has(parseObjectName(name).kind);
+  return isSummariesOrKeyListEntry(name) || PARTIAL_OBJECTS.test(name) || CACHED_KINDS.has(parseObjectName(name).kind);
 }
 
 /** Entries that replace many reads with one. They are worth caching even for a local store. */
-function isAggregateEntry(name: string): boolean {
+function isSummariesOrKeyListEntry(name: string): boolean {
   return name.endsWith('/summaries') || name.includes('/key-lists/');
 }
 
@@ -73,7 +73,7 @@ export function createDiskCache(
   store: string,
   { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore = false, warn }: DiskCacheOptions,
 ): ObjectCache {
-  const shouldCache = isBesideStore ? isAggregateEntry : isCacheable;
+  const shouldCache = isBesideStore ? isSummariesOrKeyListEntry : isCacheable;
   let isBroken = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
   let total: number | undefined;

@@ -7,7 +7,7 @@ import { newStore } from '../testing/new-store.ts';
 import { damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { newTimestampedId } from '../format/object-names.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
-import { joinSegments, verifyAndListJoined, listJoinedSegments } from './joined-segments.ts';
+import { joinSegments, verifyAndListJoinedSegments, listJoinedSegments } from './joined-segments.ts';
 
 const BEGIN = Date.parse('2026-06-01T00:00:00Z');
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -49,7 +49,7 @@ describe('a merged object', () => {
       fc.property(stretches, (all) => {
         const { id, parts } = joinSegments(cluster, all);
         const object = Buffer.concat(parts);
-        const found = verifyAndListJoined(cluster, id, object).segments;
+        const found = verifyAndListJoinedSegments(cluster, id, object).segments;
         expect(
           found.map(({ offset, size, head, ...each }) => ({
             ...each,
@@ -67,13 +67,13 @@ describe('a merged object', () => {
         const { id, parts } = joinSegments(cluster, all);
         const beginning = Buffer.concat(parts.slice(0, 2));
         const other = damage(beginning);
-        const read = parseOrReject(() => verifyAndListJoined(cluster, id, other));
+        const read = parseOrReject(() => verifyAndListJoinedSegments(cluster, id, other));
         parseOrReject(() => listJoinedSegments(other, 'x'));
         // The bytes after the signature are not checked here.
         const isSame = Buffer.compare(beginning, other.subarray(0, beginning.length)) === 0;
         expect(read instanceof Error).toBe(!isSame);
         const renamed = id.replace(/.{8}-joined$/, '00000000-joined');
-        expect(parseOrReject(() => verifyAndListJoined(cluster, renamed, beginning))).toMatchObject({
+        expect(parseOrReject(() => verifyAndListJoinedSegments(cluster, renamed, beginning))).toMatchObject({
           code: 'seal.not-the-keeper',
         });
       }),

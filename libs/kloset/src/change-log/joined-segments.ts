@@ -119,7 +119,7 @@ export function listJoinedSegments(beginning: Uint8Array, name: string): readonl
  *
  * @throws `object.malformed`, `store.newer-format`, `seal.not-the-keeper`, `key.epoch`
  */
-export function verifyAndListJoined(
+export function verifyAndListJoinedSegments(
   { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
   id: string,
   beginning: Uint8Array,
@@ -143,12 +143,12 @@ export function verifyAndListJoined(
  *
  * @throws also `key.ended`
  */
-export function verifyAndListUnlessRevoked(
+export function verifyAndListSegmentsUnlessRevoked(
   cluster: Pick<Cluster, 'ring' | 'id'>,
   { id, modified }: { readonly id: string; readonly modified: Date },
   beginning: Uint8Array,
 ): readonly Placed[] {
-  const { epoch, segments } = verifyAndListJoined(cluster, id, beginning);
+  const { epoch, segments } = verifyAndListJoinedSegments(cluster, id, beginning);
   if (!arrivedAfterEpochEnd(cluster.ring, epoch, modified, 0)) return segments;
   const object = changeLogObjectName(cluster.id, id);
   throw new KlosetStoreError(

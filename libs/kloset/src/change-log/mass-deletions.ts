@@ -45,7 +45,7 @@ const ROUTINE_KINDS: ReadonlySet<string> = new Set([
   ],
 ]);
 
-export function isRoutineKind(kind: string): boolean {
+export function isRoutinelyDeletedKind(kind: string): boolean {
   return ROUTINE_KINDS.has(kind);
 }
 
@@ -116,7 +116,7 @@ export function findMassDeletions(
 }
 
 function countDeleted(entries: readonly SegmentActivity[]): number {
-  return entries.reduce((sum, { kind, deleted }) => sum + (isRoutineKind(kind) ? 0 : deleted), 0);
+  return entries.reduce((sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? 0 : deleted), 0);
 }
 
 function summarizeMassDeletion(
@@ -126,7 +126,7 @@ function summarizeMassDeletion(
 ): MassDeletion {
   const entriesFrom = (from: number) =>
     inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
-  const deletions = entriesFrom(first).filter(({ kind, deleted }) => deleted > 0 && !isRoutineKind(kind));
+  const deletions = entriesFrom(first).filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
     ...entriesFrom(first - 1).map(({ firstUpdate }) => firstUpdate),

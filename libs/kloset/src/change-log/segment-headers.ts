@@ -12,7 +12,7 @@ import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegmentHeader, splitSegmentObject, type SegmentHeader } from './segment.ts';
-import { findHeadersEnd, verifyAndListUnlessRevoked } from './joined-segments.ts';
+import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';
 import {
   readHeaderBytes,
   sortUniqueById,
@@ -176,7 +176,7 @@ function decodeMergedHeaders(
   beginning: Uint8Array,
 ): readonly StoredSegment[] {
   const held = new Set(cluster.ring.epochs.map((each) => each.epoch));
-  return verifyAndListUnlessRevoked(cluster, object, beginning)
+  return verifyAndListSegmentsUnlessRevoked(cluster, object, beginning)
     .filter((each) => held.has(each.epoch))
     .map(({ arrived, offset, size, ...sealed }) => ({
       ...openSegmentHeader(cluster, sealed),

@@ -12,7 +12,7 @@ import {
   requireChunkMatchesHeader,
 } from './segment.ts';
 import { type StoredSegment, readHeadersOfObject } from './segment-headers.ts';
-import { verifyAndListJoined } from './joined-segments.ts';
+import { verifyAndListJoinedSegments } from './joined-segments.ts';
 import { listObjectsOfHour } from './segment-objects.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 
@@ -158,7 +158,7 @@ export function openSegments(cluster: Cluster, id: string, bytes: Uint8Array): r
   if (!isJoinedId(id)) return [openSegment(cluster, id, bytes)];
   const name = changeLogObjectName(cluster.id, id);
   verifyChecksumTrailer(bytes, name);
-  return verifyAndListJoined(cluster, id, bytes).segments.map(({ offset, size, ...sealed }) => {
+  return verifyAndListJoinedSegments(cluster, id, bytes).segments.map(({ offset, size, ...sealed }) => {
     const chunk = bytes.subarray(offset, offset + size);
     return { ...requireChunkMatchesHeader(openSegmentHeader(cluster, sealed), chunk, name), chunk };
   });

@@ -12,14 +12,14 @@ import { catchFinding, isFinding } from './findings.ts';
 
 /** The revisions greater than `after` and up to `to` that a snapshot or a segment holds. */
 export interface HeldRevisions {
-  /** See {@link historyKey}. */
+  /** See {@link clusterTimelineKey}. */
   readonly history: string;
   readonly after: number;
   readonly to: number;
 }
 
 /** Revisions are comparable only under the same key. Objects from version 0.1 count as timeline 1. */
-export function historyKey(etcdCluster: string | undefined, timeline = 1): string {
+export function clusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
   return `${etcdCluster ?? ''} ${timeline}`;
 }
 
@@ -52,13 +52,13 @@ export async function checkChangeLog(
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
       for (const found of openSegments(cluster, each, bytes))
-        if (options.readData === true) readRows(cluster, found);
+        if (options.readData === true) requireDecodableSegmentRows(cluster, found);
       for (const { etcdCluster, timeline, after, to, missed } of decodeValidHeaders(
         cluster,
         listedAs.get(each)!,
         bytes,
       )) {
-        if (missed === undefined) segments.push({ history: historyKey(etcdCluster, timeline), after, to });
+        if (missed === undefined) segments.push({ history: clusterTimelineKey(etcdCluster, timeline), after, to });
         else report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
       }
     });
@@ -72,7 +72,7 @@ export async function checkChangeLog(
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */
-function readRows({ ring, id }: Cluster, { id: segment, chunk }: Pick<Segment, 'id' | 'chunk'>): void {
+function requireDecodableSegmentRows({ ring, id }: Cluster, { id: segment, chunk }: Pick<Segment, 'id' | 'chunk'>): void {
   const place = { store: ring.store, cluster: id };
   const rows = openChunk(
     chunk,

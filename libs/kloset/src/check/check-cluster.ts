@@ -4,7 +4,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 import {
   clusterPrefix,
-  configName,
+  clusterConfigObjectName,
   deletionListName,
   type MarkerKind,
   markerName,
@@ -14,7 +14,7 @@ import {
 } from '../format/object-names.ts';
 import { type PlainRecord } from '../objects/snapshot-record.ts';
 import { type Cluster, listCluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
-import { decryptConfigName } from '../cluster/cluster-config.ts';
+import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
 import { parseLoss } from '../damage/snapshot-losses.ts';
 import { decryptMarker } from '../markers/markers.ts';
@@ -24,7 +24,7 @@ import {
   readReplacements,
   type Replacement,
   findReplacement,
-  findStillLost,
+  findStillLostChunks,
 } from '../damage/replacements.ts';
 import {
   createChunkClaimIndex,
@@ -33,9 +33,9 @@ import {
   createTableChecker,
 } from './check-records-against-tables.ts';
 import { checkRootCopies } from './check-root-files.ts';
-import { checkChangeLog, type HeldRevisions, historyKey } from './check-change-log.ts';
+import { checkChangeLog, type HeldRevisions, clusterTimelineKey } from './check-change-log.ts';
 import { checkDigests, checkSmallObjects } from './check-objects.ts';
-import { checkSnapshotMap, checkRecords, decryptContent } from './check-records.ts';
+import { checkSnapshotMap, checkRecords, decryptSummaryAndEffectiveMap } from './check-records.ts';
 import {
   FULL_SHARE,
   type CheckedCluster,
@@ -44,7 +44,7 @@ import {
   EMPTY_SHARE,
   putCheckReport,
   type ReadProgress,
-  advanceProgress,
+  addShareToReadProgress,
   type Share,
   shareToRead,
 } from './check-reports.ts';
@@ -129,7 +129,7 @@ export async function checkCluster(
     frozen: subtractAmounts(report.left, before.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
-    share: share.width === 0 ? undefined : advanceProgress(share, now, last?.share),
+    share: share.width === 0 ? undefined : addShareToReadProgress(share, now, last?.share),
   };
   try {
     await putCheckReport(cluster, checked, last, listing, now);
@@ -171,9 +171,9 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
     const found = cluster && tryDecrypt(check, () => decryptNote(cluster, each, bytes));
     for (const digest of found?.objects ?? []) knownDamage.damaged.add(digest);
   });
-  const configs = new Map(listing.configs.map((each) => [each, configName(id, Number(each))]));
+  const configs = new Map(listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]));
   await checkSmallObjects(check, 'KLG', configs, (each, bytes) => {
-    if (cluster !== undefined) tryDecrypt(check, () => decryptConfigName(cluster, each, bytes));
+    if (cluster !== undefined) tryDecrypt(check, () => decryptClusterName(cluster, each, bytes));
   });
   const deletionLists = new Map(
     [...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]),
@@ -203,7 +203,7 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
         : [];
   for (const [digest, replacement] of replacements) knownDamage.replacements.set(digest, replacement);
   for (const [snapshot, objects] of knownDamage.incomplete) {
-    const lost = await findStillLost(place, replaced, [...objects]);
+    const lost = await findStillLostChunks(place, replaced, [...objects]);
     knownDamage.incomplete.set(snapshot, lost);
     for (const digest of lost) knownDamage.lost.add(digest);
   }
@@ -227,14 +227,14 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   const held: HeldRevisions[] = [];
   await checkRecords(
     check,
-    (snapshot, record) => decryptContent(check, cluster, snapshot, record),
+    (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
     (snapshot, record, content) => {
       reportRetiredKey(check, cluster, snapshot, record);
       checkSnapshotMap(check, snapshot, record, content, claims);
       if (content === undefined) return;
       const { etcd, encoding, compactRevision, revision: to } = content.summary;
       held.push({
-        history: historyKey(etcd.clusterId, etcd.timeline),
+        history: clusterTimelineKey(etcd.clusterId, etcd.timeline),
         after: encoding === 'rows' ? compactRevision : to,
         to,
       });

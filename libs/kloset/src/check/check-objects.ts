@@ -68,7 +68,7 @@ export async function checkDigests(
     const damage = isFinding(read) ? read.found : compareDigestAndSize(read, digest, need?.size);
     // An unneeded object that is missing now was pruned after the listing.
     if (damage?.problem === 'missing' && need === undefined) continue;
-    const object = damage === undefined ? read : await reportAndRecover(check, name, damage, need);
+    const object = damage === undefined ? read : await reportDamageAndFindOlderVersion(check, name, damage, need);
     if (object === undefined || isFinding(object)) continue;
     const result = await catchFinding(() =>
       readUnlessFrozen(async () => {
@@ -85,7 +85,7 @@ export async function checkDigests(
 /**
  * Reports a damaged object. Returns an intact older version if a snapshot needs the object and there is one.
  */
-async function reportAndRecover(
+async function reportDamageAndFindOlderVersion(
   check: ClusterCheck,
   name: string,
   damage: Finding,

@@ -114,7 +114,7 @@ async function preferChecksumFinding(found: Finding, bytes: Buffer, name: string
 type RecordContent = { readonly summary: SnapshotSummary; readonly map: SnapshotMap } | undefined;
 
 /** Decrypts a record and applies replacements and known losses to its map. */
-export function decryptContent(
+export function decryptSummaryAndEffectiveMap(
   check: ClusterCheck,
   cluster: Cluster,
   snapshot: string,
@@ -155,12 +155,12 @@ export function checkSnapshotMap(
     });
     return;
   }
-  const fault = findContradiction(content.summary, content.map, record);
+  const fault = findContradictionInRecord(content.summary, content.map, record);
   if (fault === undefined) return;
   addFinding(check, name, { problem: 'inconsistent', message: `${name} contradicts itself: ${fault}.` });
 }
 
-function findContradiction(
+function findContradictionInRecord(
   { rows, attachments }: SnapshotSummary,
   map: SnapshotMap,
   { needs }: PlainRecord,

@@ -3,7 +3,7 @@ import {
   FULL_SHARE,
   findLastFullReadStart,
   isInReadShare,
-  advanceProgress,
+  addShareToReadProgress,
   type ReadProgress,
   shareToRead,
 } from './check-reports.ts';
@@ -21,7 +21,7 @@ function longestUnread(days: readonly number[], withinDays: number, isWritten = 
   for (const day of days) {
     const now = new Date(START + day * DAY);
     const share = shareToRead(withinDays * DAY, now, read);
-    if (isWritten) read = advanceProgress(share, now, read);
+    if (isWritten) read = addShareToReadProgress(share, now, read);
     for (const digest of digests) {
       if (!isInReadShare(share, digest)) continue;
       longest = Math.max(longest, day - lastRead.get(digest)!);
@@ -53,13 +53,13 @@ describe('the share of objects that a check reads', () => {
     const { width } = shareToRead(
       30 * DAY,
       now,
-      advanceProgress(FULL_SHARE, new Date(START - DAY), undefined),
+      addShareToReadProgress(FULL_SHARE, new Date(START - DAY), undefined),
     );
     expect(width / FULL_SHARE.width).toBeCloseTo(1 / 29);
   });
 
   it('is one day’s share if the last report is dated in the future', () => {
-    const ahead = advanceProgress(FULL_SHARE, new Date(START + 300 * DAY), undefined);
+    const ahead = addShareToReadProgress(FULL_SHARE, new Date(START + 300 * DAY), undefined);
     expect(shareToRead(30 * DAY, new Date(START), ahead).width / FULL_SHARE.width).toBeCloseTo(1 / 29);
   });
 
@@ -68,14 +68,14 @@ describe('the share of objects that a check reads', () => {
     const since: (string | undefined)[] = [];
     for (let day = 0; day < 40; day++) {
       const now = new Date(START + day * DAY);
-      read = advanceProgress(shareToRead(30 * DAY, now, read), now, read);
+      read = addShareToReadProgress(shareToRead(30 * DAY, now, read), now, read);
       since.push(findLastFullReadStart(read));
     }
     expect(since[27]).toBeUndefined();
     expect(since[28]).toBe(new Date(START).toISOString());
     expect(since[39]).toBe(new Date(START + 11 * DAY).toISOString());
     expect(read!.runs.length).toBeLessThan(31);
-    expect(findLastFullReadStart(advanceProgress(FULL_SHARE, new Date(START), read))).toBe(
+    expect(findLastFullReadStart(addShareToReadProgress(FULL_SHARE, new Date(START), read))).toBe(
       new Date(START).toISOString(),
     );
   });

@@ -198,7 +198,7 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
   const since = last === undefined ? DAY_MS : now.getTime() - Date.parse(last.time);
   // If the last report's time is in the future or invalid, assume one day.
   const gap = since >= 0 ? since : DAY_MS;
-  const width = readShareWidth(gap, allWithinMs);
+  const width = computeShareWidth(gap, allWithinMs);
   if (width === RING) return FULL_SHARE;
   if (before !== undefined) return { from: before.next, width };
   const day = Math.floor(now.getTime() / DAY_MS);
@@ -206,13 +206,13 @@ export function shareToRead(allWithinMs: number, now: Date, before: ReadProgress
 }
 
 /** Sizes the arc so that a full round, plus one more interval, fits into the period. */
-function readShareWidth(gap: number, allWithinMs: number): number {
+function computeShareWidth(gap: number, allWithinMs: number): number {
   if (gap * 2 >= allWithinMs) return RING;
   return Math.ceil((RING * gap) / (allWithinMs - gap));
 }
 
 /** Adds the share that was just read to the progress. */
-export function advanceProgress(share: Share, now: Date, before: ReadProgress | undefined): ReadProgress {
+export function addShareToReadProgress(share: Share, now: Date, before: ReadProgress | undefined): ReadProgress {
   const run = { width: share.width, time: now.toISOString() };
   if (share.width === RING) return { next: before?.next ?? 0, runs: [run] };
   const next = (share.from + share.width) % RING;

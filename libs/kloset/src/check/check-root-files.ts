@@ -1,7 +1,7 @@
 import { mapInOrder } from '@etcd-kloset/timing';
 import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/object-names.ts';
 import { parseSignedObject } from '../objects/signed-object.ts';
-import { checkKeyFile, epochOfKeyFile } from '../keys/key-file.ts';
+import { requireKeyFileMatchesDigest, epochOfKeyFile } from '../keys/key-file.ts';
 import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
 import {
   decodeRootCopy,
@@ -60,7 +60,7 @@ export async function checkRootFiles(
   let intactKeys = 0;
   const verify = (name: string, bytes: Buffer): void => {
     if (parseObjectName(name).kind === 'epoch') parseSignedObject('KLM', bytes, name);
-    else checkKeyFile(name.slice(KEYS_PREFIX.length), bytes);
+    else requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
   };
   const check = (name: string) =>
     catchFinding(async () => {

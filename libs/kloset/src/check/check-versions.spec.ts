@@ -1,4 +1,4 @@
-import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { listCluster } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
@@ -44,7 +44,7 @@ const all = async (): Promise<string[]> => {
 
 describe('a check of a versioned bucket', () => {
   it('reports overwritten and deleted objects, and continues with their intact versions', async () => {
-    const overwritten = [needed('chunk'), record(first), configName(first.cluster.id, 1)];
+    const overwritten = [needed('chunk'), record(first), clusterConfigObjectName(first.cluster.id, 1)];
     for (const name of overwritten) await corrupt(name);
     await test.storage.hide(needed('table'));
     const result = await check();
@@ -83,7 +83,7 @@ describe('a check of a versioned bucket', () => {
   });
 
   it('reports objects that were overwritten with unreadable versions', async () => {
-    const overwritten = [needed('chunk'), needed('table'), record(first), configName(first.cluster.id, 1)];
+    const overwritten = [needed('chunk'), needed('table'), record(first), clusterConfigObjectName(first.cluster.id, 1)];
     for (const name of overwritten) await test.storage.overwrite(name, Buffer.from('x'), 'storage.io');
     await test.storage.overwrite(STORE_FILE, Buffer.from('x'), 'storage.frozen');
     // A frozen chunk is normal, but one with the wrong size is not.

@@ -1,6 +1,6 @@
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { configName, snapshotName } from '../format/object-names.ts';
+import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
@@ -10,9 +10,9 @@ import { sampleSummary } from '../spec-support/sample-summary.ts';
 import {
   listClusterIds,
   resolveClusterName,
-  ensureConfig,
+  ensureClusterConfigObject,
   listClusters,
-  decryptConfigName,
+  decryptClusterName,
   listAccessibleClusterIds,
 } from './cluster-config.ts';
 import { clusterByName, listCluster } from './cluster-folder.ts';
@@ -25,13 +25,13 @@ const now = new Date('2026-11-24T19:31:45.123Z');
 const clusterFor = (name: string, ring = test.ring) => clusterByName(test.store, ring, name);
 const ensure = async (name: string, ring = test.ring): Promise<string[]> => {
   const cluster = clusterFor(name, ring);
-  await ensureConfig(cluster, name, (await listCluster(cluster)).configs, now);
+  await ensureClusterConfigObject(cluster, name, (await listCluster(cluster)).configs, now);
   return [...(await listCluster(cluster)).configs];
 };
 const namesFor = async (ring = test.ring): Promise<string[]> =>
   (await listClusters(test.store, ring)).map(({ name }) => name);
 const corrupt = (name: string, number: number) =>
-  damageObject(test.folder, configName(clusterFor(name).id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, clusterConfigObjectName(clusterFor(name).id, number), (bytes) => flipBit(bytes, 40));
 
 describe('the name of a cluster', () => {
   it('is written once, and clusters are listed by name', async () => {
@@ -78,7 +78,7 @@ describe('the name of a cluster', () => {
   it('falls back to an older configuration, then a snapshot, then the folder name', async () => {
     await ensure('prod');
     const { id } = clusterFor('prod');
-    await test.storage.put(configName(id, 2), Buffer.from('not sealed'));
+    await test.storage.put(clusterConfigObjectName(id, 2), Buffer.from('not sealed'));
     expect(await namesFor()).toEqual(['prod']);
     await corrupt('prod', 1);
     expect(await namesFor()).toEqual([id]);
@@ -111,7 +111,7 @@ describe('the name of a cluster', () => {
       const { id } = clusterFor('prod');
       const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
       const bytes = Buffer.concat(encryptObject(test.ring, id, kind, [Buffer.from(plain)]));
-      expect(await captureErrorCode(() => decryptConfigName(clusterFor('prod'), '00000001', bytes))).toBe(
+      expect(await captureErrorCode(() => decryptClusterName(clusterFor('prod'), '00000001', bytes))).toBe(
         'object.malformed',
       );
     },
@@ -119,9 +119,9 @@ describe('the name of a cluster', () => {
 
   it('cannot be decrypted under another configuration number', async () => {
     await ensure('prod');
-    const bytes = await test.storage.get(configName(clusterFor('prod').id, 1));
-    expect(decryptConfigName(clusterFor('prod'), '00000001', bytes)).toBe('prod');
-    expect(await captureErrorCode(() => decryptConfigName(clusterFor('prod'), '00000002', bytes))).toBe(
+    const bytes = await test.storage.get(clusterConfigObjectName(clusterFor('prod').id, 1));
+    expect(decryptClusterName(clusterFor('prod'), '00000001', bytes)).toBe('prod');
+    expect(await captureErrorCode(() => decryptClusterName(clusterFor('prod'), '00000002', bytes))).toBe(
       'seal.does-not-open',
     );
   });

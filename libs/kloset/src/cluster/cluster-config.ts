@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, CLUSTERS_PREFIX, configName, parseObjectName } from '../format/object-names.ts';
+import { clusterPrefix, CLUSTERS_PREFIX, clusterConfigObjectName, parseObjectName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { type Cluster, clusterById, listCluster, readSummary, withoutFallbacks } from './cluster-folder.ts';
+import { type Cluster, clusterById, listCluster, readSummary, withoutCacheOrOlderVersions } from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireNameMatchesFolder } from '../objects/header.ts';
@@ -40,7 +40,7 @@ interface NamedCluster {
  * @param configs the numbers of the existing configurations; only the newest is used
  * @param warn called when a damaged configuration has been rewritten
  */
-export async function ensureConfig(
+export async function ensureClusterConfigObject(
   cluster: Cluster,
   name: string,
   configs: readonly string[],
@@ -50,17 +50,17 @@ export async function ensureConfig(
   const newest = configs.at(-1);
   const created = now.toISOString();
   if (newest === undefined) {
-    await putConfig(cluster, 1, { name, created });
+    await putClusterConfigObject(cluster, 1, { name, created });
     return;
   }
-  if (!(await isConfigDamaged(cluster, newest))) return;
+  if (!(await isClusterConfigObjectCorrupt(cluster, newest))) return;
   // Another process may have repaired it or written a new definition since `configs` was listed.
-  const last = (await listConfigs(cluster)).at(-1) ?? newest;
-  if (last !== newest && !(await isConfigDamaged(cluster, last))) return;
-  const before = await readDefinition(cluster);
+  const last = (await listClusterConfigNumbers(cluster)).at(-1) ?? newest;
+  if (last !== newest && !(await isClusterConfigObjectCorrupt(cluster, last))) return;
+  const before = await readClusterDefinition(cluster);
   const kept = definitionToCarryOver(before);
   const number = Number(last) + 1;
-  if ((await putConfig(cluster, number, { name, created, ...kept })) === 'exists') return;
+  if ((await putClusterConfigObject(cluster, number, { name, created, ...kept })) === 'exists') return;
   warn?.(
     `configuration ${Number(last)} of cluster ${name} is damaged and was rewritten as configuration ${number}` +
       (before === undefined || Object.keys(kept).length === 0
@@ -129,14 +129,14 @@ export async function listAccessibleClusterIds(store: Store, ring: KeyRing): Pro
  * Decrypts a configuration and returns the cluster name in it.
  * @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch`
  */
-export function decryptConfigName(cluster: Cluster, id: string, bytes: Uint8Array): string {
-  return decryptConfig(cluster, id, bytes).name;
+export function decryptClusterName(cluster: Cluster, id: string, bytes: Uint8Array): string {
+  return decryptClusterConfigObject(cluster, id, bytes).name;
 }
 
 /** Bypasses the cache, because an intact cached copy could hide damage in the store. */
-async function isConfigDamaged(cluster: Cluster, id: string): Promise<boolean> {
+async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promise<boolean> {
   try {
-    await readConfig(withoutFallbacks(cluster), id);
+    await readClusterConfigObject(withoutCacheOrOlderVersions(cluster), id);
     return false;
   } catch (error) {
     return isCorruptionError(error);
@@ -147,7 +147,7 @@ async function isConfigDamaged(cluster: Cluster, id: string): Promise<boolean> {
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
   const { configs, snapshots } = await listCluster(cluster);
   const sources = [
-    ...configs.map((id) => () => readConfig(cluster, id)).reverse(),
+    ...configs.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
     ...snapshots.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
   ];
   for (const read of sources) {
@@ -198,16 +198,16 @@ const schema = z.object({
  * @param before only configurations with a lower number are read. Default: all
  * @returns undefined if the cluster has no readable configuration
  */
-export async function readDefinition(
+export async function readClusterDefinition(
   cluster: Cluster,
   before = Infinity,
 ): Promise<StoredDefinition | undefined> {
   const unreadable: number[] = [];
   let named: StoredDefinition | undefined;
-  for (const id of (await listConfigs(cluster)).reverse()) {
+  for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
     const number = Number(id);
     if (number >= before) continue;
-    const config = await tryReadConfig(cluster, id);
+    const config = await tryReadClusterConfigObject(cluster, id);
     if (config === undefined) {
       unreadable.push(number);
       continue;
@@ -230,7 +230,7 @@ export async function readDefinition(
  * @returns the number of the new configuration
  * @throws KlosetStoreError `store.conflict`, `store.bad-definition`; StorageError
  */
-export async function writeDefinition(
+export async function writeClusterDefinition(
   cluster: Cluster,
   name: string,
   change: { readonly definition: unknown } | ((number: number) => unknown) | 'removed',
@@ -244,19 +244,19 @@ export async function writeDefinition(
     change === 'removed'
       ? { removed: true }
       : {
-          definition: validateDefinition(
+          definition: toValidatedDefinitionJson(
             name,
             typeof change === 'function' ? change(number) : change.definition,
           ),
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
-  const newest = Number((await listConfigs(cluster)).at(-1) ?? 0);
-  if (after !== undefined && after !== ((await readDefinition(cluster))?.number ?? 0))
+  const newest = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
+  if (after !== undefined && after !== ((await readClusterDefinition(cluster))?.number ?? 0))
     throw conflictError(name);
   const number = newest + 1;
   if (number > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
-  const outcome = await putConfig(cluster, number, {
+  const outcome = await putClusterConfigObject(cluster, number, {
     name,
     created: now.toISOString(),
     ...buildConfigChange(number),
@@ -265,9 +265,9 @@ export async function writeDefinition(
   return number;
 }
 
-async function tryReadConfig(cluster: Cluster, id: string): Promise<ConfigObject | undefined> {
+async function tryReadClusterConfigObject(cluster: Cluster, id: string): Promise<ConfigObject | undefined> {
   try {
-    return await readConfig(cluster, id);
+    return await readClusterConfigObject(cluster, id);
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
     throw error;
@@ -291,7 +291,7 @@ function toStoredDefinition(
 }
 
 /** Validates a definition and returns it as it will read back from JSON. */
-function validateDefinition(name: string, definition: unknown): unknown {
+function toValidatedDefinitionJson(name: string, definition: unknown): unknown {
   const json = JSON.stringify(definition) as string | undefined;
   if (json === undefined || json === 'null') throw badDefinitionError(name, 'it is not valid JSON');
   const bytes = Buffer.byteLength(json);
@@ -322,7 +322,7 @@ function conflictError(name: string): KlosetStoreError {
 }
 
 /** Lists a cluster's configuration numbers in ascending order, zero-padded as in object names. */
-export async function listConfigs({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
+export async function listClusterConfigNumbers({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
   const configs: string[] = [];
   for await (const { name } of listWithinMemoryLimit(store.storage, `${clusterPrefix(id)}config/`)) {
     const parsed = parseObjectName(name);
@@ -331,18 +331,18 @@ export async function listConfigs({ store, id }: Pick<Cluster, 'store' | 'id'>):
   return configs.sort();
 }
 
-/** @throws `object.missing`, and the errors of {@link decryptConfig} */
-export async function readConfig(cluster: Cluster, id: string): Promise<ConfigObject> {
-  const name = configName(cluster.id, Number(id));
-  return readObject(cluster.store, name, MAX_CONFIG_BYTES, (bytes) => decryptConfig(cluster, id, bytes));
+/** @throws `object.missing`, and the errors of {@link decryptClusterConfigObject} */
+export async function readClusterConfigObject(cluster: Cluster, id: string): Promise<ConfigObject> {
+  const name = clusterConfigObjectName(cluster.id, Number(id));
+  return readObject(cluster.store, name, MAX_CONFIG_BYTES, (bytes) => decryptClusterConfigObject(cluster, id, bytes));
 }
 
 /**
  * @throws `object.rotten`, `object.malformed`, `object.other-cluster`, `store.newer-format`, `seal.does-not-open`,
  *   `key.epoch`
  */
-function decryptConfig(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
-  const object = configName(cluster.id, Number(id));
+function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
+  const object = clusterConfigObjectName(cluster.id, Number(id));
   const plain = decryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, bytes, object);
   const { format: _, ...config } = parseJsonWithSchema(
     schema,
@@ -358,7 +358,7 @@ function decryptConfig(cluster: Cluster, id: string, bytes: Uint8Array): ConfigO
  * Verifies the checksum and header of a configuration. This needs no key.
  * @throws `object.rotten`, `object.malformed`, `store.newer-format`
  */
-export function requireIntactConfig(bytes: Uint8Array, name: string): void {
+export function requireIntactClusterConfigObject(bytes: Uint8Array, name: string): void {
   decodeHeader('KLG', verifyChecksumTrailer(bytes, name), name);
 }
 
@@ -368,12 +368,12 @@ export function requireIntactConfig(bytes: Uint8Array, name: string): void {
  * @returns `exists` if the number is already taken
  * @throws `object.other-cluster` if the name does not belong to the cluster's folder; StorageError
  */
-export async function putConfig(
+export async function putClusterConfigObject(
   cluster: Cluster,
   number: number,
   config: ConfigObject,
 ): Promise<'created' | 'exists'> {
-  const object = configName(cluster.id, number);
+  const object = clusterConfigObjectName(cluster.id, number);
   requireNameMatchesFolder(cluster.ring, cluster.id, config.name, object);
   const id = object.slice(object.lastIndexOf('/') + 1);
   const plain = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));

@@ -3,17 +3,17 @@ import { type Storage } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { configName } from '../format/object-names.ts';
+import { clusterConfigObjectName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type Cluster, clusterByName, listCluster } from './cluster-folder.ts';
 import {
-  ensureConfig,
+  ensureClusterConfigObject,
   listClusters,
   MAX_DEFINITION_BYTES,
-  putConfig,
-  readDefinition,
-  writeDefinition,
+  putClusterConfigObject,
+  readClusterDefinition,
+  writeClusterDefinition,
 } from './cluster-config.ts';
 
 let test: TestStore;
@@ -26,22 +26,22 @@ afterEach(() => test.remove());
 
 const now = new Date('2026-11-24T19:31:45.123Z');
 const write = (definition: unknown, after?: number): Promise<number> =>
-  writeDefinition(cluster, 'prod', { definition }, now, after);
-const remove = (): Promise<number> => writeDefinition(cluster, 'prod', 'removed', now);
+  writeClusterDefinition(cluster, 'prod', { definition }, now, after);
+const remove = (): Promise<number> => writeClusterDefinition(cluster, 'prod', 'removed', now);
 const corrupt = (number: number) =>
-  damageObject(test.folder, configName(cluster.id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, clusterConfigObjectName(cluster.id, number), (bytes) => flipBit(bytes, 40));
 const configs = async () => (await listCluster(cluster)).configs;
 async function ensure(): Promise<string[]> {
   const warnings: string[] = [];
-  await ensureConfig(cluster, 'prod', await configs(), now, (warning) => warnings.push(warning));
+  await ensureClusterConfigObject(cluster, 'prod', await configs(), now, (warning) => warnings.push(warning));
   return warnings;
 }
 
 describe('the definition of a cluster', () => {
   it('is read back as written, from the newest configuration', async () => {
-    expect(await readDefinition(cluster)).toBeUndefined();
+    expect(await readClusterDefinition(cluster)).toBeUndefined();
     expect(await write({ endpoints: ['a:2379'], schedule: { cron: '0 * * * *' }, ü: [1, null] })).toBe(1);
-    expect(await readDefinition(cluster)).toEqual({
+    expect(await readClusterDefinition(cluster)).toEqual({
       number: 1,
       name: 'prod',
       created: now.toISOString(),
@@ -50,24 +50,24 @@ describe('the definition of a cluster', () => {
       unreadable: [],
     });
     expect(await write({ endpoints: [] })).toBe(2);
-    expect(await readDefinition(cluster)).toMatchObject({ number: 2, definition: { endpoints: [] } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 2, definition: { endpoints: [] } });
   });
 
   it('can be deleted and written again', async () => {
     await write({ a: 1 });
     expect(await remove()).toBe(2);
-    expect(await readDefinition(cluster)).toMatchObject({ number: 2, removed: true, definition: undefined });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 2, removed: true, definition: undefined });
     await write({ a: 2 });
-    expect(await readDefinition(cluster)).toMatchObject({ number: 3, removed: false, definition: { a: 2 } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 3, removed: false, definition: { a: 2 } });
   });
 
   it('is not hidden by a later configuration that has only a name', async () => {
     await ensure();
-    expect(await readDefinition(cluster)).toMatchObject({ number: 1, definition: undefined, removed: false });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 1, definition: undefined, removed: false });
     await write({ a: 1 });
     // This is what a version without support for definitions writes.
-    await putConfig(cluster, 3, { name: 'prod', created: now.toISOString() });
-    expect(await readDefinition(cluster)).toMatchObject({ number: 2, definition: { a: 1 } });
+    await putClusterConfigObject(cluster, 3, { name: 'prod', created: now.toISOString() });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 2, definition: { a: 1 } });
   });
 
   it('is left unchanged by a backup if the configuration is intact', async () => {
@@ -81,48 +81,48 @@ describe('the definition of a cluster', () => {
     await write({ a: 1 });
     await write({ a: 2 });
     await corrupt(2);
-    expect(await readDefinition(cluster)).toMatchObject({ number: 1, unreadable: [2] });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 1, unreadable: [2] });
     expect(await ensure()).toEqual([
       expect.stringMatching(
         /configuration 2 .* rewritten as configuration 3, with the definition from configuration 1/,
       ),
     ]);
-    expect(await readDefinition(cluster)).toMatchObject({
+    expect(await readClusterDefinition(cluster)).toMatchObject({
       number: 3,
       definition: { a: 1 },
       unreadable: [],
     });
     await remove();
-    await putConfig(cluster, 5, { name: 'prod', created: now.toISOString() });
+    await putClusterConfigObject(cluster, 5, { name: 'prod', created: now.toISOString() });
     await corrupt(5);
     await ensure();
-    expect(await readDefinition(cluster)).toMatchObject({ number: 6, removed: true });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 6, removed: true });
   });
 
   it('is not changed by a backup that works from an outdated listing', async () => {
     await write({ a: 1 });
     await corrupt(1);
     await write({ a: 2 });
-    await ensureConfig(cluster, 'prod', ['00000001'], now);
-    await ensureConfig(cluster, 'prod', [], now);
+    await ensureClusterConfigObject(cluster, 'prod', ['00000001'], now);
+    await ensureClusterConfigObject(cluster, 'prod', [], now);
     expect(await configs()).toEqual(['00000001', '00000002']);
-    expect(await readDefinition(cluster)).toMatchObject({ number: 2, definition: { a: 2 } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 2, definition: { a: 2 } });
   });
 
   it('is skipped and reported as unreadable if it needs a newer key epoch', async () => {
     await write({ a: 1 });
     const rotated = clusterByName(test.store, ownerRing(addEpoch(test.bundle)), 'prod');
-    await writeDefinition(rotated, 'prod', { definition: { a: 2 } }, now);
-    expect(await readDefinition(cluster)).toMatchObject({ definition: { a: 1 }, unreadable: [2] });
-    expect(await readDefinition(rotated)).toMatchObject({ definition: { a: 2 }, unreadable: [] });
+    await writeClusterDefinition(rotated, 'prod', { definition: { a: 2 } }, now);
+    expect(await readClusterDefinition(cluster)).toMatchObject({ definition: { a: 1 }, unreadable: [2] });
+    expect(await readClusterDefinition(rotated)).toMatchObject({ definition: { a: 2 }, unreadable: [] });
   });
 
   it('can be read and written with the writer key of that cluster', async () => {
     const writer = createCredentialRing(issueWriterCredential(test.bundle, 'prod'));
     const own = clusterByName(test.store, writer, 'prod');
-    await writeDefinition(own, 'prod', { definition: { a: 1 } }, now);
-    expect(await readDefinition(own)).toMatchObject({ definition: { a: 1 } });
-    expect(await readDefinition(cluster)).toMatchObject({ definition: { a: 1 } });
+    await writeClusterDefinition(own, 'prod', { definition: { a: 1 } }, now);
+    expect(await readClusterDefinition(own)).toMatchObject({ definition: { a: 1 } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ definition: { a: 1 } });
   });
 
   it('passes a check when intact and is reported when damaged', async () => {
@@ -130,7 +130,7 @@ describe('the definition of a cluster', () => {
     expect((await checkStore(test.store, { ring: test.ring })).problems).toEqual([]);
     await corrupt(1);
     const { problems } = await checkStore(test.store, { ring: test.ring });
-    expect(problems.map(({ object }) => object)).toEqual([configName(cluster.id, 1)]);
+    expect(problems.map(({ object }) => object)).toEqual([clusterConfigObjectName(cluster.id, 1)]);
   });
 });
 
@@ -169,9 +169,9 @@ describe('concurrent changes to a definition', () => {
       },
     };
     const slow = { ...cluster, store: { ...test.store, storage: racing } };
-    const late = writeDefinition(slow, 'prod', { definition: { a: 'second' } }, now);
+    const late = writeClusterDefinition(slow, 'prod', { definition: { a: 'second' } }, now);
     await expect(late).rejects.toMatchObject({ code: 'store.conflict', retryable: true });
-    expect(await readDefinition(cluster)).toMatchObject({ number: 1, definition: { a: 'first' } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 1, definition: { a: 'first' } });
   });
 
   it('fail with a conflict if they are based on an outdated definition', async () => {
@@ -196,17 +196,17 @@ describe('a definition is rejected', () => {
   });
 
   it('if its name does not belong to the folder', async () => {
-    const writing = writeDefinition(cluster, 'test', { definition: {} }, now);
+    const writing = writeClusterDefinition(cluster, 'test', { definition: {} }, now);
     await expect(writing).rejects.toMatchObject({ code: 'store.bad-definition' });
   });
 
   it('if the highest configuration number has been reached', async () => {
-    await test.storage.put(configName(cluster.id, 99_999_999), Buffer.from('whatever'));
+    await test.storage.put(clusterConfigObjectName(cluster.id, 99_999_999), Buffer.from('whatever'));
     await expect(write({})).rejects.toMatchObject({ code: 'store.bad-definition' });
   });
 
   it('only above 2 MiB', async () => {
     expect(await write('x'.repeat(MAX_DEFINITION_BYTES - 2))).toBe(1);
-    expect((await readDefinition(cluster))?.definition).toHaveLength(MAX_DEFINITION_BYTES - 2);
+    expect((await readClusterDefinition(cluster))?.definition).toHaveLength(MAX_DEFINITION_BYTES - 2);
   });
 });

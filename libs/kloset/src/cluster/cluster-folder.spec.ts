@@ -3,7 +3,7 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import {
   chunkName,
-  configName,
+  clusterConfigObjectName,
   noteName,
   rootCopyName,
   snapshotName,
@@ -59,7 +59,7 @@ describe('objects of a cluster', () => {
     await put(tableName(other.id, digest('a')), 7);
     for (const id of ids) await put(snapshotName(other.id, id), 1);
     for (const id of ids) await put(noteName(other.id, id), 2);
-    for (const number of [10, 2]) await put(configName(other.id, number), 3);
+    for (const number of [10, 2]) await put(clusterConfigObjectName(other.id, number), 3);
     await put(rootCopyName(other.id, ids[0]), 4);
     await put(`clusters/${other.id}/later/x`, 100);
     await putTable();

@@ -50,7 +50,7 @@ interface StoredClass {
 /**
  * Returns a handle that reads only the current objects in the store, ignoring the cache and older versions.
  */
-export function withoutFallbacks<C extends Pick<Cluster, 'store'>>(cluster: C): C {
+export function withoutCacheOrOlderVersions<C extends Pick<Cluster, 'store'>>(cluster: C): C {
   return { ...cluster, store: { ...cluster.store, cache: undefined, onRecovered: undefined } };
 }
 

@@ -11,7 +11,7 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
-import { ensureConfig, listClusters, putConfig, readConfig, readDefinition } from './cluster-config.ts';
+import { ensureClusterConfigObject, listClusters, putClusterConfigObject, readClusterConfigObject, readClusterDefinition } from './cluster-config.ts';
 import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster-folder.ts';
 import { findSnapshot, listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
 
@@ -53,11 +53,11 @@ describe('a cluster name that does not match its folder', () => {
     const object = await putConfigWithDefinition(stolen(), 2, 'prod');
     for (const ring of rings()) {
       const mine = clusterFor('mine', ring);
-      await expect(readConfig(mine, '00000002')).rejects.toMatchObject({
+      await expect(readClusterConfigObject(mine, '00000002')).rejects.toMatchObject({
         code: 'object.other-cluster',
         context: { object },
       });
-      expect(await readDefinition(mine)).toMatchObject({ number: 1, name: 'mine', unreadable: [2] });
+      expect(await readClusterDefinition(mine)).toMatchObject({ number: 1, name: 'mine', unreadable: [2] });
     }
   });
 
@@ -91,8 +91,8 @@ describe('a cluster name that does not match its folder', () => {
     await putConfigWithDefinition(mine, 1, 'mine');
     await putConfigWithDefinition(stolen(), 2, 'prod');
     const warnings: string[] = [];
-    await ensureConfig(mine, 'mine', ['00000002'], now, (sentence) => warnings.push(sentence));
-    expect(await readConfig(mine, '00000003')).toMatchObject({ name: 'mine', definition: { of: 'mine' } });
+    await ensureClusterConfigObject(mine, 'mine', ['00000002'], now, (sentence) => warnings.push(sentence));
+    expect(await readClusterConfigObject(mine, '00000003')).toMatchObject({ name: 'mine', definition: { of: 'mine' } });
     expect(warnings).toEqual([
       expect.stringMatching(/configuration 2 of cluster mine .* rewritten as configuration 3/),
     ]);
@@ -104,7 +104,7 @@ describe('a cluster name that does not match its folder', () => {
     const seal = () => encryptRecord(test.ring, id, sampleSummary({ cluster: 'prod' }), map, []);
     expect(await captureErrorCode(seal)).toBe('object.other-cluster');
     const created = now.toISOString();
-    expect(await captureErrorCode(() => putConfig(clusterFor('mine'), 1, { name: 'prod', created }))).toBe(
+    expect(await captureErrorCode(() => putClusterConfigObject(clusterFor('mine'), 1, { name: 'prod', created }))).toBe(
       'object.other-cluster',
     );
     expect((await listCluster(clusterFor('mine'))).configs).toEqual([]);
@@ -152,7 +152,7 @@ describe('cluster names', () => {
     ]) {
       const its = clusterFor(name, ring);
       expect((await readSummary(its, TRUE)).cluster).toBe(name);
-      expect((await readConfig(its, '00000001')).name).toBe(name);
+      expect((await readClusterConfigObject(its, '00000001')).name).toBe(name);
     }
   });
 });

@@ -7,7 +7,7 @@ import {
   type Cluster,
   MAX_CHUNK_OBJECT_BYTES,
   requireDigest,
-  withoutFallbacks,
+  withoutCacheOrOlderVersions,
 } from '../cluster/cluster-folder.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { getObject, readObject, type SizeRange } from '../store/read-object.ts';
@@ -129,13 +129,13 @@ export async function readUnverifiedReplacements(
   };
   return findActiveReplacements(
     place,
-    options.replaced ?? (await listReplaced(place, signal)),
+    options.replaced ?? (await listReplacementMarkerIds(place, signal)),
     read,
     options,
   );
 }
 
-async function listReplaced(
+async function listReplacementMarkerIds(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
@@ -180,7 +180,7 @@ const READ_CONCURRENCY = 8;
  *
  * @param replaced as for {@link readReplacements}
  */
-export async function findStillLost(
+export async function findStillLostChunks(
   place: Pick<Cluster, 'store' | 'id'>,
   replaced: readonly string[],
   chunks: readonly string[],
@@ -240,7 +240,7 @@ export async function isLost(
   const name = (kind === 'chunk' ? chunkName : tableName)(place.id, digest);
   try {
     await readObject(
-      withoutFallbacks(place).store,
+      withoutCacheOrOlderVersions(place).store,
       name,
       OBJECT_BYTES,
       (bytes) => {

@@ -28,14 +28,14 @@ export function compress(bytes: Uint8Array, level = 3): Buffer {
 
 /** @param size the exact size of the output. It stops a malicious frame from exhausting memory. */
 export function decompress(bytes: Uint8Array, size: number): Buffer {
-  return requireSize(zstdDecompressSync(bytes, decompressOptions(size)), size);
+  return requireDecompressedSize(zstdDecompressSync(bytes, decompressOptions(size)), size);
 }
 
 const decompressInPool = promisify(zstdDecompress);
 
 /** Like {@link decompress}, but runs in Node's thread pool. */
 export async function decompressAsync(bytes: Uint8Array, size: number): Promise<Buffer> {
-  return requireSize(await decompressInPool(bytes, decompressOptions(size)), size);
+  return requireDecompressedSize(await decompressInPool(bytes, decompressOptions(size)), size);
 }
 
 function decompressOptions(size: number): { maxOutputLength: number; chunkSize: number } {
@@ -43,7 +43,7 @@ function decompressOptions(size: number): { maxOutputLength: number; chunkSize: 
   return { maxOutputLength: Math.max(1, size), chunkSize: clampBufferSize(size + 64) };
 }
 
-function requireSize(plain: Buffer, size: number): Buffer {
+function requireDecompressedSize(plain: Buffer, size: number): Buffer {
   if (plain.length !== size) throw new RangeError(`decompressed to ${plain.length} bytes instead of ${size}`);
   return plain;
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import {
   chunkName,
   clusterPrefix,
-  configName,
+  clusterConfigObjectName,
   deletionListName,
   epochId,
   epochName,
@@ -105,7 +105,7 @@ describe('the name of an object', () => {
             id: id8,
           });
           expect(parseObjectName(epochName(number))).toEqual({ kind: 'epoch', cluster: '', id: id8 });
-          const config = configName(cluster, number);
+          const config = clusterConfigObjectName(cluster, number);
           expect(parseObjectName(config)).toEqual({ kind: 'config', cluster, id: config.slice(-8) });
           expect(Number(config.slice(-8))).toBe(number);
           for (const name of [chunkName(cluster, digest), config])

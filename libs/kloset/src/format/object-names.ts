@@ -148,7 +148,7 @@ export function rootCopyName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}roots/${id}`;
 }
 
-export function configName(cluster: string, number: number): string {
+export function clusterConfigObjectName(cluster: string, number: number): string {
   return `${clusterPrefix(cluster)}config/${String(number).padStart(8, '0')}`;
 }
 

@@ -179,7 +179,7 @@ async function findAnnouncementMismatch(
  * because earlier releases wrote them that way
  * @throws `key.not-announced`, with `isByOwner` in its context
  */
-export async function requireAnnounced(
+export async function requireKeysMatchAnnouncements(
   store: Store,
   bundle: MasterBundle,
   file: string,

@@ -3,7 +3,7 @@ import { isStorageError, type ObjectInfo, type Storage, type StorageError } from
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { epochName, KEYS_PREFIX } from '../format/object-names.ts';
 import {
-  checkKeyFile,
+  requireKeyFileMatchesDigest,
   digestInKeyFileName,
   epochOfKeyFile,
   type NamedKeyFile,
@@ -17,7 +17,7 @@ import { readCredentialFile } from '../keys/credential-file.ts';
 import { readIdentityFile, readPassphraseFile } from '../keys/secret-file.ts';
 import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { unsignedAnnouncementWarning } from './epoch-checks.ts';
-import { findNextEpochAnnouncer, requireAnnounced } from './epoch-announcements.ts';
+import { findNextEpochAnnouncer, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';
 import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
 import { findRootCopies, isIntactRootFile, findLostRootFiles } from '../open/root-files.ts';
@@ -118,7 +118,7 @@ async function readKeyFile(
       MAX_KEY_FILE_BYTES,
       (bytes) => {
         original ??= bytes;
-        checkKeyFile(inFolder, bytes);
+        requireKeyFileMatchesDigest(inFolder, bytes);
         return { name: inFolder, bytes };
       },
       signal,
@@ -206,7 +206,7 @@ async function openStoredKeyFiles(
   signal: AbortSignal | undefined,
 ): Promise<MasterBundle> {
   try {
-    return await openMatchingAnnouncements(
+    return await openKeysThatMatchAnnouncements(
       store,
       held.filter(({ removalMarker }) => removalMarker === undefined),
       secrets,
@@ -226,7 +226,7 @@ async function openStoredKeyFiles(
  * from an earlier release or may be forged. It therefore rules out a key file only if another key file
  * matches it.
  */
-async function openMatchingAnnouncements(
+async function openKeysThatMatchAnnouncements(
   store: Store,
   files: readonly NamedKeyFile[],
   secrets: OwnerSecrets,
@@ -234,7 +234,7 @@ async function openMatchingAnnouncements(
   const doubtful = new Set<string>();
   const opened = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
     try {
-      await requireAnnounced(store, bundle, file);
+      await requireKeysMatchAnnouncements(store, bundle, file);
     } catch (error) {
       if (error instanceof KlosetStoreError && error.context['isByOwner'] === false)
         doubtful.add(String(error.context['object']));
@@ -248,10 +248,10 @@ async function openMatchingAnnouncements(
   const serializeKeys = ({ epochs }: MasterBundle, upTo: number): string =>
     JSON.stringify(epochs.slice(0, upTo).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')));
   const all = await openKeyFiles(files, secrets, store.id, async (bundle, file) => {
-    await requireAnnounced(store, bundle, file, 'owner');
+    await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
     const shared = Math.min(bundle.epochs.length, opened?.epochs.length ?? 0);
     if (opened !== undefined && serializeKeys(bundle, shared) !== serializeKeys(opened, shared))
-      await requireAnnounced(store, bundle, file);
+      await requireKeysMatchAnnouncements(store, bundle, file);
   });
   if (all.current > (opened?.current ?? 0))
     for (const name of doubtful) store.warn?.(unsignedAnnouncementWarning(name));
@@ -322,7 +322,7 @@ async function tryOpenKeyFiles(
   store: Store,
 ): Promise<MasterBundle | undefined> {
   try {
-    return await openMatchingAnnouncements(store, files, secrets);
+    return await openKeysThatMatchAnnouncements(store, files, secrets);
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
     throw error;

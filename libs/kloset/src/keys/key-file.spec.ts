@@ -2,7 +2,7 @@ import { Decrypter, Encrypter } from 'age-encryption';
 import { KlosetStoreError } from '../errors.ts';
 import { generateIdentity } from './secret-file.ts';
 import {
-  checkKeyFile,
+  requireKeyFileMatchesDigest,
   type KeyFileFor,
   keyFileKinds,
   keyFileName,
@@ -99,13 +99,13 @@ describe('a key file', () => {
 
   it('is verified against the digest in its name, without a key', () => {
     for (const file of [byHybrid, byPassphrase]) {
-      expect(() => checkKeyFile(file.name, file.bytes)).not.toThrow();
+      expect(() => requireKeyFileMatchesDigest(file.name, file.bytes)).not.toThrow();
       for (const at of [0, 30, 200, file.bytes.length - 1]) {
         const bytes = Uint8Array.from(file.bytes);
         bytes[at]! ^= 1;
-        expect(() => checkKeyFile(file.name, bytes)).toThrow(KlosetStoreError);
+        expect(() => requireKeyFileMatchesDigest(file.name, bytes)).toThrow(KlosetStoreError);
       }
-      expect(() => checkKeyFile('words.age', file.bytes)).toThrow(KlosetStoreError);
+      expect(() => requireKeyFileMatchesDigest('words.age', file.bytes)).toThrow(KlosetStoreError);
     }
   });
 

@@ -86,7 +86,7 @@ const KIND_OF_STANZA: ReadonlyMap<string, KeyFileKind> = new Map([
  * {@link parseMasterBundle}
  */
 export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecrets): Promise<MasterBundle> {
-  checkKeyFile(file.name, file.bytes);
+  requireKeyFileMatchesDigest(file.name, file.bytes);
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
   const byPassphrase = keyFileKinds(file).includes('passphrase');
@@ -346,7 +346,7 @@ export function digestInKeyFileName(name: string): string | undefined {
 }
 
 /** @throws `object.rotten` if the bytes do not match the digest in the name */
-export function checkKeyFile(name: string, bytes: Uint8Array): void {
+export function requireKeyFileMatchesDigest(name: string, bytes: Uint8Array): void {
   if (FILE_NAME.exec(name)?.[2] === shortDigest(bytes)) return;
   throw new KlosetStoreError(
     'object.rotten',

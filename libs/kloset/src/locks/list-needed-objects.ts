@@ -106,7 +106,7 @@ async function* listNeededInCluster(
   for (const record of records.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
     signal?.throwIfAborted();
     yield record;
-    const needs = await readNeedsOfAllVersions(storage, record.name, signal);
+    const needs = await readObjectsNeededByAnyVersion(storage, record.name, signal);
     if (needs === undefined) {
       onUnreadable(record.name);
       continue;
@@ -134,7 +134,7 @@ const MAX_VERSIONS = 16;
  *
  * @returns undefined if no version can be read
  */
-export async function readNeedsOfAllVersions(
+export async function readObjectsNeededByAnyVersion(
   storage: Storage,
   record: string,
   signal: AbortSignal | undefined,

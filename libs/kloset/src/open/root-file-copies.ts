@@ -248,7 +248,7 @@ export async function removeKeyFiles(
   );
   const files = await readIntactRootFiles(storage, remaining, new Map(), signal);
   const failures = await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
-    replaceCopies(store, cluster, files, now, signal),
+    replaceRootCopiesOfCluster(store, cluster, files, now, signal),
   );
   for (const name of names) {
     try {
@@ -264,7 +264,7 @@ export async function removeKeyFiles(
 }
 
 /** Writes the new copy before deleting the old ones, so that a cluster always has one. */
-async function replaceCopies(
+async function replaceRootCopiesOfCluster(
   store: Store,
   cluster: string,
   files: ReadonlyMap<string, Uint8Array>,

@@ -2,7 +2,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { checkStore } from '../check/check-store.ts';
 import {
   clusterPrefix,
-  configName,
+  clusterConfigObjectName,
   KEYS_PREFIX,
   newTimestampedId,
   rootCopyName,
@@ -112,7 +112,7 @@ const open = (options: OpenStoreOptions = {}): Promise<Store> =>
 /** Simulates the last step of a backup. */
 async function backUp(cluster = 'prod', now = new Date()): Promise<void> {
   const place = { store: { ...test.store, warn }, id: idFor(cluster) };
-  await test.storage.put(configName(place.id, 1), Buffer.from('x'));
+  await test.storage.put(clusterConfigObjectName(place.id, 1), Buffer.from('x'));
   await renewRootCopyIfDue(place, await listCluster(place), now);
 }
 
@@ -221,7 +221,7 @@ describe('kloset.json and the key files', () => {
   });
 
   it('can be reconstructed from the store id, and the error suggests init only for an empty location', async () => {
-    await test.storage.put(configName(idFor('prod'), 1), Buffer.from('x'));
+    await test.storage.put(clusterConfigObjectName(idFor('prod'), 1), Buffer.from('x'));
     await test.storage.delete(STORE_FILE);
     const refusal = { code: 'store.not-a-store', advice: expect.not.stringContaining('init') as string };
     await expect(open()).rejects.toMatchObject(refusal);
@@ -230,7 +230,7 @@ describe('kloset.json and the key files', () => {
     await store.restoreRootFiles!();
     expect((await open()).id).toBe(test.store.id);
     await test.storage.delete(STORE_FILE);
-    await test.storage.delete(configName(idFor('prod'), 1));
+    await test.storage.delete(clusterConfigObjectName(idFor('prod'), 1));
     await expect(open()).rejects.toMatchObject(refusal);
     await expire();
     await expect(open()).rejects.toMatchObject({ advice: expect.stringContaining('init') as string });

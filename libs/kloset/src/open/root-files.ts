@@ -6,7 +6,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { clusterPrefix, KEYS_PREFIX, parseObjectName, STORE_FILE } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
-import { checkKeyFile, digestInKeyFileName } from '../keys/key-file.ts';
+import { requireKeyFileMatchesDigest, digestInKeyFileName } from '../keys/key-file.ts';
 import { parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
@@ -148,7 +148,7 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
   const { kind, cluster } = parseObjectName(name);
   if (kind === 'unknown' || kind === 'store' || cluster !== '') return false;
   try {
-    if (kind === 'key') checkKeyFile(name.slice(KEYS_PREFIX.length), bytes);
+    if (kind === 'key') requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
     else verifyChecksumTrailer(bytes, name);
     return true;
   } catch (error) {

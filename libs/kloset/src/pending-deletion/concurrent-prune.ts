@@ -49,7 +49,7 @@ export async function confirmSnapshotKept(
     const listTimes: Date[] = [];
     for (const [id, written] of lists) {
       if (+now - +written >= deletionTimings(folder.store).settledMs) continue;
-      if ((await tryReadList(folder, id)).some((each) => each.digest === digest)) listTimes.push(written);
+      if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest)) listTimes.push(written);
     }
     if (!(await waitForRunningPrunes(folder, listTimes, now, options)) || (await exists())) return;
   }
@@ -113,7 +113,7 @@ export async function listReusableObjects(
   for (const [id, written] of lists) {
     // The grace period of a newer list outlasts the time that the copy has to write its record.
     if (+since - +written < graceMs - backupMs - settledMs) continue;
-    for (const object of await tryReadList(folder, id)) expiring.set(object.digest, object);
+    for (const object of await tryReadDeletionList(folder, id)) expiring.set(object.digest, object);
   }
   return { since, listing: await listCluster(folder, options.signal), expiring: [...expiring.values()] };
 }
@@ -165,6 +165,6 @@ export async function listAfterCommit(
   return listCluster(folder, options.signal);
 }
 
-async function tryReadList(folder: Folder, id: string): Promise<readonly NeededObject[]> {
+async function tryReadDeletionList(folder: Folder, id: string): Promise<readonly NeededObject[]> {
   return (await ignoreObjectError(readUnverifiedDeletionList(folder, id))) ?? [];
 }

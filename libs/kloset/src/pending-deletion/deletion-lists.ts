@@ -42,7 +42,7 @@ export async function putDeletionList(
   now: Date,
 ): Promise<void> {
   const { ring, id: folder } = cluster;
-  await putLists(cluster, objects, now, (id, body) =>
+  await putDeletionListsInBatches(cluster, objects, now, (id, body) =>
     signObject(ring, folder, { magic: 'KLD', kind: 'doomed', id }, body),
   );
 }
@@ -58,10 +58,10 @@ export async function restartGracePeriod(
   objects: readonly NeededObject[],
   now: Date,
 ): Promise<void> {
-  await putLists(folder, objects, now, (_, body) => unsignedObject('KLD', body));
+  await putDeletionListsInBatches(folder, objects, now, (_, body) => unsignedObject('KLD', body));
 }
 
-async function putLists(
+async function putDeletionListsInBatches(
   { store, id: folder }: Folder,
   objects: readonly NeededObject[],
   now: Date,

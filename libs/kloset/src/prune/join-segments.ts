@@ -1,7 +1,7 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, hourOfId, isJoinedId } from '../format/object-names.ts';
-import { type Cluster, withoutFallbacks } from '../cluster/cluster-folder.ts';
+import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, openSegment, splitSegmentObject } from '../change-log/segment.ts';
 import { joinSegments, type JoinedSegment } from '../change-log/joined-segments.ts';
@@ -122,7 +122,7 @@ async function readSegmentIds(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const heads = await ignoreObjectError(
-    readHeadersOfObject(withoutFallbacks(cluster), object, signal),
+    readHeadersOfObject(withoutCacheOrOlderVersions(cluster), object, signal),
     signal,
   );
   return new Set(heads?.map(({ id }) => id));
@@ -181,7 +181,7 @@ function readForJoining(
     if (missed !== undefined) return undefined;
     return { id, arrived, epoch, head: splitSegmentObject(bytes, name).head, chunk };
   };
-  return readObject(withoutFallbacks(cluster).store, name, SEGMENT_BYTES, open, signal);
+  return readObject(withoutCacheOrOlderVersions(cluster).store, name, SEGMENT_BYTES, open, signal);
 }
 
 /** Reads and verifies a whole joined object. Call this before deleting the single segments in it. */
@@ -190,7 +190,7 @@ export async function isJoinedObjectIntact(
   { id }: ListedSegment,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  const { store } = withoutFallbacks(cluster);
+  const { store } = withoutCacheOrOlderVersions(cluster);
   const open = (bytes: Buffer): boolean => openSegments(cluster, id, bytes).length > 0;
   const name = changeLogObjectName(cluster.id, id);
   return (await ignoreObjectError(readObject(store, name, SEGMENT_BYTES, open, signal), signal)) ?? false;

@@ -129,7 +129,7 @@ async function removeAll(
  *
  * @throws StorageError, so that nothing is deleted while the holds are unknown
  */
-export async function extendForMassDeletions(
+export async function extendWindowForMassDeletions(
   cluster: Cluster,
   window: RecoveryWindow,
   policy: MassDeletionPolicy | undefined,

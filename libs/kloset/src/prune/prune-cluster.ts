@@ -2,7 +2,7 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/forget.ts';
-import { KEEP_FOLLOWED_MS, pruneChangeLog, extendForMassDeletions } from './prune-change-log.ts';
+import { KEEP_FOLLOWED_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
@@ -76,7 +76,7 @@ async function deleteExpiredSegments(
     const options = { dryRun, signal, warn };
     run.followed = await pruneChangeLog(
       run.cluster,
-      await extendForMassDeletions(run.cluster, window, massDeletion, signal),
+      await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal),
       run.removals,
       options,
     );

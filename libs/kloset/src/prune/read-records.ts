@@ -6,7 +6,7 @@ import { readStoreClock } from '../store/store.ts';
 import { readObject } from '../store/read-object.ts';
 import { readReplacements } from '../damage/replacements.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
-import { readNeedsOfAllVersions } from '../locks/list-needed-objects.ts';
+import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
 import { type History, readSnapshotHistory } from '../retention/forget.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
@@ -42,7 +42,7 @@ export async function readRecords(run: PruneRun, folder: PruneListing): Promise<
   for (const { name } of removed) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot') continue;
-    const needs = await readNeedsOfAllVersions(store.storage, name, signal);
+    const needs = await readObjectsNeededByAnyVersion(store.storage, name, signal);
     if (needs === undefined) throw unreadableRecordError([id]);
     run.addRecordNeeds(id, needs);
     run.warnings.add(

@@ -10,7 +10,7 @@ import {
   requireDigest,
   decryptRecordSummary,
 } from '../cluster/cluster-folder.ts';
-import { decryptConfigName } from '../cluster/cluster-config.ts';
+import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { isObjectError } from '../errors.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';
 import { openSegments } from '../change-log/segment-rows.ts';
@@ -35,7 +35,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
     const record = parseSnapshotRecord(bytes, name);
     decryptRecordSummary(cluster, id, record);
     decryptRecordMap(cluster, id, record);
-  } else if (kind === 'config') decryptConfigName(cluster, id, bytes);
+  } else if (kind === 'config') decryptClusterName(cluster, id, bytes);
   else if (kind === 'note') decryptNote(cluster, id, bytes);
   else if (kind === 'report') decryptMarker(cluster, kind, id, bytes);
   else if (kind === 'doomed') verifyChecksumTrailer(bytes, name);

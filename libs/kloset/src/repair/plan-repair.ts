@@ -128,7 +128,7 @@ async function planClusterRepair(
   const replacements = await readReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete
   // ones.
-  const partial = new Map([...replacements].filter(([, replacement]) => isPartial(replacement)));
+  const partial = new Map([...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)));
   const replaced = options.from === undefined ? partial : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planning;
@@ -136,7 +136,7 @@ async function planClusterRepair(
   for (const problem of problems) {
     const isNeeded = problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
     if (isNeeded) needed.push(problem);
-    else await planStandaloneObject(planning, problem);
+    else await planStandaloneObjectRepair(planning, problem);
   }
   needed.push(
     ...[...replaced].map(([digest, { kind }]) => lostOriginalProblem(listing, cluster.id, kind, digest)),
@@ -201,7 +201,7 @@ async function planClusterRepair(
   return planning;
 }
 
-function isPartial(replacement: Replacement): boolean {
+function isPartialReplacementChunk(replacement: Replacement): boolean {
   return replacement.kind === 'chunk' && replacement.held !== undefined;
 }
 
@@ -260,7 +260,7 @@ function rowsAlreadyRecovered(
  * Plans the repair of an object other than a needed chunk or table, such as a record, a configuration or an
  * orphan.
  */
-async function planStandaloneObject(planning: Planning, problem: CheckProblem): Promise<void> {
+async function planStandaloneObjectRepair(planning: Planning, problem: CheckProblem): Promise<void> {
   const { cluster, steps, left, listing } = planning;
   const { object, kind, message } = problem;
   const isReplaceable = kind === 'snapshot' || kind === 'config' || kind === 'followed';

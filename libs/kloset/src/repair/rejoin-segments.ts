@@ -2,7 +2,7 @@ import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { SEGMENT_BYTES, openSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
-import { joinSegments, verifyAndListUnlessRevoked } from '../change-log/joined-segments.ts';
+import { joinSegments, verifyAndListSegmentsUnlessRevoked } from '../change-log/joined-segments.ts';
 import { getObject } from '../store/read-object.ts';
 
 /**
@@ -18,7 +18,7 @@ export async function rejoinIntactSegments(
   const readIntactSegments = async () => {
     const bytes = await getObject(cluster.store, name, SEGMENT_BYTES.most, signal);
     const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-    return verifyAndListUnlessRevoked(cluster, { id, modified }, bytes).map(
+    return verifyAndListSegmentsUnlessRevoked(cluster, { id, modified }, bytes).map(
       ({ offset, size, ...segment }) => {
         return { ...segment, chunk: bytes.subarray(offset, offset + size) };
       },

@@ -7,7 +7,7 @@ import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { type PlainRow, sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { chunkName, configName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { listCluster } from '../cluster/cluster-folder.ts';
 import { decryptLostKeys, readLoss } from '../damage/snapshot-losses.ts';
@@ -93,7 +93,7 @@ const isIntact = async (): Promise<boolean> => {
 describe('a repair from another store', () => {
   it('restores damaged and missing objects, and removes their damage notes', async () => {
     const from = await copyOfStore();
-    const config = configName(first.cluster.id, 1);
+    const config = clusterConfigObjectName(first.cluster.id, 1);
     await damageObject(test.folder, chunk(first), flipped);
     await damageObject(test.folder, chunk(second, 2), gone);
     await damageObject(test.folder, table(first), (bytes) => bytes.subarray(9));

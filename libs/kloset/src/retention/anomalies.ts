@@ -4,7 +4,7 @@ import {
   type Candidate,
   arrivedOnTime,
   type BackupSchedule,
-  findCloseTogether,
+  findSnapshotsCloserThanScheduled,
 } from './choose-snapshots-to-keep.ts';
 
 /** An anomaly that stops retention for a cluster until an operator has reviewed it. */
@@ -60,7 +60,7 @@ function findKeyCountDrop(
     const parent = (summary.parent === undefined ? undefined : byId.get(summary.parent)) ?? before;
     before = summary;
     if (!isNew(each) || parent === undefined || parent.encoding === 'opaque') continue;
-    const [had, has] = comparableCounts(parent, summary);
+    const [had, has] = comparableKeyOrRowCounts(parent, summary);
     if (had < MIN_KEYS || has * 2 >= had) continue;
     const message = `${summary.id} has ${has} keys; ${parent.id}, the one before it, had ${had}`;
     return { code: 'retention.collapse', message, snapshot: summary.id };
@@ -72,7 +72,7 @@ function findKeyCountDrop(
  * Compares Kubernetes key counts if the parent has one. Otherwise compares row counts, less the rows that a
  * compaction may have removed.
  */
-function comparableCounts(parent: SnapshotSummary, summary: SnapshotSummary): [had: number, has: number] {
+function comparableKeyOrRowCounts(parent: SnapshotSummary, summary: SnapshotSummary): [had: number, has: number] {
   if (parent.kubernetes !== undefined) return [parent.kubernetes.keys, summary.kubernetes?.keys ?? 0];
   const compacted = Math.max(0, summary.compactRevision - parent.compactRevision);
   return [parent.rows.total - compacted, summary.rows.total];
@@ -85,7 +85,7 @@ function findExcessSnapshots(
   const { every } = schedule;
   if (every === undefined) return undefined;
   const inTime = oldestFirst.filter(arrivedOnTime);
-  const close = findCloseTogether(inTime, schedule);
+  const close = findSnapshotsCloserThanScheduled(inTime, schedule);
   const [first] = inTime.filter(({ id }) => close.has(id));
   if (first === undefined) return undefined;
   // For each run of close snapshots, compare their number with what the schedule allows in that time.

@@ -79,7 +79,7 @@ export function chooseSnapshotsToKeep(
     batch: batches.get(each.id)!,
     slots: classify(each.time),
   }));
-  const isClose = findCloseTogether(oldestFirst.filter(arrivedOnTime), schedule);
+  const isClose = findSnapshotsCloserThanScheduled(oldestFirst.filter(arrivedOnTime), schedule);
   for (const [batch, members] of Map.groupBy(dated, (each) => each.batch)) {
     const batchArrival = Math.max(...members.map(({ arrived }) => +arrived));
     const competing =
@@ -128,7 +128,7 @@ export function arrivedOnTime({ time, arrived }: Pick<Candidate, 'time' | 'arriv
 }
 
 /** Returns the ids of the snapshots that are closer to a neighbor than the schedule explains. */
-export function findCloseTogether(
+export function findSnapshotsCloserThanScheduled(
   oldestFirst: readonly Pick<Candidate, 'id' | 'time' | 'arrived'>[],
   { every, accepted }: BackupSchedule,
 ): ReadonlySet<string> {

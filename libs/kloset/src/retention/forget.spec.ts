@@ -12,7 +12,7 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { putMarker } from '../markers/markers.ts';
-import { acceptHistory, applyForgetPlan, type ForgetOptions, planForget, unforget } from './forget.ts';
+import { acceptSnapshotAnomalies, applyForgetPlan, type ForgetOptions, planForget, unforget } from './forget.ts';
 
 const HOUR = 3_600_000;
 let test: TestStore;
@@ -131,7 +131,7 @@ describe('forgetting', () => {
     const found = await plan({ last: 2 });
     expect(found.stopped).toMatchObject({ code: 'retention.collapse', snapshot: empty });
     expect(await applyForgetPlan(found)).toEqual([]);
-    await acceptHistory(cluster, found.current!, new Date());
+    await acceptSnapshotAnomalies(cluster, found.current!, new Date());
     expect(await applyForgetPlan(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
   });
 

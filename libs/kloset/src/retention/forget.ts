@@ -67,13 +67,13 @@ export interface ForgetPlan {
   readonly cluster: Cluster;
   /** Oldest first. Snapshots that are already forgotten are omitted. */
   readonly decisions: readonly ForgetDecision[];
-  /** If set, nothing is forgotten until an operator has reviewed it; see {@link acceptHistory}. */
+  /** If set, nothing is forgotten until an operator has reviewed it; see {@link acceptSnapshotAnomalies}. */
   readonly stopped: RetentionAnomaly | undefined;
   /** Ids of unreadable records, which are kept. */
   readonly unreadable: readonly string[];
   /** The backup interval and acceptance time that the plan is based on. */
   readonly history: BackupSchedule;
-  /** The current state, to pass to {@link acceptHistory}. Undefined if there are no snapshots. */
+  /** The current state, to pass to {@link acceptSnapshotAnomalies}. Undefined if there are no snapshots. */
   readonly current: AcceptedHistory | undefined;
   /**
    * Whether `applyForgetPlan` should store `current`, because nothing was accepted yet or backups have become less
@@ -177,7 +177,7 @@ export async function applyForgetPlan(
   if (plan.stopped !== undefined) return [];
   const { cluster, current, shouldAcceptCurrent } = plan;
   const expired = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  if (shouldAcceptCurrent && current !== undefined) await acceptHistory(cluster, current, now);
+  if (shouldAcceptCurrent && current !== undefined) await acceptSnapshotAnomalies(cluster, current, now);
   await forEachConcurrently(expired, { atOnce: WRITE_CONCURRENCY }, async (id) => {
     signal?.throwIfAborted();
     await putMarker(cluster, 'forgotten', id, {}, now);
@@ -241,7 +241,7 @@ export async function unforget(
  *
  * @throws `key.needs-keeper`; StorageError
  */
-export async function acceptHistory(
+export async function acceptSnapshotAnomalies(
   cluster: Cluster,
   { upTo, arrived, every }: AcceptedHistory,
   now: Date,

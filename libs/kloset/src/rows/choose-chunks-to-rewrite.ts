@@ -64,7 +64,7 @@ export function chunksToRewrite(
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
     const small = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
     const sizes = small.map(({ use }) => use.bytes);
-    for (const at of chooseItemsToMerge(sizes, policy.chunkBytes / 2, fan)) rewrite[small[at]!.i] = true;
+    for (const at of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan)) rewrite[small[at]!.i] = true;
   };
   markSmallChunksForMerge(mature);
   markSmallChunksForMerge(
@@ -84,7 +84,7 @@ export function chunksToRewrite(
  * @param sizes the item sizes. Items of at least `full` bytes are never merged
  * @returns the indexes of the items to merge
  */
-export function chooseItemsToMerge(sizes: readonly number[], full: number, fan = 8): number[] {
+export function chooseIndexesForSizeTieredMerge(sizes: readonly number[], full: number, fan = 8): number[] {
   const tiers = new Map<number, number[]>();
   sizes.forEach((size, i) => {
     if (size >= full) return;

@@ -10,14 +10,14 @@ import {
   type StoredChunks,
   type StoredRow,
 } from '../spec-support/stored-chunks.ts';
-import { createChunkUses, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
+import { createEmptyLiveRowTrackers, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
 
 describe('the usage of a chunk by a snapshot', () => {
   const rows = Array.from({ length: 19 }, (_, i) => ({ main: 1 + i, sub: 0, content: i, live: i % 2 === 0 }));
   const [chunk] = buildChunksAndTables([rows]).chunks;
 
   it('is collected row by row and becomes the live map', () => {
-    const [use] = createChunkUses([chunk!]);
+    const [use] = createEmptyLiveRowTrackers([chunk!]);
     for (const [row, size] of [
       [0, 20],
       [7, 27],
@@ -30,14 +30,14 @@ describe('the usage of a chunk by a snapshot', () => {
   });
 
   it('needs no live map if all rows are live, even if the parent had one', () => {
-    const [use] = createChunkUses([chunk!]);
+    const [use] = createEmptyLiveRowTrackers([chunk!]);
     rows.forEach(({ content }, i) => markLive(use!, i, 20 + content));
     expect(withLiveMap(use!).live).toBeUndefined();
     expect(use!.bytes).toBe(chunk!.plainBytes);
   });
 
   it('starts empty, regardless of the parent’s live map', () => {
-    const [use] = createChunkUses([chunk!]);
+    const [use] = createEmptyLiveRowTrackers([chunk!]);
     expect([use!.rows, use!.bytes, ...use!.bits]).toEqual([0, 0, 0, 0, 0]);
   });
 });

@@ -92,7 +92,7 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
       try {
         return await loadColumns(chunk);
       } catch (error) {
-        throw withTableContext(error, chunk.table);
+        throw addTableDigestToError(error, chunk.table);
       }
     },
   };
@@ -104,7 +104,7 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
     if (left > 0) held.set(chunk.table, sections);
     else held.delete(chunk.table);
     const section = sections[chunk.section];
-    if (section === undefined || !describesChunk(section, chunk)) {
+    if (section === undefined || !sectionMatchesChunk(section, chunk)) {
       throw new KlosetStoreError(
         'object.malformed',
         `table ${chunk.table} does not describe chunk ${chunk.digest}`,
@@ -116,7 +116,7 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
 }
 
 /** The merge relies on the map's first revision for each chunk, so the table must agree with it. */
-function describesChunk(section: TableSection, chunk: RowChunk): boolean {
+function sectionMatchesChunk(section: TableSection, chunk: RowChunk): boolean {
   return (
     section.digest === chunk.digest &&
     section.rows === chunk.rows &&
@@ -126,7 +126,7 @@ function describesChunk(section: TableSection, chunk: RowChunk): boolean {
 }
 
 /** Adds the table's digest to an error, so that a backup knows which of the parent's tables is unusable. */
-function withTableContext(error: unknown, table: string): unknown {
+function addTableDigestToError(error: unknown, table: string): unknown {
   if (error instanceof KlosetStoreError) {
     const { code, message, advice, context } = error;
     return new KlosetStoreError(code, message, { advice, cause: error, context: { ...context, table } });
@@ -252,7 +252,7 @@ export interface ChunkUse {
   bytes: number;
 }
 
-export function createChunkUses(chunks: readonly RowChunk[]): ChunkUse[] {
+export function createEmptyLiveRowTrackers(chunks: readonly RowChunk[]): ChunkUse[] {
   return chunks.map((chunk) => ({
     chunk,
     bits: new Uint8Array(Math.ceil(chunk.rows / 8)),

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { chooseItemsToMerge } from './choose-chunks-to-rewrite.ts';
+import { chooseIndexesForSizeTieredMerge } from './choose-chunks-to-rewrite.ts';
 
 const FULL = 1 << 20;
 /** Returns the tier of a size. Each tier is four times larger than the previous one. */
@@ -14,7 +14,7 @@ describe('small items', () => {
     );
     fc.assert(
       fc.property(fc.array(size, { maxLength: 80 }), (sizes) => {
-        const merged = new Set(chooseItemsToMerge(sizes, FULL));
+        const merged = new Set(chooseIndexesForSizeTieredMerge(sizes, FULL));
         const tiers = new Map<number, number>();
         for (const each of sizes)
           if (each < FULL) tiers.set(sizeTier(each), (tiers.get(sizeTier(each)) ?? 0) + 1);
@@ -32,7 +32,7 @@ describe('small items', () => {
     const count = 5000;
     for (let i = 0; i < count; i++) {
       things.push(10);
-      const merged = chooseItemsToMerge(things, FULL);
+      const merged = chooseIndexesForSizeTieredMerge(things, FULL);
       const sum = merged.reduce((bytes, at) => bytes + things[at]!, 0);
       rewritten += sum;
       if (merged.length > 0) things = [...things.filter((_, at) => !merged.includes(at)), sum];

@@ -81,11 +81,11 @@ async function latestByTime(
   const top = ids.at(-1);
   if (top === undefined) return undefined;
   const firstInFuture = await findFirstFutureIndex(ids, now);
-  if (firstInFuture === ids.length) return latestAmongPast(ids, read);
+  if (firstInFuture === ids.length) return chooseLatestPastDatedSnapshot(ids, read);
 
   const past = ids.slice(0, firstInFuture);
   const last = past.at(-1);
-  const isLater = last !== undefined && (await wasPastTakenLater(past, ids.slice(firstInFuture), read));
+  const isLater = last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), read));
   const wrong = `snapshot ${top} is dated in the future, so a clock was wrong`;
   return isLater
     ? { id: last, doubt: `${wrong}: the latest snapshot is ${last}, which came after it` }
@@ -103,7 +103,7 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
 }
 
 /** Handles a snapshot that was dated ahead, but whose timestamp is in the past by now. */
-async function latestAmongPast(ids: readonly string[], read: LatestInput['read']): Promise<Latest> {
+async function chooseLatestPastDatedSnapshot(ids: readonly string[], read: LatestInput['read']): Promise<Latest> {
   const [before, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
   if (before === undefined) return { id };
   const newest = await read(id);
@@ -130,7 +130,7 @@ async function latestAmongPast(ids: readonly string[], read: LatestInput['read']
 }
 
 /** Whether a snapshot with a past timestamp was taken from the cluster after the future-dated ones. */
-async function wasPastTakenLater(
+async function wasTakenAfterFutureDatedSnapshots(
   past: readonly string[],
   future: readonly string[],
   read: LatestInput['read'],

@@ -31,7 +31,7 @@ import {
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
-import { applyReplacementsToMap, readReplacements, findStillLost } from '../damage/replacements.ts';
+import { applyReplacementsToMap, readReplacements, findStillLostChunks } from '../damage/replacements.ts';
 import { withSummaryCache } from './summary-cache.ts';
 import { type Store } from '../store/store.ts';
 
@@ -207,7 +207,7 @@ async function applyRepairs(
   const there = applyReplacementsToMap(map, replacements);
   const marked = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
   if (replacements.size === 0 && marked === undefined) return { summary, map };
-  const gone = await findStillLost(cluster, markers?.replaced ?? [], marked?.objects ?? []);
+  const gone = await findStillLostChunks(cluster, markers?.replaced ?? [], marked?.objects ?? []);
   const loss = measureLoss(summary, there, gone);
   if (loss === undefined) return { summary, map: there };
   return {

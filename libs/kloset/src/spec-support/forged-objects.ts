@@ -1,11 +1,11 @@
-import { configName, snapshotName } from '../format/object-names.ts';
+import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { type Cluster, clusterById } from '../cluster/cluster-folder.ts';
-import { putConfig } from '../cluster/cluster-config.ts';
+import { putClusterConfigObject } from '../cluster/cluster-config.ts';
 import { sampleSummary } from './sample-summary.ts';
 import { type Store } from '../store/store.ts';
 
@@ -49,6 +49,6 @@ export async function putConfigWithDefinition(
   name: string,
 ): Promise<string> {
   const created = '2026-11-24T19:31:45.123Z';
-  await putConfig(cluster, number, { name, created, definition: { of: name } });
-  return configName(cluster.id, number);
+  await putClusterConfigObject(cluster, number, { name, created, definition: { of: name } });
+  return clusterConfigObjectName(cluster.id, number);
 }

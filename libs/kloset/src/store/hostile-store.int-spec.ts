@@ -3,7 +3,7 @@ import path from 'node:path';
 import { resolveTestProgram, runWithMemoryLimit } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { ByteWriter } from '../format/byte-reader-writer.ts';
-import { chunkName, configName, snapshotName, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
 import { encodeSummary } from '../format/summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encodeCredential } from '../keys/credential-file.ts';
@@ -132,7 +132,7 @@ describe('a store with decompression bombs that were written with one cluster’
     const summary = Buffer.concat([filled(before, things, 24), text('0]}')]);
     await putRecords({ summary, map: NO_NEEDS, list: NO_NEEDS });
     const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
-    await test.storage.put(configName(mine().id, 1), encryptObject(mine().ring, mine().id, kind, [summary]));
+    await test.storage.put(clusterConfigObjectName(mine().id, 1), encryptObject(mine().ring, mine().id, kind, [summary]));
     expect(await readIt('summaries', 'lists')).toEqual([['object.malformed'], [1, 0, 3]]);
   });
 

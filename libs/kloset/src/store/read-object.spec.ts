@@ -7,12 +7,12 @@ import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { createDiskCache } from '../cache/disk-cache.ts';
-import { chunkName, configName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
+import { chunkName, clusterConfigObjectName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
 import { ownerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { type Cluster, readChunk, readSnapshot, readSummary, readTable } from '../cluster/cluster-folder.ts';
-import { readConfig } from '../cluster/cluster-config.ts';
+import { readClusterConfigObject } from '../cluster/cluster-config.ts';
 import { findSnapshot } from '../snapshots/snapshots.ts';
 import { findIntactVersion, withMemoryBudget } from './read-object.ts';
 import { openOwnerKeys, readKeyFiles } from '../key-management/open-keys.ts';
@@ -100,11 +100,11 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await corrupt(chunkName(cluster.id, need('chunk')));
     await test.storage.hide(tableName(cluster.id, need('table')));
     await corrupt(record());
-    await corrupt(configName(cluster.id, 1));
+    await corrupt(clusterConfigObjectName(cluster.id, 1));
     await readChunk(cluster, need('chunk'));
     await readTable(cluster, need('table'));
     await readSnapshot(cluster, parts.summary.id);
-    expect((await readConfig(cluster, '00000001')).name).toBe('prod');
+    expect((await readClusterConfigObject(cluster, '00000001')).name).toBe('prod');
     expect(recovered.map(({ name, was }) => `${was} ${name.split('/')[2]!}`)).toEqual([
       'overwritten chunks',
       'deleted tables',
@@ -334,7 +334,7 @@ describe('an object in the cache', () => {
   it.each(['junk', 'a bit of it'])(
     'is replaced from the store if the cached entry is corrupt: %s',
     async (with_) => {
-      const names = [record(), tableName(cluster.id, need('table')), configName(cluster.id, 1)];
+      const names = [record(), tableName(cluster.id, need('table')), clusterConfigObjectName(cluster.id, 1)];
       const { cache, storage, cluster: own } = cached();
       for (const name of names) {
         const sound = await test.storage.get(name);
@@ -342,7 +342,7 @@ describe('an object in the cache', () => {
       }
       await readSnapshot(own, parts.summary.id);
       await readTable(own, need('table'));
-      await readConfig(own, '00000001');
+      await readClusterConfigObject(own, '00000001');
       expect(storage.counts.get).toBe(3);
       // The corrupt entries have been replaced.
       await readSnapshot(own, parts.summary.id);

@@ -54,8 +54,8 @@ const PART_BYTES = 1024 * 1024;
  */
 export async function* decompressParts(packed: Parts, packing: Exclude<Packing, 'zip' | 'tar'>): Parts {
   if (packing === 'none') yield* packed;
-  else if (packing === 'lzw') yield* withPackedErrors(unpackLzw(packed));
-  else yield* withPackedErrors(pipeThroughZlib(packed, packing));
+  else if (packing === 'lzw') yield* translateUnpackingErrors(unpackLzw(packed));
+  else yield* translateUnpackingErrors(pipeThroughZlib(packed, packing));
 }
 
 /** Reads a file or a pipe to its end. The handle's own stream would close the handle when it is abandoned. */
@@ -89,7 +89,7 @@ function pipeThroughZlib(packed: Parts, packing: 'gzip' | 'zlib' | 'zstd'): Asyn
 }
 
 /** Translates the errors of decompressors and archive readers into `PackedError`. */
-export async function* withPackedErrors<Part>(
+export async function* translateUnpackingErrors<Part>(
   parts: AsyncIterable<Part>,
 ): AsyncGenerator<Part, void, undefined> {
   try {
@@ -121,11 +121,11 @@ export async function* withPackedErrors<Part>(
 }
 
 /** Returns the first bytes of a stream, and a stream that starts from the beginning again. */
-export async function peek(
+export async function peekFirstBytes(
   parts: Parts,
   wanted: number,
 ): Promise<{ readonly head: Buffer; readonly parts: Parts }> {
-  const { head } = await splitHead(parts, wanted);
+  const { head } = await consumeFirstBytes(parts, wanted);
   async function* replayHeadAndRest(): Parts {
     try {
       yield head;
@@ -138,11 +138,11 @@ export async function peek(
 }
 
 /** Returns the first bytes of a stream, or all of a shorter one, and closes the stream. */
-export async function collectHead(
+export async function readFirstBytesAndClose(
   parts: AsyncGenerator<Uint8Array, void, undefined>,
   wanted: number,
 ): Promise<Buffer> {
-  const { head } = await splitHead(parts, wanted);
+  const { head } = await consumeFirstBytes(parts, wanted);
   await parts.return();
   return head;
 }
@@ -151,7 +151,7 @@ export async function collectHead(
  * Consumes at least `wanted` bytes of a stream, unless it ends earlier. The rest remains readable from
  * `parts`.
  */
-export async function splitHead(
+export async function consumeFirstBytes(
   parts: AsyncGenerator<Uint8Array, void, undefined>,
   wanted: number,
 ): Promise<{ readonly head: Buffer; readonly hasEnded: boolean }> {

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { type Entry, type ZipFile } from 'yauzl';
 import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
 import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
-import { collectHead, NotOneSnapshot, PackedError, withPackedErrors } from './decompress.ts';
+import { readFirstBytesAndClose, NotOneSnapshot, PackedError, translateUnpackingErrors } from './decompress.ts';
 
 /** The database in an archive. */
 export interface ArchiveEntry {
@@ -31,7 +31,7 @@ export async function findDatabaseInZip(handle: FileHandle, others: ArchiveFiles
   });
   const found: Entry[] = [];
   for (const entry of entries) {
-    if (inspectDatabaseHead(await collectHead(readZipEntry(zip, entry), HEAD_BYTES)).is !== 'something-else')
+    if (inspectDatabaseHead(await readFirstBytesAndClose(readZipEntry(zip, entry), HEAD_BYTES)).is !== 'something-else')
       found.push(entry);
   }
   const [entry, ...more] = found;
@@ -72,7 +72,7 @@ async function* readZipEntry(zip: ZipFile, entry: Entry): AsyncGenerator<Uint8Ar
     return zip.openReadStreamPromise(entry);
   });
   let sum = 0;
-  for await (const part of withPackedErrors(stream as AsyncIterable<Buffer>)) {
+  for await (const part of translateUnpackingErrors(stream as AsyncIterable<Buffer>)) {
     sum = crc32(part, sum);
     yield part;
   }

@@ -5,13 +5,13 @@ import { PipelineError } from '../errors.ts';
 import { ArchiveFiles } from './archive-attachments.ts';
 import { HEAD_BYTES } from './database-head.ts';
 import {
-  collectHead,
+  readFirstBytesAndClose,
   NotOneSnapshot,
   PackedError,
   type Packing,
   detectPackingByMagic,
   type Parts,
-  peek,
+  peekFirstBytes,
   readParts,
   decompressParts,
 } from './decompress.ts';
@@ -66,7 +66,7 @@ export async function openPackedFile(
     const { regular, close } = source;
     const others = new ArchiveFiles(attached);
     const common = { file, modified: regular?.modified, others, close };
-    const { head, parts: raw } = await peek(source.parts, HEAD_BYTES);
+    const { head, parts: raw } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
     const packing = await detectPacking(head);
     if (packing === 'zip') {
@@ -74,7 +74,7 @@ export async function openPackedFile(
       const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, others);
       return { ...common, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
     }
-    const plain = await peek(decompressParts(raw, packing), TAR_HEAD_BYTES);
+    const plain = await peekFirstBytes(decompressParts(raw, packing), TAR_HEAD_BYTES);
     if (plain.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
       const { findDatabaseInTar: findInTar } = await import('./find-database-in-tar.ts');
       const { name, parts, ...entry } = await findInTar(plain.parts, others);
@@ -134,7 +134,7 @@ async function detectPacking(head: Buffer): Promise<Exclude<Packing, 'tar'>> {
   const packing = detectPackingByMagic(head);
   if (packing !== 'zlib') return packing;
   try {
-    await collectHead(decompressParts(wrapStream(Readable.from([head])).parts, packing), 1);
+    await readFirstBytesAndClose(decompressParts(wrapStream(Readable.from([head])).parts, packing), 1);
     return packing;
   } catch (error) {
     if (!(error instanceof PackedError)) throw error;

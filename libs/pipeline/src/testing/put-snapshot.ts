@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import {
   chunkName,
-  configName,
-  ensureConfig,
+  clusterConfigObjectName,
+  ensureClusterConfigObject,
   encryptChunk,
   withDigest,
   encryptRecord,
@@ -45,10 +45,10 @@ export async function putSnapshot(
   const table = encryptTable(cluster, []);
   await storage.put(tableName(cluster.id, table.digest), table.parts);
   needs.push({ kind: 'table', digest: table.digest, size: table.size });
-  await ensureConfig(
+  await ensureClusterConfigObject(
     cluster,
     'prod',
-    (await storage.stat(configName(cluster.id, CONFIG))) ? ['00000001'] : [],
+    (await storage.stat(clusterConfigObjectName(cluster.id, CONFIG))) ? ['00000001'] : [],
     new Date(),
   );
   const map = { tables: [], rowChunks: [], bucketChunks: [] };

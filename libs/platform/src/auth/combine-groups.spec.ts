@@ -1,10 +1,10 @@
 import { listRoles } from '../config/principal.ts';
 import { hasRole } from './authorize.ts';
-import { combineGroups } from './combine-groups.ts';
+import { combineGroupPermissions } from './combine-groups.ts';
 
-describe('combineGroups', () => {
+describe('combineGroupPermissions', () => {
   it('gives a person the operator and reader roles of two groups, with the reader’s limits', () => {
-    const person = combineGroups('ann', [
+    const person = combineGroupPermissions('ann', [
       { role: 'reader', keyPrefixes: ['/registry/configmaps/'] },
       { role: 'operator' },
       { role: 'reader', showSecrets: true },
@@ -19,9 +19,9 @@ describe('combineGroups', () => {
 
   it('never extends a role to clusters that its group does not cover', () => {
     const redAdmin = { role: 'admin', clusters: { team: 'red' }, secretsFolder: 'red' } as const;
-    const viewer = combineGroups('ann', [{ role: 'viewer' }, redAdmin]);
+    const viewer = combineGroupPermissions('ann', [{ role: 'viewer' }, redAdmin]);
     expect([listRoles(viewer), viewer.clusters]).toEqual([['viewer'], undefined]);
-    const admin = combineGroups('ann', [
+    const admin = combineGroupPermissions('ann', [
       { role: 'viewer', clusters: { team: 'red' } },
       redAdmin,
       { role: 'reader' },

@@ -10,7 +10,7 @@ type Grant = Omit<Principal, 'name' | 'clusters'> & { readonly clusters?: Princi
  *
  * @param groups in the order of the configuration; at least one
  */
-export function combineGroups(name: string, groups: readonly Grant[]): Principal {
+export function combineGroupPermissions(name: string, groups: readonly Grant[]): Principal {
   const { clusters } = groups[0]!;
   const combined = groups.filter((group) => isDeepStrictEqual(group.clusters, clusters));
   const findGroupWithRole = (role: Role): Grant | undefined =>

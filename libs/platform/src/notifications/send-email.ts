@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { type CloudEvent, JobsError, resolveGuarded } from '@etcd-kloset/jobs/internal';
+import { type CloudEvent, JobsError, resolveAllowedAddresses } from '@etcd-kloset/jobs/internal';
 import { type WebhookConfig } from '../config/configuration.ts';
 import { type Notification, truncate } from './notification.ts';
 import { type WebhookSecrets } from './webhook-secrets.ts';
@@ -28,7 +28,7 @@ export async function sendEmail(
   const secure = protocol === 'smtps:';
   const { createTransport } = await import('nodemailer');
   try {
-    const addresses = await resolveGuarded(host, allowPrivate);
+    const addresses = await resolveAllowedAddresses(host, allowPrivate);
     const transport = createTransport({
       // The address that passed the check. Many networks have no route for IPv6.
       host: (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address,

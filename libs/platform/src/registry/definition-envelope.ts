@@ -1,6 +1,6 @@
 import { type KeyObject, sign, verify } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type Cluster, isSameMac, type KeyRing, computeMac, readDefinition } from '@etcd-kloset/kloset';
+import { type Cluster, isSameMac, type KeyRing, computeMac, readClusterDefinition } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { type Labels } from '../auth/authorize.ts';
 import { labelsSchema, storedDefinitionSchema } from '../config/definition-schema.ts';
@@ -45,7 +45,7 @@ const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });
 const payloadSchema = z.object({ payload: z.record(z.string(), z.string()) });
 export type SecretsPayload = z.infer<typeof payloadSchema>['payload'];
 
-export function readPayload(sealed: unknown): SecretsPayload {
+export function readSecretsPayload(sealed: unknown): SecretsPayload {
   return payloadSchema.safeParse(sealed).data?.payload ?? {};
 }
 
@@ -85,7 +85,7 @@ export function buildSignedEnvelope(
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */
-export function signAgain(
+export function signExistingDefinition(
   ring: KeyRing,
   name: string,
   sealed: unknown,
@@ -167,7 +167,7 @@ export function readSignedVersion(
   if (envelope?.api === undefined) return undefined;
   const { api, text, secretsFolder } = envelope;
   const words = { store, name, number: api.number, text, secretsFolder };
-  return isSigned(words, api.signature, keys) ? api.number : undefined;
+  return hasValidSignature(words, api.signature, keys) ? api.number : undefined;
 }
 
 /** The contents of a definition, without any verification. */
@@ -223,7 +223,7 @@ function signFields(words: SignedFields, key: KeyObject): string {
   return sign(null, toSignedBytes(words), key).toString('base64url');
 }
 
-function isSigned(words: SignedFields, signature: string, by: readonly KeyObject[]): boolean {
+function hasValidSignature(words: SignedFields, signature: string, by: readonly KeyObject[]): boolean {
   const bytes = toSignedBytes(words);
   const given = Buffer.from(signature, 'base64url');
   return by.some((key) => verify(null, bytes, key, given));
@@ -247,7 +247,7 @@ export async function isRewrittenByBackup(
   if (signedFor > version) return false;
   let at = version;
   for (;;) {
-    const before = await readDefinition(cluster, at);
+    const before = await readClusterDefinition(cluster, at);
     if (before === undefined || before.number <= signedFor) return true;
     if (before.removed) return false;
     const { name, number, definition } = before;

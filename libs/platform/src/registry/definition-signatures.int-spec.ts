@@ -3,13 +3,13 @@ import path from 'node:path';
 import { keys } from '@etcd-kloset/jobs/internal';
 import {
   clusterByName,
-  configName,
+  clusterConfigObjectName,
   createCredentialRing,
-  ensureConfig,
+  ensureClusterConfigObject,
   issueWriterCredential,
   type KeyRing,
   openStore,
-  writeDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
@@ -26,7 +26,7 @@ import {
   RegistryFixture,
 } from '../spec-support/registry-fixture.ts';
 
-type Change = Parameters<typeof writeDefinition>[2];
+type Change = Parameters<typeof writeClusterDefinition>[2];
 
 await describeWith(requireRedis(), 'the authentication of cluster definitions', (program) => {
   let server: RedisServer;
@@ -44,7 +44,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   /** Writes a definition directly to the store, as any holder of this key could. */
   async function writeWith(ring: KeyRing, cluster: string, what: Change): Promise<void> {
     const storage = await openStorage(place.main.pathInFolder('store'));
-    await writeDefinition(clusterByName(await openStore(storage), ring, cluster), cluster, what, new Date());
+    await writeClusterDefinition(clusterByName(await openStore(storage), ring, cluster), cluster, what, new Date());
     await storage.close();
   }
 
@@ -223,10 +223,10 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const storage = await openStorage(place.main.pathInFolder('store'));
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const cluster = clusterByName(await openStore(storage), ring, 'prod');
-      const newest = path.join(place.main.pathInFolder('store'), configName(cluster.id, 2));
+      const newest = path.join(place.main.pathInFolder('store'), clusterConfigObjectName(cluster.id, 2));
       chmodSync(newest, 0o600);
       writeFileSync(newest, readFileSync(newest).fill(0, 40, 50));
-      await ensureConfig(cluster, 'prod', ['00000001', '00000002'], new Date());
+      await ensureClusterConfigObject(cluster, 'prod', ['00000001', '00000002'], new Date());
       await storage.close();
       await place.redis.client.flushall();
       const reader = place.newRegistry({ definitionKeys: worker });

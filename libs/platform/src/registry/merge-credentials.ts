@@ -43,16 +43,16 @@ export async function mergeCredentials(
 
   const secret = kept.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
-    describeDestination(before) === describeDestination(definition) && stored.ca === credentials.ca;
+    serializeCredentialDestination(before) === serializeCredentialDestination(definition) && stored.ca === credentials.ca;
   if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
 
-  const findings = [...checkCompleteness(definition, credentials), ...checkPem(credentials)];
+  const findings = [...findMissingOrConflictingCredentials(definition, credentials), ...checkPem(credentials)];
   if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials };
 }
 
 /** All settings of a definition that decide which server receives the credentials, as one comparable text. */
-export function describeDestination({
+export function serializeCredentialDestination({
   endpoints,
   onlyEndpoints,
   allowedEndpoints,
@@ -77,7 +77,7 @@ function listFiles({ tls, auth }: ClusterDefinition): Record<CredentialField, st
   return { ca: tls?.caFile, cert: tls?.certFile, key: tls?.keyFile, password: auth?.passwordFile };
 }
 
-function checkCompleteness(definition: ClusterDefinition, credentials: Credentials): Finding[] {
+function findMissingOrConflictingCredentials(definition: ClusterDefinition, credentials: Credentials): Finding[] {
   const files = listFiles(definition);
   const findings = CREDENTIAL_FIELDS.filter(
     (field) => credentials[field] !== undefined && files[field] !== undefined,

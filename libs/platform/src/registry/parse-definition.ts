@@ -20,15 +20,15 @@ import { type Author } from './registry-types.ts';
  * @throws PlatformError `cluster.invalid`
  */
 export function parseDefinition(given: unknown, author: Author = {}): ClusterDefinition {
-  return parseWith(storedDefinitionSchema, given, author);
+  return parseDefinitionWithSchema(storedDefinitionSchema, given, author);
 }
 
 /** Checks a request in the same way. The result has none of its credentials and attachments. */
-export function parseRequest(given: ClusterRequest, author: Author = {}): ClusterDefinition {
-  return parseWith(clusterRequestSchema, given, author);
+export function parseDefinitionFromRequest(given: ClusterRequest, author: Author = {}): ClusterDefinition {
+  return parseDefinitionWithSchema(clusterRequestSchema, given, author);
 }
 
-function parseWith(schema: z.ZodType<Parsed>, given: unknown, author: Author): ClusterDefinition {
+function parseDefinitionWithSchema(schema: z.ZodType<Parsed>, given: unknown, author: Author): ClusterDefinition {
   const parsed = schema.safeParse(given);
   const findings = parsed.success
     ? findRuleViolations(parsed.data, author)

@@ -4,13 +4,13 @@ import { PlatformError } from '../errors.ts';
 import { type Author } from './registry-types.ts';
 import {
   readUnverifiedDefinition,
-  readPayload,
+  readSecretsPayload,
   type SecretsPayload,
   readSecretsFolder,
 } from './definition-envelope.ts';
 import { buildDefinitionForOlderReleases } from './definition-for-older-releases.ts';
 import { mergeCredentials } from './merge-credentials.ts';
-import { parseDefinition, parseRequest } from './parse-definition.ts';
+import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
 import { type SecretsCipher } from './secrets-cipher.ts';
 
 /** Everything that is written to a store for one change of a cluster. */
@@ -27,7 +27,7 @@ export interface PreparedDefinition {
  * @param replaced the verified envelope that the store holds now, if any
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
-export async function prepareDefinition(
+export async function splitDefinitionAndEncryptSecrets(
   request: ClusterRequest,
   author: Author,
   replaced: unknown,
@@ -35,9 +35,9 @@ export async function prepareDefinition(
 ): Promise<PreparedDefinition> {
   const { credentials: given, attachments: files, ...plain } = request;
   const previous = tryParsePreviousDefinition(replaced);
-  const oldPayload = readPayload(replaced);
+  const oldPayload = readSecretsPayload(replaced);
   const { definition, credentials } = await mergeCredentials(
-    parseRequest(request, author),
+    parseDefinitionFromRequest(request, author),
     given,
     previous && { definition: previous, decrypt: () => cipher.decryptCredentials(previous, oldPayload) },
   );

@@ -1,7 +1,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { isJobsError } from '@etcd-kloset/jobs/internal';
-import { clusterByName, readDefinition } from '@etcd-kloset/kloset';
+import { clusterByName, readClusterDefinition } from '@etcd-kloset/kloset';
 import { type Labels } from '../auth/authorize.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
@@ -27,9 +27,9 @@ import {
   type RegistryEntry,
 } from './registry-cache.ts';
 import { KnownDefinitions, OpenedDefinitions } from './verified-definitions.ts';
-import { readUnverifiedDefinition, readPayload } from './definition-envelope.ts';
-import { parseDefinition, parseRequest } from './parse-definition.ts';
-import { prepareDefinition } from './prepare-definition.ts';
+import { readUnverifiedDefinition, readSecretsPayload } from './definition-envelope.ts';
+import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
+import { splitDefinitionAndEncryptSecrets } from './prepare-definition.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
 import { syncDefinitionsFromStore, readClusterEntry } from './sync-definitions.ts';
 
@@ -118,8 +118,8 @@ class Registry implements ClusterRegistry {
   async readSecrets(cluster: RegisteredCluster): Promise<ClusterSecrets> {
     if (cluster.storedSecrets === undefined) return { credentials: {}, attachments: [] };
     const { store, ring } = await this.#stores.open(cluster.store, 'backup');
-    const found = await readDefinition(clusterByName(store, ring, cluster.name), cluster.version + 1);
-    const payload = readPayload(found?.definition);
+    const found = await readClusterDefinition(clusterByName(store, ring, cluster.name), cluster.version + 1);
+    const payload = readSecretsPayload(found?.definition);
     const cipher = new SecretsCipher(ring, this.#credentialsKeyFile);
     return {
       credentials: cipher.decryptCredentials(cluster, payload),
@@ -163,7 +163,7 @@ class Registry implements ClusterRegistry {
   async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
     // A configured cluster can have settings that a request cannot, such as files outside the secrets folder.
     if (this.#findConfigured(input.name) !== undefined) throw refusals.definedInFileError(input.name);
-    const { name, store } = parseRequest(input, author);
+    const { name, store } = parseDefinitionFromRequest(input, author);
     this.#stores.config(store);
     const elsewhere = await this.get(name);
     if (elsewhere !== undefined && elsewhere.store !== store) {
@@ -177,7 +177,7 @@ class Registry implements ClusterRegistry {
     const entry = await writeDefinitionChange(
       opened,
       name,
-      { author, prepare: (replaced) => prepareDefinition(input, author, replaced, cipher) },
+      { author, prepare: (replaced) => splitDefinitionAndEncryptSecrets(input, author, replaced, cipher) },
       expected,
       this.#keys,
       this.#now(),

@@ -17,7 +17,7 @@ import { type ClusterRequest } from '../config/definition-schema.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { PlatformError } from '../errors.ts';
 import { type SecretsPayload } from './definition-envelope.ts';
-import { describeDestination } from './merge-credentials.ts';
+import { serializeCredentialDestination } from './merge-credentials.ts';
 import { invalidDefinitionError } from './parse-definition.ts';
 
 /** An attachment that only the store's owner can decrypt. */
@@ -132,7 +132,7 @@ export class SecretsCipher {
     epoch: number,
     extraSecret: string | undefined,
   ): Parameters<typeof encryptForWriters>[0] {
-    const boundTo = hash('sha256', describeDestination(definition), 'hex');
+    const boundTo = hash('sha256', serializeCredentialDestination(definition), 'hex');
     return {
       ring: this.#ring,
       cluster: this.#ring.clusterIdOf(definition.name),

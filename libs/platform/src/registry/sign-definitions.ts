@@ -5,13 +5,13 @@ import {
   listClusterIds,
   KlosetStoreError,
   type KeyRing,
-  readDefinition,
+  readClusterDefinition,
   type Store,
   type StoredDefinition,
-  writeDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
-import { verifyAndReadDefinition, readPayload, signAgain, readSignedVersion } from './definition-envelope.ts';
+import { verifyAndReadDefinition, readSecretsPayload, signExistingDefinition, readSignedVersion } from './definition-envelope.ts';
 
 export { newDefinitionKeys, parseSigningKey } from './definition-keys.ts';
 export { buildSignedEnvelope } from './definition-envelope.ts';
@@ -51,7 +51,7 @@ export async function listUnsignedDefinitions(
   const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
   const found: UnsignedDefinition[] = [];
   for (const id of ids) {
-    const stored = await readDefinition(clusterById(store, ring, id));
+    const stored = await readClusterDefinition(clusterById(store, ring, id));
     const unsigned = stored === undefined ? undefined : toUnsignedDefinition(stored, ring, keys);
     if (unsigned !== undefined) found.push(unsigned);
   }
@@ -87,10 +87,10 @@ export async function signDefinition(
   key: KeyObject,
   now: Date,
 ): Promise<number> {
-  return writeDefinition(
+  return writeClusterDefinition(
     clusterByName(store, ring, name),
     name,
-    (next) => ({ ...signAgain(ring, name, sealed, { key, number: next }), payload: readPayload(sealed) }),
+    (next) => ({ ...signExistingDefinition(ring, name, sealed, { key, number: next }), payload: readSecretsPayload(sealed) }),
     now,
     number,
   );

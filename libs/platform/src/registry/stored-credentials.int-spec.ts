@@ -10,8 +10,8 @@ import {
   issueWriterCredential,
   openStore,
   ownerRing,
-  readDefinition,
-  writeDefinition,
+  readClusterDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, makeCertificates, RedisServer, requireRedis } from '@etcd-kloset/testing';
@@ -25,7 +25,7 @@ import {
 } from '../spec-support/registry-fixture.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './registry-types.ts';
 import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
-import { type DefinitionEnvelope, readPayload, buildSignedEnvelope } from './definition-envelope.ts';
+import { type DefinitionEnvelope, readSecretsPayload, buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
@@ -90,7 +90,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('cannot be decrypted with a maintenance key, and attachments not with a writer key either', async () => {
     const cluster = await openCluster();
-    const payload = readPayload((await readDefinition(cluster))!.definition);
+    const payload = readSecretsPayload((await readClusterDefinition(cluster))!.definition);
     const keeper = new SecretsCipher(
       createCredentialRing(issueMaintenanceCredential(place.main.bundle)),
       undefined,
@@ -147,10 +147,10 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
 
   it('do not decrypt under a definition that was written with other endpoints directly to the store', async () => {
     const cluster = await openCluster();
-    const stored = (await readDefinition(cluster))!.definition as DefinitionEnvelope;
+    const stored = (await readClusterDefinition(cluster))!.definition as DefinitionEnvelope;
     const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
-    const sealed = { ...buildSignedEnvelope(cluster.ring, 'prod', moved), payload: readPayload(stored) };
-    await writeDefinition(cluster, 'prod', { definition: sealed }, new Date());
+    const sealed = { ...buildSignedEnvelope(cluster.ring, 'prod', moved), payload: readSecretsPayload(stored) };
+    await writeClusterDefinition(cluster, 'prod', { definition: sealed }, new Date());
     expect(await captureErrorCode(read())).toBe('credentials.unreadable');
   });
 

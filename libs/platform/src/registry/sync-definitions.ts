@@ -7,7 +7,7 @@ import {
   clusterByName,
   listClusterIds,
   KlosetStoreError,
-  readDefinition,
+  readClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '../stores/store-pool.ts';
 import { type RegistryProblem } from './registry-types.ts';
@@ -135,7 +135,7 @@ export async function readClusterEntry(
     message: `The store ${store} has a definition of ${name === undefined ? `the cluster with the folder ${cluster.id}` : JSON.stringify(name)} that cannot be read: ${why}`,
   });
   try {
-    const found = await readDefinition(cluster);
+    const found = await readClusterDefinition(cluster);
     if (found === undefined) return {};
     const { name, number, definition, removed, unreadable: newer } = found;
     const problem =
@@ -147,7 +147,7 @@ export async function readClusterEntry(
           );
     // A CLI backup stores only the cluster's name, without a definition.
     if (!removed && definition === undefined) return { problem };
-    const last = removed ? await readDefinition(cluster, number) : undefined;
+    const last = removed ? await readClusterDefinition(cluster, number) : undefined;
     const labels = last === undefined ? {} : { labels: readLabels(last.definition) };
     return {
       entry: { store, name, version: number, sealed: withoutPayload(definition), ...labels },

@@ -69,7 +69,7 @@ export class KnownDefinitions {
    * removal, takes precedence.
    */
   isCopy({ store, name, sealed }: RegistryEntry): boolean {
-    const home = readHomeStore(sealed);
+    const home = readOriginalStoreName(sealed);
     if (home === store) return false;
     const sources = this.#sources(store);
     const known = home === undefined ? undefined : this.#stores.get(home);
@@ -138,7 +138,7 @@ export class OpenedDefinitions {
     const ring = await this.#stores.keyOf(entry.store);
     const { name, version, sealed } = entry;
     const signedFor = readSignedVersion(ring, name, sealed, this.#keys.known);
-    if (!this.#keys.isRequired) return openWithStoreKey(ring, entry, signedFor !== undefined);
+    if (!this.#keys.isRequired) return verifyEntryWithStoreKey(ring, entry, signedFor !== undefined);
     if (signedFor === undefined)
       return ignoredDefinitionProblem(
         entry,
@@ -158,7 +158,7 @@ export class OpenedDefinitions {
   }
 }
 
-function openWithStoreKey(
+function verifyEntryWithStoreKey(
   ring: KeyRing,
   entry: RegistryEntry,
   isSigned: boolean,
@@ -202,7 +202,7 @@ function ignoredDefinitionProblem({ store, name }: RegistryEntry, why: string): 
 }
 
 /** The store that a definition was written for, by the name that it had then. */
-function readHomeStore(sealed: unknown): string | undefined {
+function readOriginalStoreName(sealed: unknown): string | undefined {
   const plain = readUnverifiedDefinition(sealed);
   if (typeof plain !== 'object' || plain === null || !('store' in plain)) return undefined;
   return typeof plain.store === 'string' ? plain.store : undefined;

@@ -2,9 +2,9 @@ import {
   type Cluster,
   clusterByName,
   KlosetStoreError,
-  readDefinition,
+  readClusterDefinition,
   type StoredDefinition,
-  writeDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '../stores/store-pool.ts';
 import { type Author, type Expected } from './registry-types.ts';
@@ -47,7 +47,7 @@ export async function writeDefinitionChange(
     throw refusals.noSigningKeyError(name);
   const cluster = clusterByName(store, ring, name);
   for (let tries = 1; ; tries += 1) {
-    const found = await readDefinition(cluster);
+    const found = await readClusterDefinition(cluster);
     // A definition without a valid signature for its number counts as absent.
     const version =
       found === undefined || !(await isAuthenticDefinition(cluster, found, keys)) ? 0 : found.number;
@@ -67,7 +67,7 @@ export async function writeDefinitionChange(
       return { ...sealed, payload: prepared.payload };
     };
     try {
-      const written = await writeDefinition(
+      const written = await writeClusterDefinition(
         cluster,
         name,
         change === 'removed' ? 'removed' : signForVersion,

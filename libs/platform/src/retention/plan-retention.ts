@@ -90,7 +90,7 @@ async function findPendingReplication(
     const missing = going.filter((id) => !there.has(id));
     if (missing.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
-    for (const { snapshot } of decisions) there.set(snapshot.id, toCandidate(snapshot));
+    for (const { snapshot } of decisions) there.set(snapshot.id, toRetentionCandidate(snapshot));
     const kept =
       rules === undefined ? undefined : chooseSnapshotsToKeep([...there.values()], rules, { every });
     for (const id of missing) if (kept?.has(id) !== false) wanted.add(id);
@@ -99,7 +99,7 @@ async function findPendingReplication(
 }
 
 /** Treats the snapshot as if it had arrived in the target on time. */
-function toCandidate({ id, time, proof }: SnapshotSummary): Candidate {
+function toRetentionCandidate({ id, time, proof }: SnapshotSummary): Candidate {
   const taken = new Date(time);
   return { id, time: taken, arrived: taken, worth: proof === 'proven' ? 2 : 1 };
 }

@@ -56,7 +56,7 @@ export interface Stop {
 }
 
 /** @param drainMs between `asked` and `now` */
-export function createStop(drainMs: number): Stop {
+export function createShutdownController(drainMs: number): Stop {
   const asked = new AbortController();
   const now = new AbortController();
   return {

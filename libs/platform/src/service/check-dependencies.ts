@@ -23,7 +23,7 @@ export { findLookAlikeNames } from '../config/cluster-definition.ts';
 export { findScheduleWarning } from '../config/schedule-warning.ts';
 export { PlatformError } from '../errors.ts';
 export { findChannel } from '../notifications/channel.ts';
-export { requireConfigurationContent } from './startup-checks.ts';
+export { requireUsableConfigurationFile } from './startup-checks.ts';
 
 /** The result of testing one dependency. */
 export interface DependencyResult {

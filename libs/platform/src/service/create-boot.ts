@@ -7,7 +7,7 @@ import { createLogger, type Logger } from '../logs/logger.ts';
 import { FullStores } from '../stores/full-stores.ts';
 import { createStorePool, type StorePoolOptions } from '../stores/store-pool.ts';
 import { startTelemetry } from '../telemetry/start-telemetry.ts';
-import { type Boot, createStop, type ServiceName } from './boot.ts';
+import { type Boot, createShutdownController, type ServiceName } from './boot.ts';
 import { runsApi, readDefinitionKeys } from './read-definition-keys.ts';
 import { registerReadinessChecks } from './readiness-checks.ts';
 import { errorCode } from '../telemetry/spans.ts';
@@ -66,7 +66,7 @@ export async function createServiceInfrastructure({
     onWarning: (sentence) => log.warn(sentence),
   });
   const health = createHealthRegistry();
-  const stop = createStop(config.limits.drain);
+  const stop = createShutdownController(config.limits.drain);
   registerReadinessChecks({ service, config, health, redis, stores, stop });
   return {
     service,

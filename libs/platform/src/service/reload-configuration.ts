@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { createLimiter } from '@etcd-kloset/timing';
 import { type Configuration } from '../config/configuration.ts';
 import { type Boot } from './boot.ts';
-import { logConfigurationWarnings, requireNotEmpty } from './startup-checks.ts';
+import { logConfigurationWarnings, requireNonEmptyConfigurationFile } from './startup-checks.ts';
 
 const POLL_MS = 2000;
 
@@ -23,7 +23,7 @@ export function reloadOnChange(
   async function reload(isRequested: boolean): Promise<void> {
     try {
       const next = await load();
-      if (!config.isFileEmpty) requireNotEmpty(next);
+      if (!config.isFileEmpty) requireNonEmptyConfigurationFile(next);
       const { changed, needsRestart } = live.replace(next);
       if (changed || isRequested || hasFailed) log.info('The configuration was reloaded.', { changed });
       if (changed) logConfigurationWarnings(next, log);

@@ -13,7 +13,7 @@ import {
   type RunningService,
   startService,
 } from './start-service.ts';
-import { requireConfigurationContent, logStartup } from './startup-checks.ts';
+import { requireUsableConfigurationFile, logStartup } from './startup-checks.ts';
 import { withoutSecrets } from '../logs/redact.ts';
 
 interface RunOptions {
@@ -22,7 +22,7 @@ interface RunOptions {
   /** Default: the process's. */
   readonly env?: NodeJS.ProcessEnv;
   readonly createApplication?: ApplicationFactory;
-  /** See {@link guardProcess}. */
+  /** See {@link installSignalAndCrashHandlers}. */
   readonly graceMs?: number;
 }
 
@@ -57,9 +57,9 @@ async function bootAndServe(
   }
   countBuffersAsHeap();
   const config = loadConfiguration(file, env);
-  requireConfigurationContent(config, service);
+  requireUsableConfigurationFile(config, service);
   const boot = await createServiceInfrastructure({ service, config, env });
-  guardProcess(boot, { graceMs, reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)) });
+  installSignalAndCrashHandlers(boot, { graceMs, reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)) });
   const running = await startService(boot, moduleFactory, createApplication);
   if (running.app !== undefined) logStartup(boot);
   await serveUntilStopped(boot, running);
@@ -145,7 +145,7 @@ const GRACE_MS = 15_000;
  * @param options.graceMs the time after the drain timeout until a forced exit. Default: 15 s.
  * @param options.reload called on SIGHUP
  */
-export function guardProcess(
+export function installSignalAndCrashHandlers(
   { log, stop, config }: Pick<Boot, 'log' | 'stop' | 'config'>,
   {
     graceMs = GRACE_MS,

@@ -3,7 +3,7 @@ import { configurationFrom } from '../config/load-configuration.ts';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
 import { createLogger } from '../logs/logger.ts';
 import { type ServiceName } from './boot.ts';
-import { requireConfigurationContent, logStartup } from './startup-checks.ts';
+import { requireUsableConfigurationFile, logStartup } from './startup-checks.ts';
 
 interface Line {
   readonly level: string;
@@ -30,13 +30,13 @@ function collectWarnings(
 it('an empty configuration file is refused by services that need one, and the others warn', () => {
   const config = { ...configurationFrom({}), file: '/etc/etcd-kloset.yaml', isFileEmpty: true };
   for (const service of ['api', 'snapshot-worker', 'storage-writer', undefined] as const) {
-    expect(() => requireConfigurationContent(config, service)).toThrow(
+    expect(() => requireUsableConfigurationFile(config, service)).toThrow(
       'The configuration /etc/etcd-kloset.yaml has a mistake:\n  line 1, column 1: The file is empty',
     );
   }
-  expect(() => requireConfigurationContent(configurationFrom({}), 'api')).not.toThrow();
+  expect(() => requireUsableConfigurationFile(configurationFrom({}), 'api')).not.toThrow();
   for (const service of ['chunk-worker', 'embedded'] as const) {
-    requireConfigurationContent(config, service);
+    requireUsableConfigurationFile(config, service);
     expect(collectWarnings(service, {}, config).map(({ msg }) => msg)).toContainEqual(
       expect.stringContaining('The file is empty'),
     );
@@ -59,7 +59,7 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   const rules = [main!.retention, main!.retentionFor[0]!.rules, config.clusters['own']!.retention];
   expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
   expect(other!.retention).toMatchObject({ daily: 7 });
-  expect(() => requireConfigurationContent(config, 'store-keeper')).not.toThrow();
+  expect(() => requireUsableConfigurationFile(config, 'store-keeper')).not.toThrow();
   const reported = collectWarnings('store-keeper', {}, config).filter(({ msg }) =>
     msg.includes('keeps nothing'),
   );
@@ -67,7 +67,7 @@ it('a retention policy that keeps nothing makes services warn and keep everythin
   expect(reported.map(({ msg }) => msg)).toEqual(
     places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),
   );
-  expect(() => requireConfigurationContent(config)).toThrow('The configuration has 3 mistakes:');
+  expect(() => requireUsableConfigurationFile(config)).toThrow('The configuration has 3 mistakes:');
 });
 
 it('clusters whose names look the same are reported', () => {

@@ -16,16 +16,16 @@ const EMPTY =
  *
  * @throws PlatformError `config.invalid`
  */
-export function requireConfigurationContent(
+export function requireUsableConfigurationFile(
   { file, isFileEmpty, tolerated }: Pick<Configuration, 'file' | 'isFileEmpty' | 'tolerated'>,
   service?: ServiceName,
 ): void {
   if (service === undefined && tolerated.length > 0) throw invalidConfigurationError(file, tolerated);
-  if (service !== 'chunk-worker' && service !== 'embedded') requireNotEmpty({ file, isFileEmpty });
+  if (service !== 'chunk-worker' && service !== 'embedded') requireNonEmptyConfigurationFile({ file, isFileEmpty });
 }
 
 /** @throws PlatformError `config.invalid` */
-export function requireNotEmpty({ file, isFileEmpty }: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
+export function requireNonEmptyConfigurationFile({ file, isFileEmpty }: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
   if (isFileEmpty) throw invalidConfigurationError(file, [{ path: '', line: 1, column: 1, message: EMPTY }]);
 }
 

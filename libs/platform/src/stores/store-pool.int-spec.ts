@@ -4,9 +4,9 @@ import {
   clusterByName,
   renewRootCopyIfDue,
   listCluster,
-  readDefinition,
+  readClusterDefinition,
   rotateKeys,
-  writeDefinition,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { type RetriedFailure } from '@etcd-kloset/storage';
 import { type StoreConfig } from '../config/configuration.ts';
@@ -411,14 +411,14 @@ describe('the cache of a remote store', () => {
       );
       const { store, ring } = await stores.open('main', 'read');
       requests.length = 0;
-      expect(await readDefinition(clusterByName(store, ring, 'prod'))).toMatchObject({
+      expect(await readClusterDefinition(clusterByName(store, ring, 'prod'))).toMatchObject({
         definition: { a: 1 },
       });
       await stores.close();
       return requests.map(({ operation }) => operation);
     };
     const { store, ring } = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
-    await writeDefinition(clusterByName(store, ring, 'prod'), 'prod', { definition: { a: 1 } }, new Date());
+    await writeClusterDefinition(clusterByName(store, ring, 'prod'), 'prod', { definition: { a: 1 } }, new Date());
     await pool?.close();
     expect(await named('local')).toEqual(['list', 'get']);
     expect(await named('s3')).toEqual(['list', 'get']);

@@ -36,7 +36,7 @@ export function traceFanOutJob<T>(sequence: number, put: () => T): T {
 
 const LINKED = createContextKey('etcd-kloset.linked');
 
-function isLinked(at: Context): boolean {
+function hasLinkedFlag(at: Context): boolean {
   return at.getValue(LINKED) === true;
 }
 
@@ -71,7 +71,7 @@ const SUBJECTS = new Set([
  * before BullMQ reduces it to one line.
  */
 export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Promise<T>): Promise<T> {
-  const subjects = extractSubjects(job.data);
+  const subjects = extractIdentifyingFields(job.data);
   const span = trace.getActiveSpan();
   for (const [name, value] of Object.entries(subjects)) span?.setAttribute(`kloset.${name}`, value);
   return withLogFields({ queue: job.queueName, job: job.id, ...subjects }, async () => {
@@ -91,17 +91,17 @@ export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Pr
 }
 
 /** The identifying fields of a job's data. */
-function extractSubjects(data: unknown): Record<string, string | number> {
+function extractIdentifyingFields(data: unknown): Record<string, string | number> {
   if (typeof data !== 'object' || data === null) return {};
   const { chunk, cluster, ...own } = data as Record<string, unknown>;
   // In chunk jobs, `cluster` is the folder id and not a readable name.
   const all = typeof chunk === 'object' ? { ...own, ...chunk } : { ...own, cluster };
   return Object.fromEntries(
-    Object.entries(all).filter((entry): entry is [string, string | number] => isSubject(...entry)),
+    Object.entries(all).filter((entry): entry is [string, string | number] => isIdentifyingField(...entry)),
   );
 }
 
-function isSubject(name: string, value: unknown): boolean {
+function isIdentifyingField(name: string, value: unknown): boolean {
   return SUBJECTS.has(name) && (typeof value === 'string' || typeof value === 'number');
 }
 
@@ -123,7 +123,7 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
           return new RecordedJobSpan(startProcessingSpan(tracer, name, parent));
         }
         const isPut = options?.kind === JobSpanKind.PRODUCER;
-        if (!isPut || isLinked(parent ?? contextManager.active())) return NO_JOB_SPAN;
+        if (!isPut || hasLinkedFlag(parent ?? contextManager.active())) return NO_JOB_SPAN;
         return new RecordedJobSpan(tracer.startSpan(name, { kind: SpanKind.PRODUCER }, parent));
       },
     },
@@ -133,7 +133,7 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
       root: () => ROOT_CONTEXT,
       getMetadata(at: Context) {
         const metadata = contextManager.getMetadata(at);
-        if (!isLinked(at)) return metadata;
+        if (!hasLinkedFlag(at)) return metadata;
         return JSON.stringify({ ...(JSON.parse(metadata) as object), [LINK]: '1' });
       },
       // Ignore the worker's current context, which is unrelated to its next job.
@@ -148,7 +148,7 @@ export function jobTelemetry(tracer: Tracer): BullMQTelemetry<Context> {
 function startProcessingSpan(tracer: Tracer, name: string, sender = ROOT_CONTEXT) {
   const kind = SpanKind.CONSUMER;
   const from = trace.getSpanContext(sender);
-  if (from === undefined || !isLinked(sender)) return tracer.startSpan(name, { kind }, sender);
+  if (from === undefined || !hasLinkedFlag(sender)) return tracer.startSpan(name, { kind }, sender);
   return tracer.startSpan(name, { kind, links: [{ context: from }] }, ROOT_CONTEXT);
 }
 

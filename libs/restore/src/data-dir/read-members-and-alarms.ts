@@ -152,9 +152,9 @@ export async function correctMembersFromRaft(
     const files = (await readdir(folder).catch(() => [])).filter((name) => name.endsWith(end)).sort();
     for (const file of files) {
       const bytes = await readFile(path.join(folder, file)).catch(() => Buffer.alloc(0));
-      for (const [, id, name] of findRecords(bytes, PUBLISHED_NAME)) names.set(id!, name!);
-      for (const [, id] of findRecords(bytes, VOTER_IN_SNAPSHOT)) voters.add(id!);
-      for (const [, id] of findRecords(bytes, PROMOTION_IN_LOG)) voters.add(BigInt(id!).toString(16));
+      for (const [, id, name] of findRaftRecords(bytes, PUBLISHED_NAME)) names.set(id!, name!);
+      for (const [, id] of findRaftRecords(bytes, VOTER_IN_SNAPSHOT)) voters.add(id!);
+      for (const [, id] of findRaftRecords(bytes, PROMOTION_IN_LOG)) voters.add(BigInt(id!).toString(16));
     }
   }
   return members.map((member) => ({
@@ -164,7 +164,7 @@ export async function correctMembersFromRaft(
   }));
 }
 
-function* findRecords(bytes: Buffer, { start, pattern }: RaftRecord): Generator<RegExpExecArray> {
+function* findRaftRecords(bytes: Buffer, { start, pattern }: RaftRecord): Generator<RegExpExecArray> {
   for (let at = bytes.indexOf(start); at >= 0; at = bytes.indexOf(start, at + 1)) {
     const match = pattern.exec(bytes.toString('utf8', at, at + MAX_RECORD_BYTES));
     if (match !== null) yield match;

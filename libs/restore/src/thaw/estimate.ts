@@ -1,6 +1,6 @@
 import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
 import { PipelineError } from '@etcd-kloset/pipeline';
-import { totalAmount, type ColdChunk, lastsForRestore, type ThawPlan } from './thaw-plan.ts';
+import { totalAmount, type ColdChunk, staysThawedThroughRestore, type ThawPlan } from './thaw-plan.ts';
 
 /** The requests, time and cost of making all chunks of a plan readable with one retrieval tier. */
 export interface ThawEstimate extends ThawParameters {
@@ -64,7 +64,7 @@ export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()
   });
   const waitMs = waits.reduce((most, wait) => Math.max(most, wait), 0);
   return plan.cold.filter(
-    (chunk) => chunk.state === 'frozen' || (chunk.state === 'thawed' && !lastsForRestore(chunk, now, waitMs)),
+    (chunk) => chunk.state === 'frozen' || (chunk.state === 'thawed' && !staysThawedThroughRestore(chunk, now, waitMs)),
   );
 }
 
@@ -86,7 +86,7 @@ export function chunksToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier
  */
 export function chunksToRequestAgain(cold: readonly ColdChunk[], now = new Date()): ColdChunk[] {
   return cold.every(({ state }) => state === 'thawed')
-    ? cold.filter((chunk) => !lastsForRestore(chunk, now, 0))
+    ? cold.filter((chunk) => !staysThawedThroughRestore(chunk, now, 0))
     : cold.filter(({ state }) => state === 'frozen');
 }
 

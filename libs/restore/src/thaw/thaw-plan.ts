@@ -256,11 +256,11 @@ const RESTORE_MS = 6 * 3_600_000;
 
 /** Whether all chunks are readable now and will stay readable for the duration of a restore. */
 export function isThawComplete(plan: ThawPlan, now = new Date()): boolean {
-  return plan.cold.every((chunk) => chunk.state === 'thawed' && lastsForRestore(chunk, now, 0));
+  return plan.cold.every((chunk) => chunk.state === 'thawed' && staysThawedThroughRestore(chunk, now, 0));
 }
 
 /** Whether a thawed copy lasts for a restore that starts after `waitMs`. */
-export function lastsForRestore({ until }: Pick<ColdChunk, 'until'>, now: Date, waitMs: number): boolean {
+export function staysThawedThroughRestore({ until }: Pick<ColdChunk, 'until'>, now: Date, waitMs: number): boolean {
   return until === undefined || until.getTime() >= now.getTime() + waitMs + RESTORE_MS;
 }
 

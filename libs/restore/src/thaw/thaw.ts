@@ -140,7 +140,7 @@ export async function waitUntilThawed(
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
     const looked = new Map(waiting.map((chunk) => [chunk.name, chunk]));
-    await refreshStates(cold!, waiting, signal, (now) => {
+    await refreshChunkRetrievalStates(cold!, waiting, signal, (now) => {
       looked.set(now.name, now);
       if (now.state !== 'thawed') return;
       looked.delete(now.name);
@@ -154,7 +154,7 @@ export async function waitUntilThawed(
     // more can be done.
     ready = ready.filter((chunk) => !going.includes(chunk));
     waiting = going;
-    await refreshStates(cold!, going, signal, (now) => {
+    await refreshChunkRetrievalStates(cold!, going, signal, (now) => {
       if (now.state !== 'thawed') return;
       waiting = waiting.filter(({ name }) => name !== now.name);
       ready.push({ ...now, until: undefined });
@@ -181,7 +181,7 @@ async function ignoringOutages(round: () => Promise<boolean>): Promise<boolean> 
  * @param found receives each chunk's current state; a chunk that has become hot is reported as thawed without
  * expiry
  */
-async function refreshStates(
+async function refreshChunkRetrievalStates(
   cold: ColdObjects,
   chunks: readonly ColdChunk[],
   signal: AbortSignal | undefined,

@@ -4,7 +4,7 @@ import {
   type LockProbe,
   lockReport,
   newProbeObjectName,
-  testLock,
+  probeLockEnforcement,
 } from '../http/probe-lock-enforcement.ts';
 import { assertObjectName } from '../object-name.ts';
 import { type LockReport, type LockState, type ObjectLock } from '../storage.ts';
@@ -23,7 +23,7 @@ export function blobLock(azure: AzblobConnection): ObjectLock {
   return {
     wanted: azure.address.lock,
 
-    verify: ({ signal } = {}) => verifyLock(azure, signal),
+    verify: ({ signal } = {}) => verifyLockEnforcement(azure, signal),
 
     async getLock(name, { signal } = {}) {
       assertObjectName(name);
@@ -101,7 +101,7 @@ export async function readVersionLock(
   return { mode: /^locked$/i.test(mode ?? '') ? 'compliance' : 'governance', until };
 }
 
-async function verifyLock(azure: AzblobConnection, signal: AbortSignal | undefined): Promise<LockReport> {
+async function verifyLockEnforcement(azure: AzblobConnection, signal: AbortSignal | undefined): Promise<LockReport> {
   const found = await azure.request(
     'read the immutability settings of the container',
     signal,
@@ -122,7 +122,7 @@ async function verifyLock(azure: AzblobConnection, signal: AbortSignal | undefin
   }
   if (enabled === false) return lockReport(reported, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await testLock(azure.clock, createLockProbe(azure, abortSignal), abortSignal)),
+    lockReport(reported, await probeLockEnforcement(azure.clock, createLockProbe(azure, abortSignal), abortSignal)),
   );
 }
 

@@ -95,7 +95,7 @@ export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, of: st
 }
 
 /** The bytes that a racing writer stores under a name. The content identifies the writer. */
-export function racedBytes(id: string, name: string): Buffer {
+export function bytesForRacingWriter(id: string, name: string): Buffer {
   const seed = createHash('sha256').update(`${id} ${name}`).digest();
   return Buffer.alloc(64 * 1024, seed);
 }

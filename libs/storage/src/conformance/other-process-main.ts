@@ -8,7 +8,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { openStorage } from '../open-storage.ts';
 import { type Storage } from '../storage.ts';
-import { racedBytes } from './check.ts';
+import { bytesForRacingWriter } from './check.ts';
 
 /** The number of concurrent puts, as in a backup. */
 const lanes = 4;
@@ -26,7 +26,7 @@ async function racePuts(storage: Storage, id: string, count: number): Promise<vo
     while (next < count) {
       const name = `race/${next}`;
       next += 1;
-      if ((await storage.put(name, racedBytes(id, name))) === 'created') created.push(name);
+      if ((await storage.put(name, bytesForRacingWriter(id, name))) === 'created') created.push(name);
     }
   };
   await Promise.all(Array.from({ length: lanes }, runPutLoop));

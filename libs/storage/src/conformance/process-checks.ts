@@ -3,7 +3,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Storage } from '../storage.ts';
 import { isStorageError } from '../storage-error.ts';
-import { assertSameBytes, type Check, listNames, racedBytes } from './check.ts';
+import { assertSameBytes, type Check, listNames, bytesForRacingWriter } from './check.ts';
 import { type RaceResult, startRacer, startWriter } from './other-process.ts';
 
 export const raceChecks: readonly Check[] = [
@@ -47,7 +47,7 @@ export const raceChecks: readonly Check[] = [
       for (const name of await listNames(storage, 'race/')) {
         const winners = ['one', 'two'].filter((_, at) => created[at]!.has(name));
         assert.equal(winners.length, 1, `${name} was created by ${winners.length} processes`);
-        assertSameBytes(await storage.get(name), racedBytes(winners[0]!, name), name);
+        assertSameBytes(await storage.get(name), bytesForRacingWriter(winners[0]!, name), name);
       }
       assert.equal(created[0]!.size + created[1]!.size, count);
     },

@@ -56,20 +56,20 @@ const TRIES = 4;
  * succeed; otherwise the refusal only showed that the credentials may not delete. That deletion also cleans
  * up.
  */
-export async function testLock(
+export async function probeLockEnforcement(
   clock: ServerClock,
   probe: LockProbe,
   signal: AbortSignal,
 ): Promise<LockTestResult> {
   for (const seconds of LOCK_SECONDS) {
-    const attempt = await testLockFor(seconds, clock, probe, signal);
+    const attempt = await probeLockWithDuration(seconds, clock, probe, signal);
     if (attempt !== undefined) return attempt;
   }
   return { enforced: undefined, reason: 'the server is too slow for the test', isLockable: true };
 }
 
 /** Returns undefined if the lock expired too early for a conclusive result. */
-async function testLockFor(
+async function probeLockWithDuration(
   seconds: number,
   clock: ServerClock,
   probe: LockProbe,

@@ -54,7 +54,7 @@ async function putWithRetry(
   // Create the folder while the data is being sent. A failure surfaces later, when the object is linked.
   if (isRemote) tree.folders.ensure(path.dirname(target)).catch(() => undefined);
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
-    const making = isRemote ? createFileEarly(tree) : undefined;
+    const making = isRemote ? startCreatingTemporaryFile(tree) : undefined;
     let isNeeded = false;
     try {
       if ((await objectExists(tree, target)) && (await makeDurable(tree, name))) return { outcome: 'exists' };
@@ -91,7 +91,7 @@ async function putWithRetry(
 }
 
 /** Starts creating the temporary file while the server is still being asked whether the object exists. */
-function createFileEarly(tree: FileTree): Promise<TemporaryFile> {
+function startCreatingTemporaryFile(tree: FileTree): Promise<TemporaryFile> {
   const making = createTemporaryFile(tree);
   // Avoid an unhandled rejection if the file is never used.
   making.catch(() => undefined);

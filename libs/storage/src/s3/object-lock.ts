@@ -12,13 +12,13 @@ import { headObject } from './objects.ts';
 import { LOCK_MODES, parseLockMode } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
-import { readLockConfiguration, verifyLock } from './verify-lock.ts';
+import { readLockConfiguration, verifyLockEnforcement } from './verify-lock.ts';
 
 export function objectLock(s3: S3Connection): ObjectLock {
   return {
     wanted: s3.address.lock,
 
-    verify: ({ signal } = {}) => verifyLock(s3, signal),
+    verify: ({ signal } = {}) => verifyLockEnforcement(s3, signal),
 
     async getLock(name, { signal } = {}) {
       assertObjectName(name);
@@ -144,7 +144,7 @@ export async function readVersionLock(
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
   const answer = await headObject(s3, key, version, abortSignal);
-  const legalHold = toHold('legal-hold', answer?.ObjectLockLegalHoldStatus);
+  const legalHold = holdToLockState('legal-hold', answer?.ObjectLockLegalHoldStatus);
   if (legalHold !== undefined) return legalHold;
   const lock = answer && (await resolveRetention(s3, key, answer, version, abortSignal));
   // An expired retention is not a lock.
@@ -193,14 +193,14 @@ async function resolveRetention(
 
 /** Unknown hold states and modes count as a lock, because treating them as unlocked could lose the object. */
 function toLockState(eventHold = '', mode = '', until: Date | undefined): LockState | undefined {
-  const hold = toHold('event-hold', eventHold);
+  const hold = holdToLockState('event-hold', eventHold);
   if (hold !== undefined) return hold;
   const known = parseLockMode(mode);
   if (mode === '' || (known !== undefined && until === undefined)) return undefined;
   return { mode: known ?? 'unknown', until };
 }
 
-function toHold(mode: 'legal-hold' | 'event-hold', state = ''): LockState | undefined {
+function holdToLockState(mode: 'legal-hold' | 'event-hold', state = ''): LockState | undefined {
   if (state === '' || state === 'OFF') return undefined;
   return { mode: state === 'ON' ? mode : 'unknown', until: undefined };
 }

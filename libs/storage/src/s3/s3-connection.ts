@@ -75,7 +75,7 @@ export function connectS3(
     clock,
     request: (doing, signal, bytes, work) =>
       request(doing, signal, bytes, (either, allow) =>
-        retryAfterCorrection(region, () => work(either, allow)),
+        retryAfterClockOrRegionCorrection(region, () => work(either, allow)),
       ),
     close: () => client.destroy(),
   };
@@ -85,7 +85,7 @@ export function connectS3(
  * Repeats a request once if its rejection revealed the server's time (which the SDK then corrects for) or
  * region.
  */
-async function retryAfterCorrection<T>(region: Region, work: () => Promise<T>): Promise<T> {
+async function retryAfterClockOrRegionCorrection<T>(region: Region, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -10,7 +10,7 @@ import {
   lockReport,
   newProbeObjectName,
   type ReportedLockSettings,
-  testLock,
+  probeLockEnforcement,
 } from '../http/probe-lock-enforcement.ts';
 import { type LockReport } from '../storage.ts';
 import { headObject } from './objects.ts';
@@ -20,7 +20,7 @@ import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
 
 /** Reads the bucket's lock configuration, and tests whether a locked object really cannot be deleted. */
-export async function verifyLock(s3: S3Connection, signal: AbortSignal | undefined): Promise<LockReport> {
+export async function verifyLockEnforcement(s3: S3Connection, signal: AbortSignal | undefined): Promise<LockReport> {
   const reported = await s3.request(
     'read the Object Lock configuration of the bucket',
     signal,
@@ -38,7 +38,7 @@ export async function verifyLock(s3: S3Connection, signal: AbortSignal | undefin
     return lockReport(reported, { enforced: undefined, reason });
   }
   return s3.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await testLock(s3.clock, createLockProbe(s3, abortSignal), abortSignal)),
+    lockReport(reported, await probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal)),
   );
 }
 

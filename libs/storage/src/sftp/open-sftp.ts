@@ -28,12 +28,12 @@ export async function openSftp(
     };
   } catch (error) {
     await pool.close();
-    throw addCaveat(error, address.sshConfig?.caveat);
+    throw addSshConfigHintToError(error, address.sshConfig?.caveat);
   }
 }
 
 /** A setting of `~/.ssh/config` that was not applied is the likely cause of a failure, so the error names it. */
-function addCaveat(error: unknown, caveat: string | undefined): unknown {
+function addSshConfigHintToError(error: unknown, caveat: string | undefined): unknown {
   if (caveat === undefined || !isStorageError(error)) return error;
   const { code, message, advice, retryable, context } = error;
   return new StorageError(code, `${message} ${caveat}`, { advice, retryable, context, cause: error.cause });

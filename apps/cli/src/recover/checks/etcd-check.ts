@@ -2,7 +2,7 @@ import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { plural } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
-import { connectToMember, fetchHashAtRevision, isRefusal } from '../check-member.ts';
+import { connectToMember, fetchHashAtRevision, isConnectionSettingsError } from '../check-member.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { formatMemberName } from '../members.ts';
@@ -87,7 +87,7 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
 }
 
 function describeFailure(error: EtcdError): Check {
-  if (!isRefusal(error)) return failedCheck(error.message, SEE_LOG);
+  if (!isConnectionSettingsError(error)) return failedCheck(error.message, SEE_LOG);
   const remedy = 'Run `etcdctl endpoint hashkv --cluster` with your own credentials.';
   return { name: 'etcd', status: 'warning', detail: `etcd refused the check: ${error.message}`, remedy };
 }

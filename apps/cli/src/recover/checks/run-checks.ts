@@ -40,7 +40,7 @@ export async function runChecks(
   const [firstApiHost, ...apiHosts] = await findApiHosts(hosts);
   const names = leftBehind.map(({ name }) => name);
   const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], names);
-  const units = await listUnits(hosts);
+  const units = await listBackupServiceUnits(hosts);
   const isEtcdOnly = kubernetes === undefined && units.length === 0;
   const until = Date.now() + (timeoutMs ?? (isEtcdOnly ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcd: EtcdCheck | undefined;
@@ -83,7 +83,7 @@ async function findApiHosts(hosts: readonly CheckedHost[]): Promise<ApiHost[]> {
   return found.flat();
 }
 
-async function listUnits(hosts: readonly CheckedHost[]): Promise<string[]> {
+async function listBackupServiceUnits(hosts: readonly CheckedHost[]): Promise<string[]> {
   const units = await Promise.all(
     hosts.map(async ({ name, probes }) =>
       (await probes.listBackupUnits()).map((unit) => `${unit.replace(/timer$/, 'service')} on ${name}`),

@@ -33,14 +33,14 @@ import {
   recoveryFolderNames,
   type RecoverableMember,
 } from '../member-folders.ts';
-import { requireStopped } from '../members.ts';
+import { requireMembersStopped } from '../members.ts';
 import { resolveTlsPaths, waitForPeerPort } from '../peers.ts';
 import { lockHost, requireNoNestedMounts, requireSpace } from '../preconditions.ts';
 import { restoreAttachedFiles } from '../restore-attachments.ts';
 import { copyMember, removeMemberCopy } from '../save-member-as-snapshot.ts';
 import { deleteStaleLeases } from '../stale-leases.ts';
 import { recoverySteps, runSteps, undoSteps } from '../steps.ts';
-import { readOldData, requireOldData } from '../undo-revision.ts';
+import { readPreRecoveryData, requirePreRecoveryData } from '../undo-revision.ts';
 import { MISSED_PINGS, PING_MS } from './message-frames.ts';
 import { chooseAddress, identifyHost, inspectHost, inspectMember } from './inspect-host.ts';
 import { createFileOperations } from './transfer.ts';
@@ -86,7 +86,7 @@ function createInspectOperations(context: RecoveryContext) {
       await requireSpace(listMemberFolders(files, member)[0]!, bytes);
     },
     requireStopped: ({ member, others }: { member: RecoverableMember; others: readonly KnownMember[] }) =>
-      requireStopped(files, member, others),
+      requireMembersStopped(files, member, others),
     async findTools({ member, version }: { member: RecoverableMember; version: string | undefined }) {
       const { restore, etcd } = await findHostTools(context, member, version);
       return {
@@ -205,8 +205,8 @@ function createRecoveryOperations(context: RecoveryContext) {
       ),
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
     async readOldData(journal: Journal) {
-      await requireOldData(context, journal);
-      return readOldData(files, journal);
+      await requirePreRecoveryData(context, journal);
+      return readPreRecoveryData(files, journal);
     },
   };
 }

@@ -38,20 +38,20 @@ export async function provideRestoreTools(
   });
   const hasMatchingVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
   const donor = found.find(({ tool }) => hasMatchingVersion(tool));
-  const given = options.etcdutl === undefined ? undefined : await requireFile(options.etcdutl);
+  const given = options.etcdutl === undefined ? undefined : await requireLocalProgram(options.etcdutl);
   const local =
     given === undefined && donor === undefined
       ? await findRestoreTool(undefined, signal).catch(() => undefined)
       : undefined;
 
   const provided = await runOnAll(found, report, async ({ tool, ...target }) => {
-    if (given !== undefined) return install(target, path.basename(given), createReadStream(given));
+    if (given !== undefined) return uploadAndIdentifyTool(target, path.basename(given), createReadStream(given));
     if (hasMatchingVersion(tool)) return tool;
     try {
       if (donor !== undefined)
-        return await install(target, donor.tool!.program, receiveFile(donor.run, donor.tool!.path));
+        return await uploadAndIdentifyTool(target, donor.tool!.program, receiveFile(donor.run, donor.tool!.path));
       if (local !== undefined && (tool === undefined || hasMatchingVersion(local)))
-        return await install(target, local.program, createReadStream(local.path));
+        return await uploadAndIdentifyTool(target, local.program, createReadStream(local.path));
     } catch (error) {
       // A program from another machine may be built for another platform.
       if (!isKlosetError(error) || !error.code.startsWith('restore.')) throw error;
@@ -82,13 +82,13 @@ export async function provideEtcd(target: Target, donor: Target): Promise<string
   const own = await find(target);
   if (own !== undefined) return own;
   const donated = await find(donor);
-  if (donated !== undefined) return upload(target, 'etcd', receiveFile(donor.run, donated));
+  if (donated !== undefined) return uploadTool(target, 'etcd', receiveFile(donor.run, donated));
   throw new CliError('recover.no-tool', `found no etcd program on ${target.name} or ${donor.name}`, {
     advice: `Nothing was changed. Copy the etcd of the cluster's version to /usr/local/bin on ${target.name}.`,
   });
 }
 
-async function requireFile(given: string): Promise<string> {
+async function requireLocalProgram(given: string): Promise<string> {
   const file = await findProgram(given);
   if (file !== undefined) return file;
   throw new CliError('recover.no-tool', `there is no program ${given} on this machine`, {
@@ -96,11 +96,11 @@ async function requireFile(given: string): Promise<string> {
   });
 }
 
-async function install(target: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<RestoreTool> {
-  return target.run.identifyTool(await upload(target, name, bytes));
+async function uploadAndIdentifyTool(target: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<RestoreTool> {
+  return target.run.identifyTool(await uploadTool(target, name, bytes));
 }
 
-async function upload({ run }: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+async function uploadTool({ run }: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
   // The name has a prefix, so that an upload for the wrong platform cannot replace a working program.
   const file = await run.placeTool(`uploaded-${name}`);
   await sendFile(bytes, [{ host: run, file }], { mode: 0o700 });

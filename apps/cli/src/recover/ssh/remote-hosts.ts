@@ -79,7 +79,7 @@ export async function withRemoteHosts<T>(
         async ({ name, run }) => ({ name, run, ...(await run.inspectHost(given)) }),
       );
     if (locks) {
-      requireDistinct(
+      requireDistinctHosts(
         await runOnAll([...connections.values()], report, async ({ name, run }) => ({
           name,
           identity: await run.identify(),
@@ -93,7 +93,7 @@ export async function withRemoteHosts<T>(
   }
 }
 
-function requireDistinct(hosts: readonly { readonly name: string; readonly identity: string }[]): void {
+function requireDistinctHosts(hosts: readonly { readonly name: string; readonly identity: string }[]): void {
   for (const same of Map.groupBy(hosts, ({ identity }) => identity).values()) {
     if (same.length > 1)
       throw new UsageError(

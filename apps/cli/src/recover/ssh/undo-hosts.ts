@@ -57,7 +57,7 @@ export async function undoHosts(
     : participants.map(({ journal }) => journal.host.name);
   const absent = [...describeNewCluster(last).members.keys()].filter((name) => !reached.includes(name));
   let undo = await decideUndo(invocation, participants);
-  const served = findServedJournal(participants);
+  const served = chooseRepresentativeJournal(participants);
   const listWarnings = (): string[] => listUndoWarnings({ ...served, undoPlan: undo.undoPlan });
   listWarnings().forEach(report.warn);
 
@@ -76,8 +76,8 @@ export async function undoHosts(
     }));
   };
   const copy: Phase = {
-    what: `restore the old data of ${undo.source?.name} on every host, at revision ${formatCount(startRevision(undo))}`,
-    act: async () => (undo = await copyOldData(invocation, participants, undo)),
+    what: `restore the old data of ${undo.source?.name} on every host, at revision ${formatCount(revisionAfterUndo(undo))}`,
+    act: async () => (undo = await copyPreRecoveryData(invocation, participants, undo)),
   };
   const phases: Phase[] = [
     ...(undo.source === undefined ? [] : [copy]),
@@ -95,7 +95,7 @@ export async function undoHosts(
         await startEtcdInTurn(invocation, participants, 'undone');
         const [{ run, journal }] = participants as [Participant];
         if (undo.undoPlan !== undefined)
-          await run.deleteStaleLeases({ host: journal.host, revision: startRevision(undo) });
+          await run.deleteStaleLeases({ host: journal.host, revision: revisionAfterUndo(undo) });
       },
     },
   ];
@@ -149,7 +149,7 @@ function belongsToRecovery(journal: Journal, last: Journal): boolean {
  * Returns the journal that shows whether clients can have seen the recovered cluster, which they can once
  * etcd was started on any host.
  */
-function findServedJournal(participants: readonly Participant[]): Journal {
+function chooseRepresentativeJournal(participants: readonly Participant[]): Journal {
   const journals = participants.map(({ journal }) => journal);
   return (
     journals.find(({ done }) => done.includes('start')) ??
@@ -158,7 +158,7 @@ function findServedJournal(participants: readonly Participant[]): Journal {
   );
 }
 
-function startRevision({ undoPlan }: Undo): number {
+function revisionAfterUndo({ undoPlan }: Undo): number {
   return undoPlan === undefined ? 0 : undoPlan.revision + undoPlan.bumpRevision;
 }
 
@@ -174,7 +174,7 @@ async function decideUndo(
   const states = await runOnAll(participants, report, async ({ run, journal }) =>
     journal.done.includes('place') ? run.inspectMember(journal.host) : undefined,
   );
-  const served = findServedJournal(participants);
+  const served = chooseRepresentativeJournal(participants);
   const planned = describeNewCluster(served).members;
   const urls = [...planned.values()].flat();
   const joined = states
@@ -207,7 +207,7 @@ async function decideUndo(
  * Restores one host's old data, with a bump, on every host. If that fails, the undo continues without the
  * bump.
  */
-async function copyOldData(
+async function copyPreRecoveryData(
   { report, signal }: RecoverInvocation,
   participants: readonly Participant[],
   undo: Undo,

@@ -3,7 +3,7 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { objectPath, type Service, type StatefulSet, type Workload } from '../../kube/workloads.ts';
 import { type RestoreSpec, type Scalable } from '../../resources/restore-run.ts';
 import { findWorkloads } from '../../products/product-steps.ts';
-import { unsupported } from '../../restore-failure.ts';
+import { unsupportedFailure } from '../../restore-failure.ts';
 
 /** Returns a test for whether an endpoint addresses the StatefulSet, through a Service or the name of a pod. */
 export function createEndpointMatcher(
@@ -58,7 +58,7 @@ export async function readListedClients(
     ({ kind, name }) => !found.some((each) => each.kind === kind && each.name === name),
   );
   if (missing === undefined) return found;
-  throw unsupported(`The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`);
+  throw unsupportedFailure(`The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`);
 }
 
 /** Removes duplicates, such as a client that is both listed and part of a product. */

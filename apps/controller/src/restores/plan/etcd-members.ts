@@ -2,7 +2,7 @@ import path from 'node:path';
 import { findEtcdContainer, isUnresolved } from '@etcd-kloset/hosts';
 import { type Claim, type Container, type StatefulSet } from '../../kube/workloads.ts';
 import { type RestoreSpec } from '../../resources/restore-run.ts';
-import { unsupported } from '../../restore-failure.ts';
+import { unsupportedFailure } from '../../restore-failure.ts';
 
 /** One pod of an etcd StatefulSet, as its template describes it. */
 export interface EtcdMember {
@@ -26,7 +26,7 @@ type Overrides = Pick<RestoreSpec['into'], 'dataDir' | 'peerUrl'>;
 export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMember[] {
   const { replicas, ordinals } = set.spec;
   if (replicas === 0) {
-    throw unsupported(
+    throw unsupportedFailure(
       `The StatefulSet ${set.metadata.name} has no replicas. Scale it to the number of members; its pods need not be healthy.`,
     );
   }
@@ -35,7 +35,7 @@ export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMem
   );
   const isUnique = (values: readonly string[]): boolean => new Set(values).size === values.length;
   if (!isUnique(members.map(({ name }) => name)) || !isUnique(members.flatMap(({ peerUrls }) => peerUrls)))
-    throw unsupported(
+    throw unsupportedFailure(
       'The members would have the same name or peer URL. Both must contain the name of the pod.',
     );
   return members;
@@ -45,11 +45,11 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   const containers = set.spec.template.spec.containers.map((each) => withPodFields(each, set, pod));
   const found = findEtcdContainer({ spec: { containers } });
   if (found === undefined)
-    throw unsupported(`No container of the StatefulSet ${set.metadata.name} runs etcd.`);
+    throw unsupportedFailure(`No container of the StatefulSet ${set.metadata.name} runs etcd.`);
   const container = containers.find(({ name }) => name === found.name)!;
   const { settings } = found;
   if (settings.has('wal-dir'))
-    throw unsupported('etcd has a separate --wal-dir, which a RestoreRun does not support.');
+    throw unsupportedFailure('etcd has a separate --wal-dir, which a RestoreRun does not support.');
   // A configuration file overrides all flags, and its content is unknown.
   const read = (flag: string): string | undefined => {
     const value = settings.has('config-file') ? undefined : settings.get(flag);
@@ -58,7 +58,7 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   const require = (flag: string, field: keyof Overrides): string => {
     const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? read(flag);
     if (value !== undefined) return value;
-    throw unsupported(`The pod template does not show etcd's --${flag}. Give its value in into.${field}.`);
+    throw unsupportedFailure(`The pod template does not show etcd's --${flag}. Give its value in into.${field}.`);
   };
   const peerUrls = require('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {
@@ -108,7 +108,7 @@ function locateDataDir(
     .sort((a, b) => b.mountPath.length - a.mountPath.length);
   const claimTemplate = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === mount?.name);
   if (mount === undefined || claimTemplate === undefined) {
-    throw unsupported(
+    throw unsupportedFailure(
       `The data directory ${dataDir} of ${pod} is not on a volume from volumeClaimTemplates, so there is no volume to replace.`,
     );
   }
@@ -116,6 +116,6 @@ function locateDataDir(
     env.findLast((each) => each.name === name)?.value ?? whole;
   const subPath = mount.subPath ?? mount.subPathExpr?.replaceAll(/\$\(([\w.-]+)\)/g, expand) ?? '';
   if (isUnresolved(subPath))
-    throw unsupported(`The subPathExpr ${subPath} of ${pod} is only known at run time.`);
+    throw unsupportedFailure(`The subPathExpr ${subPath} of ${pod} is only known at run time.`);
   return { claimTemplate, dataDir: path.posix.join(subPath, below(mount.mountPath)) };
 }

@@ -3,7 +3,7 @@ import { KubeApiError } from '../../errors.ts';
 import { objectPath, type SecurityContext } from '../../kube/workloads.ts';
 import { type JobPod, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
 import { buildJob, IMAGE_USER } from '../job-manifest.ts';
-import { unsupported } from '../../restore-failure.ts';
+import { unsupportedFailure } from '../../restore-failure.ts';
 import { describeTenantJob } from '../steps/tenant-steps.ts';
 import { buildNewClaim, describeFillJob } from '../steps/volume-steps.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
@@ -26,7 +26,7 @@ export async function chooseJobPod(
   const { nodeSelector, tolerations, imagePullSecrets, affinity } = template ?? {};
   const members = draft.destination.volumes?.members ?? [];
   let refusal: unknown;
-  for (const securityContext of listIdentities({
+  for (const securityContext of listCandidateSecurityContexts({
     ...template?.securityContext,
     ...member?.container.securityContext,
   })) {
@@ -54,14 +54,14 @@ export async function chooseJobPod(
       refusal ??= error;
     }
   }
-  throw unsupported(`A dry run of the restore's Jobs failed. ${describeError(refusal)}`);
+  throw unsupportedFailure(`A dry run of the restore's Jobs failed. ${describeError(refusal)}`);
 }
 
 /**
  * The Jobs run as etcd's user, unless that is root or unknown. They then run as the image's user, and need a group that may write
  * to the volume, except where the platform assigns all ids itself, as OpenShift does.
  */
-function listIdentities({
+function listCandidateSecurityContexts({
   runAsUser,
   runAsGroup,
   fsGroup,

@@ -11,7 +11,7 @@ import { readCredentials } from '../../secrets/read-secrets.ts';
 import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
 import { findRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
-import { notAllowed, unsupported } from '../../restore-failure.ts';
+import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
 import { chooseJobPod } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
@@ -27,7 +27,7 @@ type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<In
  * @throws RestoreFailure; TargetProblem; ApiProblem; ControllerError
  */
 export async function planRestore(environment: RestoreEnvironment, run: RestoreRun): Promise<Plan> {
-  const stores = requireAllowed(environment, run);
+  const stores = requireRestoresAllowed(environment, run);
   const inspected = await inspectDestination(environment, run);
   const { destination } = inspected;
   await readCredentials(environment.kube, {
@@ -70,19 +70,19 @@ const NO_CLIENTS =
   'no client is stopped: stop the API servers yourself before you approve, or list them in into.clients';
 
 /** @returns the stores that the namespace may read */
-function requireAllowed(
+function requireRestoresAllowed(
   { config, management }: RestoreEnvironment,
   { metadata, spec: { from } }: RestoreRun,
 ): readonly string[] {
   const namespace = metadata.namespace!;
   const rule = findRule(config.rules, { management, namespace });
   if (!rule.allowRestores)
-    throw notAllowed(
+    throw notAllowedFailure(
       `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
     );
   if (parseClusterName(from.cluster, management)?.namespace !== namespace) {
     const example = formatClusterName(management, { namespace, name: 'NAME' });
-    throw notAllowed(
+    throw notAllowedFailure(
       `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${example}.`,
     );
   }
@@ -92,7 +92,7 @@ function requireAllowed(
 
 function requireAllowedStore(store: string, allowed: readonly string[]): void {
   if (!allowed.includes(store))
-    throw notAllowed(
+    throw notAllowedFailure(
       `The store ${store} is not allowed in this namespace. Set from.store to one of: ${allowed.join(', ')}.`,
     );
 }
@@ -110,10 +110,10 @@ export async function inspectDestination(
   });
   const target = await kube.find<BackupTarget>(path);
   if (target === undefined && into.target !== undefined)
-    throw unsupported(`The BackupTarget ${name} does not exist in this namespace.`);
+    throw unsupportedFailure(`The BackupTarget ${name} does not exist in this namespace.`);
   if (into.statefulSet !== undefined) return inspectVolumes(kube, run, target);
   if (target === undefined) {
-    throw unsupported(
+    throw unsupportedFailure(
       'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
     );
   }

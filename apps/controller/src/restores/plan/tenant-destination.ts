@@ -4,7 +4,7 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type RestoreRun } from '../../resources/restore-run.ts';
 import { planKamajiTenantRestore } from '../../products/kamaji.ts';
-import { unsupported } from '../../restore-failure.ts';
+import { unsupportedFailure } from '../../restore-failure.ts';
 import { mergeClients, readListedClients } from './etcd-clients.ts';
 
 /**
@@ -28,7 +28,7 @@ export async function inspectTenant(
     kamaji !== undefined &&
     !kamaji.endpoints.some((endpoint) => hosts.includes(parseEndpoint(endpoint).host))
   ) {
-    throw unsupported(
+    throw unsupportedFailure(
       `The BackupTarget ${name} has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.`,
     );
   }

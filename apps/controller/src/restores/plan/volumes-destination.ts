@@ -13,7 +13,7 @@ import {
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type MemberPlan, type RestoreRun } from '../../resources/restore-run.ts';
 import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
-import { unsupported } from '../../restore-failure.ts';
+import { unsupportedFailure } from '../../restore-failure.ts';
 import { createEndpointMatcher, findEtcdClients, mergeClients, readListedClients } from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
 
@@ -44,7 +44,7 @@ export async function inspectVolumes(
   const [namespace, name] = [metadata.namespace!, into.statefulSet!];
   const set = await kube.find<StatefulSet>(objectPath('StatefulSet', namespace, name));
   if (set === undefined)
-    throw unsupported(
+    throw unsupportedFailure(
       `The StatefulSet ${name} does not exist in this namespace. Create it first; it may start empty.`,
     );
   const services = (await kube.list<Service>(objectPath('Service', namespace))).items;
@@ -59,7 +59,7 @@ export async function inspectVolumes(
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
-    throw unsupported(`into.clients lists ${name}, which is the etcd itself.`);
+    throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
   const planned: MemberPlan[] = [];
   for (const member of members) planned.push(await planMember(kube, set, member));
   await requireExclusiveClaims(kube, set, planned);
@@ -93,12 +93,12 @@ async function planProductSteps(
 ): Promise<ProductSteps | undefined> {
   for (const { restore } of Object.values(KINDS)) {
     const steps = await restore?.(set, kube, isOwnEndpoint);
-    if (typeof steps === 'string') throw unsupported(steps);
+    if (typeof steps === 'string') throw unsupportedFailure(steps);
     if (steps !== undefined) return steps;
   }
   const owner = findOwner(set);
   if (owner === undefined) return undefined;
-  throw unsupported(
+  throw unsupportedFailure(
     `The StatefulSet belongs to the ${owner.kind} ${owner.name ?? ''}, whose operator the controller cannot pause. Stop that operator, and follow the manual procedure in docs/services/hosted-control-planes.md.`,
   );
 }
@@ -110,14 +110,14 @@ function requireRestartable(
   services: readonly Service[],
 ): void {
   if (spec.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete') {
-    throw unsupported(
+    throw unsupportedFailure(
       'Stopping etcd would delete its claims. Set persistentVolumeClaimRetentionPolicy.whenScaled of the StatefulSet to Retain.',
     );
   }
   if (spec.replicas === 1 || ![container.readinessProbe, container.startupProbe].some(mayNeedQuorum)) return;
   const problem = "etcd's probes may need a quorum, so a stopped cluster might never start again.";
   if (spec.podManagementPolicy !== 'Parallel') {
-    throw unsupported(
+    throw unsupportedFailure(
       `${problem} Recreate the StatefulSet with podManagementPolicy: Parallel; \`kubectl delete --cascade=orphan\` keeps its pods.`,
     );
   }
@@ -125,7 +125,7 @@ function requireRestartable(
     services.find(({ metadata }) => metadata.name === spec.serviceName)?.spec.publishNotReadyAddresses !==
     true
   )
-    throw unsupported(
+    throw unsupportedFailure(
       `${problem} Set publishNotReadyAddresses: true on the Service ${spec.serviceName ?? ''}.`,
     );
 }
@@ -173,7 +173,7 @@ async function requireExclusiveClaims(
       ?.map((each) => each.persistentVolumeClaim?.claimName ?? '')
       .find((each) => claims.includes(each));
     if (claim !== undefined && findOwner(pod)?.uid !== set.metadata.uid)
-      throw unsupported(
+      throw unsupportedFailure(
         `The pod ${pod.metadata.name} also mounts the claim ${claim}. Delete that pod first.`,
       );
   }

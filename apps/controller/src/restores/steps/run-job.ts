@@ -30,7 +30,7 @@ export async function runJob(context: StepContext, description: JobDescription):
     objectPath('Pod', namespace),
     `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
   );
-  const detail = describePod(
+  const detail = describePodStatus(
     items
       .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
       .at(-1),
@@ -71,7 +71,7 @@ async function provideTicket(
 }
 
 /** Returns the pod's result or error, or why it does not run. */
-function describePod(pod: Pod | undefined): string {
+function describePodStatus(pod: Pod | undefined): string {
   const { waiting: pending, terminated } = pod?.status?.containerStatuses?.[0]?.state ?? {};
   const unscheduled = pod?.status?.conditions?.find(
     ({ type, status }) => type === 'PodScheduled' && status === 'False',

@@ -52,7 +52,7 @@ export function buildNewClaim(plan: Plan, { claim, claimAnnotations, claimSpec }
   };
 }
 
-function describeNewCluster({ id, destination }: Plan): {
+function buildInitialClusterSettings({ id, destination }: Plan): {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
 } {
@@ -70,7 +70,7 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
     suffix: `fill-${index}`,
     task: {
       ...{ task: 'fill-volume', source: describeTicketSource(context), etcd: describeEtcdAccess(context) },
-      ...{ ...describeNewCluster(plan), name, bumpRevision, dataDir: `${VOLUME_MOUNT}/${dataDir}` },
+      ...{ ...buildInitialClusterSettings(plan), name, bumpRevision, dataDir: `${VOLUME_MOUNT}/${dataDir}` },
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
     download: { cluster, store, snapshot, revision },
@@ -129,14 +129,14 @@ export const retainVolumes: Step = async (context) => {
 };
 
 export const swapVolumes: Step = (context) =>
-  moveWhileStopped(context, 'The members have the new volumes.', (member, { restored }) => {
+  moveVolumesWhileStopped(context, 'The members have the new volumes.', (member, { restored }) => {
     const { revision, bumpRevision } = context.plan.point;
     const claim = buildMemberClaim(member, { [START_REVISION]: String(revision + bumpRevision) });
     return bindVolume(context.kube, context.namespace, restored.name, claim);
   });
 
 export const putBackVolumes: Step = (context) =>
-  moveWhileStopped(context, 'The members have their old volumes.', async (member, { old, restored }) => {
+  moveVolumesWhileStopped(context, 'The members have their old volumes.', async (member, { old, restored }) => {
     if (old !== undefined)
       return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
     // Even a mere reservation must end, or the StatefulSet's next claim would get the restored volume.
@@ -153,7 +153,7 @@ export const putBackVolumes: Step = (context) =>
   });
 
 /** Something else may have scaled etcd or a client up again, so both are stopped before every change. */
-async function moveWhileStopped(
+async function moveVolumesWhileStopped(
   context: StepContext,
   message: string,
   move: (member: MemberPlan, volumes: MemberVolumes) => Promise<StepResult>,
@@ -170,7 +170,7 @@ export const verifyCluster: Step = async (context) => {
   return runJob(context, {
     suffix: 'verify',
     task: {
-      ...{ task: 'verify-cluster', etcd: describeEtcdAccess(context), ...describeNewCluster(context.plan) },
+      ...{ task: 'verify-cluster', etcd: describeEtcdAccess(context), ...buildInitialClusterSettings(context.plan) },
       timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
     },
   });

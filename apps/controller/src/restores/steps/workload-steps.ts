@@ -24,7 +24,7 @@ export const startClients: Step = async ({ kube, run, status, plan: { destinatio
   const waits = status.phase === 'Running' && run.metadata.deletionTimestamp === undefined;
   const results = await settleAll(
     destination.clients.map(async (client) => {
-      const workload = await scale(kube, client, client.replicas);
+      const workload = await scaleWorkload(kube, client, client.replicas);
       const isServing =
         workload === undefined || client.replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
       return isServing || !waits
@@ -39,14 +39,14 @@ export const stopEtcd: Step = ({ kube, plan }) => stopWorkload(kube, plan.destin
 
 export const startEtcd: Step = async ({ kube, plan }) => {
   const { statefulSet } = plan.destination.volumes!;
-  await scale(kube, statefulSet, statefulSet.replicas);
+  await scaleWorkload(kube, statefulSet, statefulSet.replicas);
   return done(describeWorkloads('Started', [statefulSet]));
 };
 
 /** Done when the workload's controller has seen that it has no replicas, and its last pod has ended. */
 async function stopWorkload(kube: KubeRequests, scalable: Scalable): Promise<StepResult> {
   const { kind, namespace, name } = scalable;
-  const workload = await scale(kube, scalable, 0);
+  const workload = await scaleWorkload(kube, scalable, 0);
   if (workload === undefined) return done(`The ${kind} ${name} no longer exists.`);
   const { metadata, spec, status } = workload;
   if (spec.replicas !== 0 || (status?.observedGeneration ?? 0) < metadata.generation!)
@@ -65,7 +65,7 @@ async function stopWorkload(kube: KubeRequests, scalable: Scalable): Promise<Ste
 }
 
 /** @returns the workload as it was before, or undefined if it no longer exists */
-async function scale(
+async function scaleWorkload(
   kube: KubeRequests,
   { kind, namespace, name }: Scalable,
   replicas: number,

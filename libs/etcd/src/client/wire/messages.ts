@@ -243,10 +243,10 @@ export const AUTHENTICATE: Method<{ user: string; password: string }, WithHeader
 };
 
 /** These methods list users and roles, but only the number of entries is decoded. */
-export const USER_LIST = defineCountingMethod('/etcdserverpb.Auth/UserList');
-export const ROLE_LIST = defineCountingMethod('/etcdserverpb.Auth/RoleList');
+export const USER_LIST = defineListLengthMethod('/etcdserverpb.Auth/UserList');
+export const ROLE_LIST = defineListLengthMethod('/etcdserverpb.Auth/RoleList');
 
-function defineCountingMethod(path: string): Method<undefined, WithHeader & { count: number }> {
+function defineListLengthMethod(path: string): Method<undefined, WithHeader & { count: number }> {
   return {
     path,
     maxResponseBytes: 16 * 1024 * 1024,

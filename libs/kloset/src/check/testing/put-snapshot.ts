@@ -9,7 +9,7 @@ import { encodeColumns, type TableSection } from '../../format/table.ts';
 import { type ChunkKind, encryptChunk } from '../../objects/chunk-object.ts';
 import { encryptRecord } from '../../objects/snapshot-record.ts';
 import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster-folder.ts';
-import { ensureConfig } from '../../cluster/cluster-config.ts';
+import { ensureClusterConfigObject } from '../../cluster/cluster-config.ts';
 import { buildRowColumns, encodeRow, type PlainRow, encodeRawRows } from './plain-rows.ts';
 import { type TestStore } from './test-store.ts';
 
@@ -45,7 +45,7 @@ const META = {
 export async function putSnapshot(test: TestStore, options: PutSnapshotOptions): Promise<SnapshotParts> {
   const { store, ring } = test;
   const cluster = clusterByName(store, ring, options.cluster);
-  await ensureConfig(cluster, options.cluster, [], options.time);
+  await ensureClusterConfigObject(cluster, options.cluster, [], options.time);
 
   const sections: TableSection[] = [];
   for (const rows of options.chunks) sections.push(await putRows(cluster, rows));

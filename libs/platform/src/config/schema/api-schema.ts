@@ -5,7 +5,7 @@ import {
   choice,
   duration,
   filePath,
-  folderBelowSecrets,
+  secretsSubfolderSchema,
   size,
   text,
   boolean,
@@ -30,7 +30,7 @@ const rights = {
       'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. An operator can also back up, cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
   }),
   clusters: limitedTo.meta({ description: 'Limits access to clusters that have all of these labels.' }),
-  secretsFolder: folderBelowSecrets()
+  secretsFolder: secretsSubfolderSchema()
     .optional()
     .meta({
       description:

@@ -2,7 +2,7 @@ import { isEndpointPattern } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import { ENDPOINT_PATTERN_RULE, labelsSchema } from '../definition-schema.ts';
 import { urlProblem } from './api-schema.ts';
-import { choice, filePath, folderBelowSecrets, text, integer, boolean } from './scalars.ts';
+import { choice, filePath, secretsSubfolderSchema, text, integer, boolean } from './scalars.ts';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
@@ -133,7 +133,7 @@ export const controllerSchema = z
         description:
           'Secrets into which earlier releases copied the credentials of clusters. The controller empties them as it migrates each cluster. Set it to `[]` once they are empty.',
       }),
-    secretsFolder: folderBelowSecrets().prefault('declared').meta({
+    secretsFolder: secretsSubfolderSchema().prefault('declared').meta({
       description:
         'The folder below `secrets.folder` in which the services see the entries of these Secrets.',
     }),

@@ -159,7 +159,7 @@ export function filePath(): z.ZodType<string, string> {
 }
 
 /** A relative subfolder of `secrets.folder`. */
-export function folderBelowSecrets(): z.ZodType<string, string> {
+export function secretsSubfolderSchema(): z.ZodType<string, string> {
   return text({
     problemOf: (folder) =>
       isCanonicalRelativePath(folder)
