@@ -16,7 +16,7 @@ import { createAdminPageGuard } from './auth/access.guard.ts';
 import { AuthService } from './auth/auth.service.ts';
 import { RateLimitService } from './auth/rate-limit.service.ts';
 import { applyConnectionLimits } from './http/connection-limits.ts';
-import { FILE_NAMES } from './http/file-names.ts';
+import { FILE_NAMES } from './http/secret-paths-token.ts';
 import { observeRequests, rejectMalformedRequest, securityHeaders } from './http/middleware.ts';
 import { getRequestContext } from './http/operation.ts';
 import { sendProblem } from './http/problem.filter.ts';

@@ -50,7 +50,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     const isGiven = (key: string): boolean => ((settled.values[key] ?? []) as readonly string[]).length > 0;
     const { values, sourceOf } =
       isGiven('keyFile') || isGiven('toKeyFile')
-        ? await (await import('./store/key-roles.ts')).assignKeyRoles(settled)
+        ? await (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(settled)
         : settled;
     const report = await createReporter({ stdout, stderr, json, quiet: values['quiet'] === true });
     try {

@@ -6,7 +6,7 @@ import { type BackupTarget } from './resources/backup-target.ts';
 import { type Condition } from './resources/conditions.ts';
 import { resourcePath } from './resources/api-group.ts';
 import { RunReconciler } from './runs/run-reconciler.ts';
-import { LegacySecrets } from './legacy-secrets.ts';
+import { LegacySecrets } from './clean-up-legacy-secrets.ts';
 import { FakeApi } from './spec-support/fake-api.ts';
 import { FakeKube } from './spec-support/fake-kube.ts';
 import { TargetReconciler } from './targets/target-reconciler.ts';

@@ -17,7 +17,7 @@ import { KubeClient } from './kube/kube-client.ts';
 import { findKubeconfig } from './kube/kubeconfig.ts';
 import { watchManagementCluster } from './management-cluster.ts';
 import { RunReconciler } from './runs/run-reconciler.ts';
-import { LegacySecrets } from './legacy-secrets.ts';
+import { LegacySecrets } from './clean-up-legacy-secrets.ts';
 import { TargetReconciler } from './targets/target-reconciler.ts';
 import { startRestoreReconciler } from './restores/restore-reconciler.ts';
 

@@ -28,7 +28,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { runScheduledCheck } from './check-store.ts';
-import { executeOrder } from './execute-maintenance-order.ts';
+import { executeOrder } from './execute-pin-or-accept-order.ts';
 import { pruneStore } from './prune-store.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;

@@ -16,7 +16,7 @@ import { createStagingSink, type StagedSink } from './spec-support/staged-sink.t
 import { commitDraft } from './5-commit/commit-draft.ts';
 import { importFile } from './import/import-file.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
-import { type MakeDraftOptions } from './make-draft.ts';
+import { type MakeDraftOptions } from './stream-to-draft.ts';
 
 let scratch: ScratchFolder;
 /** `packers` have access to the spool file. `workers` encrypt what they packed. */

@@ -12,7 +12,7 @@ import {
   timeStage,
 } from '@etcd-kloset/pipeline';
 import { type AttachOptions, readAttachedFiles } from './attachments/read-attachments.ts';
-import { storeChangesAndDraftRecord } from './incremental/draft-changes.ts';
+import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snapshot.ts';
 import { readChanges } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
@@ -21,8 +21,8 @@ import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/draft-record.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
-import { memberLabel, spoolSnapshotStream } from './1-take/take-stream.ts';
-import { makeDraft } from './make-draft.ts';
+import { memberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
+import { makeDraft } from './stream-to-draft.ts';
 
 export interface BackupOptions extends Observer, AttachOptions {
   /**

@@ -12,6 +12,6 @@ export { BoltFile } from './read/bolt-file.ts';
 export { type ByteSource, memorySource } from './read/byte-source.ts';
 export { fileSource } from './read/file-source.ts';
 export { requireKeysWithinBounds } from './read/walk-leaves.ts';
-export { type BoltPlan, BoltPlanner } from './write/bolt-plan.ts';
+export { type BoltPlan, BoltPlanner } from './write/page-layout-planner.ts';
 export { BoltWriter } from './write/bolt-writer.ts';
 export { BATCH_BYTES } from './write/tree-packer.ts';

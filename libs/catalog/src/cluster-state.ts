@@ -24,7 +24,7 @@ import {
   readSummary,
 } from '@etcd-kloset/kloset';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
-import { extractChangeLogReports } from './change-log-reports.ts';
+import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { type ChangeLogState, readChangeLogState } from './change-log-state.ts';
 import {
   assessDrill,

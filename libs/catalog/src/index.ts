@@ -5,7 +5,7 @@ export {
   type RestorePointCatalog,
   type RestorePoints,
 } from './restore-point-catalog.ts';
-export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-reports.ts';
+export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
 export { findNewerChanges, type NewestWrite } from './change-log-state.ts';
 export {
   type CatalogFindings,

@@ -27,7 +27,7 @@ import {
   type RevisionLocation,
 } from './restore-point-catalog.ts';
 import { findNewerChanges, readChangeLogState } from './change-log-state.ts';
-import { readLeaseRenewals } from './lease-renewals.ts';
+import { readLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
 import { chooseBaseSnapshot, listRestoreRanges, rangeEndTime } from './restore-ranges.ts';
 import { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 

@@ -18,7 +18,7 @@ import {
   type UnreadableSnapshot,
 } from '@etcd-kloset/kloset';
 import { findNameAmbiguity } from '@etcd-kloset/restore';
-import { readChangeLogReports } from './change-log-reports.ts';
+import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { chooseBaseSnapshot, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
 
 export interface SnapshotCatalog {

@@ -1,5 +1,5 @@
 export { resourceKind } from './write-activity-counter.ts';
-export { describeDisagreement } from './compaction-hashes.ts';
+export { describeDisagreement } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export {
   detectTimeline,

@@ -6,7 +6,7 @@ import {
   TOMBSTONE_KEY_SIZE,
   writeRevisionKey,
 } from '@etcd-kloset/mvcc';
-import { KeyVersions } from './key-versions.ts';
+import { KeyVersions } from './missed-write-detector.ts';
 
 /** A row as etcd stores it in the bucket `key` of its database. */
 export interface WatchedRow {

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type ApiServer } from './api-server.ts';
+import { type ApiServer } from './kube-apiserver-settings.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';

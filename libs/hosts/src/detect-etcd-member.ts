@@ -1,4 +1,4 @@
-import { type ApiServer, findApiServerPod } from './api-server.ts';
+import { type ApiServer, findApiServerPod } from './kube-apiserver-settings.ts';
 import { describeMember } from './describe-member.ts';
 import { runAndCollectHostError, HostError } from './errors.ts';
 import { findEtcdPods, findMovedEtcdPods, listEtcdClientManifests } from './etcd-pods.ts';
@@ -6,7 +6,7 @@ import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostKind } from './host-member.ts';
-import { findEmbeddedEtcd, readServerSettings } from './rancher.ts';
+import { findEmbeddedEtcd, readServerSettings } from './k3s-and-rke2.ts';
 import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
 

@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { type ApiServer, describeApiServer } from './api-server.ts';
-import { parseContainerRun } from './container-run.ts';
+import { type ApiServer, describeApiServer } from './kube-apiserver-settings.ts';
+import { parseContainerRun } from './parse-docker-run.ts';
 import { runAndCollectHostError, type HostError } from './errors.ts';
 import { imageVersion } from './etcd-pods.ts';
 import { effectiveSettings, etcdctlTls, type EtcdStart } from './etcd-settings.ts';

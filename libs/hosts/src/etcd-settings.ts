@@ -1,4 +1,4 @@
-import { type ApiServer } from './api-server.ts';
+import { type ApiServer } from './kube-apiserver-settings.ts';
 import { HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type HostKind, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';

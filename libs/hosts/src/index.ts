@@ -3,7 +3,7 @@
  * here changes a host.
  */
 
-export { findApiServerPod } from './api-server.ts';
+export { findApiServerPod } from './kube-apiserver-settings.ts';
 export { HostError } from './errors.ts';
 export { type EtcdContainer, findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
@@ -16,6 +16,6 @@ export {
   describeProcessesStartedFrom,
   describeProcessesUsing,
 } from './processes.ts';
-export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './rancher.ts';
+export { type Distribution, findSqliteProblem, SERVICES, readServerSettings } from './k3s-and-rke2.ts';
 export { isUnresolved } from './shell-commands.ts';
 export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';

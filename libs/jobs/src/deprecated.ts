@@ -67,7 +67,7 @@ export {
 export {
   /** @deprecated Only the services need this. They call it `recordArrival`. */
   recordArrival as noteArrival,
-} from './backup/snapshot-arrivals.ts';
+} from './backup/recently-stored-snapshots.ts';
 export {
   /** @deprecated Only the services need this. They call it `NumberedChunk`. */
   type NumberedChunk as StoredChunkOf,

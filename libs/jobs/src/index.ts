@@ -122,7 +122,7 @@ export {
 } from './stores/last-runs.ts';
 export { leaveFollowers, shareClusters, type SharedClusters } from './stores/follower-assignment.ts';
 export { type DailySizes, dailySizes } from './stores/daily-sizes.ts';
-export { type Arrival, type RecentArrival, recentArrivals } from './backup/snapshot-arrivals.ts';
+export { type Arrival, type RecentArrival, recentArrivals } from './backup/recently-stored-snapshots.ts';
 export { assertNotCancelled, cancelledError, isCancelled, requestCancel } from './backup/cancel-flag.ts';
 export {
   claimRunning,

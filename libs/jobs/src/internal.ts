@@ -6,7 +6,7 @@
 export * from './index.ts';
 // The full key table takes the place of the published subset.
 export { keys } from './redis/key-names.ts';
-export { recordArrival } from './backup/snapshot-arrivals.ts';
+export { recordArrival } from './backup/recently-stored-snapshots.ts';
 export { type ReportedChunk } from './backup/chunk-job.ts';
 export { deriveEventId } from './events/cloud-event.ts';
 export { wasCommitEmitted } from './events/emit-event.ts';

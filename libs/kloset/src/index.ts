@@ -67,8 +67,8 @@ export {
   type PlainBucketRow,
 } from './format/bucket-and-block-payloads.ts';
 export { type NeededObject, type RowChunk, type SnapshotMap } from './format/snapshot-map.ts';
-export { decodeSummary, encodeSummary, type HashAnswer, type SnapshotSummary } from './format/summary.ts';
-export { encodeColumns, newRowColumns, type RowColumns, type TableSection } from './format/table.ts';
+export { decodeSummary, encodeSummary, type HashAnswer, type SnapshotSummary } from './format/snapshot-summary.ts';
+export { encodeColumns, newRowColumns, type RowColumns, type TableSection } from './format/row-index-table.ts';
 export { createRowHasher } from './crypto/digests.ts';
 export {
   type ChunkKind,
@@ -83,7 +83,7 @@ export {
   decryptForWriters,
   encryptForOwner,
   encryptForWriters,
-} from './objects/cluster-secrets.ts';
+} from './objects/encrypt-cluster-secrets.ts';
 export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';
 export {
   type PruneWaitOptions,
@@ -158,7 +158,7 @@ export {
   readSegmentOutlines,
   type SegmentOutline,
   SKEW_MS,
-} from './change-log/segment-outlines.ts';
+} from './change-log/segment-header-summaries.ts';
 export { planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
 export { readRowChecksums } from './change-log/row-checksums.ts';
 export {
@@ -235,7 +235,7 @@ export {
   readReplacements,
   type Replacement,
   findStillLostChunks,
-} from './damage/replacements.ts';
+} from './damage/replaced-object-markers.ts';
 export { type DeletionTimings, deletionTimings, type RecoveredObject, type Store } from './store/store.ts';
 export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
 export { type CheckReport, readLastCheckReport, readCheckReport } from './check/check-reports.ts';

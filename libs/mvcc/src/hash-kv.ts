@@ -10,7 +10,7 @@ import {
   ROW_F64,
   ROW_U32,
   type RowSequence,
-} from './row-log.ts';
+} from './row-metadata.ts';
 
 const SEED = crc32c(new TextEncoder().encode('key'));
 /**

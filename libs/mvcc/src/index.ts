@@ -24,6 +24,6 @@ export {
   writeRevisionKey,
 } from './revision.ts';
 export { type KeyDifferences, LiveKeys } from './live-keys.ts';
-export { openPrivateFile, measurePrivateFiles, readFully, writeFully } from './private-file.ts';
-export * from './row-log.ts';
+export { openPrivateFile, measurePrivateFiles, readFully, writeFully } from './anonymous-temp-file.ts';
+export * from './row-metadata.ts';
 export { StatusHash } from './status-hash.ts';

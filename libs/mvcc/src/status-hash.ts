@@ -1,5 +1,5 @@
 import { combineCrc32c, crc32c } from './crc32c.ts';
-import { CRC, LENGTH, ROW_U32, type RowSequence } from './row-log.ts';
+import { CRC, LENGTH, ROW_U32, type RowSequence } from './row-metadata.ts';
 
 /**
  * The hash that `etcdutl snapshot status` prints (etcd etcdutl/snapshot/v3_snapshot.go): CRC-32C over

@@ -40,7 +40,7 @@ export {
 } from './read/chunk-opener.ts';
 export { forEachKeyRow } from './read/key-rows.ts';
 export { type OpenedSnapshot, type Verification } from './read/opened-snapshot.ts';
-export { summarizeKubernetesData } from './scan/kubernetes-findings.ts';
+export { summarizeKubernetesData } from './scan/summarize-kubernetes-data.ts';
 export {
   isKubernetesSnapshot,
   KNOWN_PREFIXES,
@@ -60,7 +60,7 @@ export {
 } from './scan/scan-result.ts';
 export { readCompactRevision } from './scan/stream-scan.ts';
 export { shellCommand } from './shell-command.ts';
-export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './store-clock.ts';
+export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './check-clock-skew.ts';
 export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 export {
   type DigestedStream,

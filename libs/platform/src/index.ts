@@ -33,7 +33,7 @@ export { configurationJsonSchema } from './config/json-schema.ts';
 export { rebuildOnChange } from './config/live-configuration.ts';
 export { effectiveRpoSeconds, findScheduleWarning } from './config/schedule-warning.ts';
 export { configurationFrom, loadConfiguration } from './config/load-configuration.ts';
-export { combineGroupPermissions } from './auth/combine-groups.ts';
+export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';
 export { readSecretSync } from './config/source/variables.ts';
 export { type ConfigurationInput } from './config/schema/file-schema.ts';
@@ -43,7 +43,7 @@ export { createHealthRegistry, type HealthReport } from './health/health-registr
 export { type OpsServer, startOpsServer } from './health/ops-server.ts';
 export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
 export { findChannel, NotificationChannel } from './notifications/channel.ts';
-export { findRaisedProblem, listResolvedProblems } from './notifications/problems.ts';
+export { findRaisedProblem, listResolvedProblems } from './notifications/raised-and-resolved-problems.ts';
 export { readWebhookSecrets } from './notifications/webhook-secrets.ts';
 export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/registry-types.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
@@ -52,7 +52,7 @@ export {
   isOrderSigned,
   newDefinitionKeys,
   signOrder,
-} from './registry/definition-keys.ts';
+} from './registry/definition-signing-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
 export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';

@@ -13,7 +13,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { bindStorageMethods, putSnapshot } from '@etcd-kloset/pipeline/testing';
 import { makeCopiedStores, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyChangeLog } from './copy-change-log.ts';
-import { copyPlannedSnapshots } from './copy-planned.ts';
+import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { planCopy, type CopyPlan } from './plan-copy.ts';
 
 const HOUR = 3_600_000;

@@ -2,7 +2,7 @@ import { chunkName, markerName, putMarker, type Store } from '@etcd-kloset/klose
 import { StorageError } from '@etcd-kloset/storage';
 import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
-import { copyPlannedSnapshots } from './copy-planned.ts';
+import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { copySnapshot } from './copy-snapshot.ts';
 import { planCopy } from './plan-copy.ts';
 

@@ -1,7 +1,7 @@
 import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/pipeline';
 import { type InitialCluster } from './data-dir/initial-cluster.ts';
 import { restoreArguments } from './data-dir/restore-to-data-dir.ts';
-import { computeSafeBump } from './safe-bump.ts';
+import { computeSafeBump } from './compute-revision-bump.ts';
 
 interface FileCommandOptions {
   /** The path of the snapshot file in the command. */

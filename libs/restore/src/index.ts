@@ -40,7 +40,7 @@ export {
   formatMinorVersion,
   type RestoreTool,
   runTool,
-} from './data-dir/restore-tool.ts';
+} from './data-dir/find-and-run-etcdutl.ts';
 export {
   correctMembersFromRaft,
   type KnownMember,
@@ -55,11 +55,11 @@ export {
   decodeUtf8,
 } from './data-dir/read-members-and-alarms.ts';
 export { buildGenericEtcdutlCommand, defaultCommandBump, buildEtcdutlCommands } from './etcdutl-commands.ts';
-export { chownContents, withOpenFolder, removeTree, syncFolder } from './folders.ts';
+export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink-safe-folders.ts';
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { type Handover, buildDistributionProcedure } from './instructions/distribution-procedures.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
-export { buildRestoreRunManifest } from './instructions/restore-run.ts';
+export { buildRestoreRunManifest } from './instructions/restore-run-manifest.ts';
 export {
   type RestorePointChoice,
   restorePointArguments,
@@ -90,7 +90,7 @@ export {
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
 export { computeExpectedHashKV } from './restored-hash-kv.ts';
-export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './safe-bump.ts';
+export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './compute-revision-bump.ts';
 export { streamThroughSpool } from './stream-through-spool.ts';
 export {
   type SnapshotStream,

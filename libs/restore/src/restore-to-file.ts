@@ -14,7 +14,7 @@ import {
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
-import { syncFolder } from './folders.ts';
+import { syncFolder } from './symlink-safe-folders.ts';
 
 export interface RestoredTo {
   readonly file: string;

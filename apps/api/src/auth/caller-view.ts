@@ -1,6 +1,6 @@
 import { type Principal, listRoles } from '@etcd-kloset/platform';
 import type * as z from 'zod';
-import { type callerSchema } from '../contract/routes/service.ts';
+import { type callerSchema } from '../contract/routes/service-info.ts';
 
 export function toCallerView({
   name,

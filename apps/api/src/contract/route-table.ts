@@ -8,12 +8,12 @@ import * as maintenance from './routes/maintenance.ts';
 import * as recovery from './routes/recovery.ts';
 import * as retention from './routes/retention.ts';
 import * as schedules from './routes/schedules.ts';
-import * as service from './routes/service.ts';
+import * as service from './routes/service-info.ts';
 import * as session from './routes/session.ts';
 import * as snapshots from './routes/snapshots.ts';
 import * as stores from './routes/stores.ts';
 import * as thaws from './routes/thaws.ts';
-import * as tickets from './routes/tickets.ts';
+import * as tickets from './routes/restore-tickets.ts';
 
 const SUBJECTS = {
   ...clusters,

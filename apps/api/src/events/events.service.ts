@@ -7,7 +7,7 @@ import { ApiError } from '../api-error.ts';
 import { AuthService } from '../auth/auth.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { createRejectingLimiter } from '../http/concurrency-limits.ts';
-import { FILE_NAMES } from '../http/file-names.ts';
+import { FILE_NAMES } from '../http/secret-paths-token.ts';
 import { waitForDrain, abortOnClose } from '../http/stream-response.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type EventFeed, type EventFilter, type FeedItem, openEventFeed } from './event-feed.ts';

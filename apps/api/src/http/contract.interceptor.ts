@@ -11,7 +11,7 @@ import { map, type Observable } from 'rxjs';
 import * as z from 'zod';
 import { ApiError, type ValidationIssue } from '../api-error.ts';
 import { type InputOf, type Route } from '../contract/route.ts';
-import { FILE_NAMES } from './file-names.ts';
+import { FILE_NAMES } from './secret-paths-token.ts';
 import { type Answer, getRequestContext, getRoute } from './operation.ts';
 import { type BodyLimits, readBody } from './read-body.ts';
 

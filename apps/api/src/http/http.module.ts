@@ -2,7 +2,7 @@ import { BOOT, type Boot, createSecretPathRedactor } from '@etcd-kloset/platform
 import { Global, Module } from '@nestjs/common';
 import { APP_FILTER, APP_INTERCEPTOR } from '@nestjs/core';
 import { BODY_LIMITS, ContractInterceptor } from './contract.interceptor.ts';
-import { FILE_NAMES } from './file-names.ts';
+import { FILE_NAMES } from './secret-paths-token.ts';
 import { ProblemFilter } from './problem.filter.ts';
 
 const BODY_TIMEOUT_MS = 20_000;

@@ -8,7 +8,7 @@ import { type Request, type Response } from 'express';
 import { ApiError, type ValidationIssue } from '../api-error.ts';
 import { type Problem, type ProblemStatus, httpStatusFor, TITLES } from '../contract/problems.ts';
 import { ROUTES } from '../contract/route-table.ts';
-import { FILE_NAMES } from './file-names.ts';
+import { FILE_NAMES } from './secret-paths-token.ts';
 import { getRequestContext } from './operation.ts';
 
 /** Turns every error into a problem response (RFC 9457). */

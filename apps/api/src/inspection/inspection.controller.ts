@@ -11,7 +11,7 @@ import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { DiffService } from './diff.service.ts';
 import { ExportService } from './export.service.ts';
 import { KeysService } from './keys.service.ts';
-import { ManifestsService } from './manifests.service.ts';
+import { ManifestsService } from './kubernetes-manifests.service.ts';
 
 /**
  * These handlers write their responses themselves. The interceptor would mask file paths inside keys and

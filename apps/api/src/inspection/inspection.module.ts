@@ -7,7 +7,7 @@ import { ExportService } from './export.service.ts';
 import { InspectionController } from './inspection.controller.ts';
 import { KeyViewCache } from './key-view-cache.ts';
 import { KeysService } from './keys.service.ts';
-import { ManifestsService } from './manifests.service.ts';
+import { ManifestsService } from './kubernetes-manifests.service.ts';
 import { SnapshotReaderService } from './snapshot-reader.service.ts';
 
 /** Browsing, exporting and comparing the contents of snapshots without restoring them. */

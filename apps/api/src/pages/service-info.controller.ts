@@ -4,7 +4,7 @@ import { Controller, Inject, Res } from '@nestjs/common';
 import { type Response } from 'express';
 import { toCallerView } from '../auth/caller-view.ts';
 import { openApiDocument, type OpenApiDocument } from '../contract/openapi.ts';
-import * as routes from '../contract/routes/service.ts';
+import * as routes from '../contract/routes/service-info.ts';
 import { type Answer, Caller, ok, Operation } from '../http/operation.ts';
 
 @Controller()

@@ -24,7 +24,7 @@ import {
 } from '../contract/routes/recovery.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-view.ts';
+import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
 import { findNewerChanges } from '@etcd-kloset/catalog';
 
 /** Builds the command lines that restore a snapshot or inspect it with the CLI. */

@@ -24,7 +24,7 @@ import {
   unscannedStoreError,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
-import { readSnapshotView, readSummaryWithKeyCheck } from '../store-index/read-snapshot-view.ts';
+import { readSnapshotView, readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots, countBefore, hasSnapshot } from '../store-index/store-state.ts';
 

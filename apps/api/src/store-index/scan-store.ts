@@ -3,7 +3,7 @@ import { listClusterIds, clusterPrefix, listWithinMemoryLimit } from '@etcd-klos
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
-import { resolveLatestView, readSnapshotView } from './read-snapshot-view.ts';
+import { resolveLatestView, readSnapshotView } from './read-snapshot-list-entry.ts';
 import { type FolderScan, includesSorted, olderIds, type StoreContents } from './store-state.ts';
 
 /**

@@ -4,7 +4,7 @@ import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { snapshotSchema } from '../contract/routes/snapshots.ts';
-import { readSnapshotView } from './read-snapshot-view.ts';
+import { readSnapshotView } from './read-snapshot-list-entry.ts';
 import {
   type ClusterSnapshots,
   countBefore,

@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
-import type * as routes from '../contract/routes/tickets.ts';
+import type * as routes from '../contract/routes/restore-tickets.ts';
 import { tooManyDownloadsError } from '../snapshots/download.service.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';

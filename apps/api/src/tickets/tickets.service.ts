@@ -5,7 +5,7 @@ import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
 import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
-import { type createTicket, type TicketView } from '../contract/routes/tickets.ts';
+import { type createTicket, type TicketView } from '../contract/routes/restore-tickets.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
 import { RestoreAccessService } from './restore-access.service.ts';

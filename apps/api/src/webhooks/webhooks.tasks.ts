@@ -4,7 +4,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { ClusterViewService } from '../clusters/cluster-view.service.ts';
-import { FILE_NAMES } from '../http/file-names.ts';
+import { FILE_NAMES } from '../http/secret-paths-token.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';

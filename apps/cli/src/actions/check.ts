@@ -29,7 +29,7 @@ import {
 } from '../store/with-storage.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
-import { showLastChecks } from './check-last.ts';
+import { showLastChecks } from './check-show-saved-reports.ts';
 import { listRepairSteps, problemLabel } from './check-advice.ts';
 import { describeChangeLogResult, verifyChangeLogs } from './check-change-log.ts';
 

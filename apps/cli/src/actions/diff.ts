@@ -25,7 +25,7 @@ import { formatCount, plural } from '../output/format.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
 import { type LineStyler } from '../output/escaping-writer.ts';
 import { formatTable } from '../output/table.ts';
-import { loadValueDecryptor } from '../store/encrypted-values.ts';
+import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { type OpenedSide, withDiffSides } from '../store/diff-sides.ts';
 
 type DiffInvocation = Invocation<typeof diffOptions>;

@@ -22,7 +22,7 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type exportOptions } from '../commands/export.ts';
 import { formatCount, plural } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
-import { decryptionAdvice, loadValueDecryptor } from '../store/encrypted-values.ts';
+import { decryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const exportToFolder: Action<typeof exportOptions> = async (invocation) => {

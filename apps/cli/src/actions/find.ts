@@ -2,7 +2,7 @@ import { listChunksForEntries, keyDocument, type KeyEntry, formatKey } from '@et
 import { type Action } from '../commands/command.ts';
 import { type findOptions } from '../commands/find.ts';
 import { plural } from '../output/format.ts';
-import { loadValueDecryptor } from '../store/encrypted-values.ts';
+import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { resolvePrefix } from './ls.ts';
 

@@ -23,7 +23,7 @@ import {
 } from '@etcd-kloset/inspect';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type getOptions } from '../commands/get.ts';
-import { decryptValue, loadValueDecryptor, readValues } from '../store/encrypted-values.ts';
+import { decryptValue, loadValueDecryptor, readValues } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 
 type GetInvocation = Invocation<typeof getOptions>;

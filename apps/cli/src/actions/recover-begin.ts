@@ -57,7 +57,7 @@ import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
 import { finishRecovery } from './recover-resume.ts';
 import { handOverToDistribution, hasOwnRestoreCommand } from './recover-with-distribution.ts';
-import { offerNewestWrite, type RecoverInvocation } from '../recover/offer-newest-write.ts';
+import { offerNewestWrite, type RecoverInvocation } from '../recover/prompt-for-restore-point.ts';
 
 /**
  * Starts a new recovery on this host: inspects the member, lets the operator choose the source, shows the

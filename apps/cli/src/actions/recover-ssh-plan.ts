@@ -12,7 +12,7 @@ import {
 import { collectPlanChoices, chooseSourceForCommand } from './recover-begin.ts';
 import { formatTable } from '../output/table.ts';
 import { UsageError } from '../usage-error.ts';
-import { type NewHostSetup } from '../recover/blank-host.ts';
+import { type NewHostSetup } from '../recover/set-up-new-kubeadm-host.ts';
 import { formatNameList } from '../recover/checks/check-result.ts';
 import {
   formatMemberData,
@@ -31,7 +31,7 @@ import {
 } from '../recover/members.ts';
 import { countRestoredBytes, requireThawed } from '../recover/preconditions.ts';
 import { newPlan, serializePlan } from '../recover/recovery-plan.ts';
-import { parsePeerAddress } from '../recover/peers.ts';
+import { parsePeerAddress } from '../recover/probe-peer-ports.ts';
 import { AttachedFiles } from '../recover/ssh/attached-files.ts';
 import { type MemberState } from '../recover/ssh/inspect-host.ts';
 import { provideRestoreTools } from '../recover/ssh/provide-tools.ts';

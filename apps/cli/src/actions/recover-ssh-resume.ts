@@ -4,7 +4,7 @@ import { CliError } from '../cli-error.ts';
 import { formatNameList } from '../recover/checks/check-result.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from '../recover/journal.ts';
 import { describeNewCluster } from '../recover/other-host-instructions.ts';
-import { parsePeerAddress } from '../recover/peers.ts';
+import { parsePeerAddress } from '../recover/probe-peer-ports.ts';
 import { AttachedFiles } from '../recover/ssh/attached-files.ts';
 import { provideRestoreTools } from '../recover/ssh/provide-tools.ts';
 import {

@@ -25,7 +25,7 @@ import { createHostProbes } from '../recover/checks/host-probes.ts';
 import { readJoinState } from '../recover/join-member.ts';
 import { type RecoveryContext, type Journal, readJournal } from '../recover/journal.ts';
 import { requireCompatibleOptions } from '../recover/option-conflicts.ts';
-import { type OwnerStore, withOwnerStore } from '../recover/owner-store.ts';
+import { type OwnerStore, withOwnerStore } from '../recover/open-store-as-owner.ts';
 import { withHostLock } from '../recover/preconditions.ts';
 import { inspectHost } from '../recover/ssh/inspect-host.ts';
 import { rejoinHosts } from '../recover/ssh/rejoin-hosts.ts';

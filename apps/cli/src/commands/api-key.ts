@@ -1,7 +1,7 @@
 import { isCanonicalRelativePath } from '@etcd-kloset/platform/api-key';
-import { outputOptions } from '../options/groups.ts';
+import { outputOptions } from '../options/shared-options.ts';
 import { confirmation, choice, list, required, value } from '../options/option.ts';
-import { parseLabel } from '../options/values.ts';
+import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 /** Accepts the same names as the configuration of the services. */

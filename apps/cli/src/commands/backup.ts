@@ -6,9 +6,9 @@ import {
   outputOptions,
   spoolOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { confirmation, choice, flag, list, value, withDefault, withFormerName } from '../options/option.ts';
-import { parseLabel, parsePositiveDuration } from '../options/values.ts';
+import { parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const labelAndAttachOptions = {

@@ -1,7 +1,7 @@
-import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/groups.ts';
+import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { flag, value, withFormerName } from '../options/option.ts';
-import { parsePositiveDuration } from '../options/values.ts';
+import { parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const checkOptions = {

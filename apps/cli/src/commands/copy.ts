@@ -5,10 +5,10 @@ import {
   outputOptions,
   spoolOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { flag, list, required, value } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { parseStoreId, parsePositiveNumber, pastTime } from '../options/values.ts';
+import { parseStoreId, parsePositiveNumber, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const copyOptions = {

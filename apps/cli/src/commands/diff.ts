@@ -7,10 +7,10 @@ import {
   prefixOption,
   spoolOption,
   optionalStoreOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { flag, value, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { pastTime, parseWholeNumber } from '../options/values.ts';
+import { pastTime, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { objectOptions } from './get.ts';
 

@@ -5,9 +5,9 @@ import {
   outputOptions,
   revisionOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { flag, value } from '../options/option.ts';
-import { parseTimeout } from '../options/values.ts';
+import { parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const drillOptions = {

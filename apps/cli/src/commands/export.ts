@@ -1,4 +1,4 @@
-import { prefixOption } from '../options/groups.ts';
+import { prefixOption } from '../options/shared-options.ts';
 import { flag, required, value } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';

@@ -6,9 +6,9 @@ import {
   outputOptions,
   spoolOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { value, withDefault, withFormerName } from '../options/option.ts';
-import { parseTimeout } from '../options/values.ts';
+import { parseTimeout } from '../options/value-parsers.ts';
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 

@@ -5,9 +5,9 @@ import {
   outputOptions,
   spoolOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { flag, value } from '../options/option.ts';
-import { pastTime } from '../options/values.ts';
+import { pastTime } from '../options/value-parsers.ts';
 import { labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 

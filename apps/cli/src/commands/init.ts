@@ -1,4 +1,4 @@
-import { outputOptions, storeOption } from '../options/groups.ts';
+import { outputOptions, storeOption } from '../options/shared-options.ts';
 import { flag, list, value, withFormerName, inGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 

@@ -5,10 +5,10 @@ import {
   outputOptions,
   storeOption,
   timeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { value } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { parseWholeNumber } from '../options/values.ts';
+import { parseWholeNumber } from '../options/value-parsers.ts';
 
 /** Options of all commands that read keys from a snapshot. */
 export const inspectOptions = {

@@ -1,4 +1,4 @@
-import { outputOptions } from '../options/groups.ts';
+import { outputOptions } from '../options/shared-options.ts';
 import { required, value } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 

@@ -1,6 +1,6 @@
-import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/groups.ts';
+import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
 import { flag, list, required, value, withFormerName } from '../options/option.ts';
-import { duration } from '../options/values.ts';
+import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const keysListOptions = {

@@ -1,4 +1,4 @@
-import { prefixOption } from '../options/groups.ts';
+import { prefixOption } from '../options/shared-options.ts';
 import { flag } from '../options/option.ts';
 import { defineCommand, type Argument } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';

@@ -5,9 +5,9 @@ import {
   outputOptions,
   revisionOption,
   optionalStoreOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { confirmation, choice, flag, list, value, withFormerName } from '../options/option.ts';
-import { duration, parseWholeNumber } from '../options/values.ts';
+import { duration, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 /** Accepts any ssh destination that ssh cannot mistake for an option. */

@@ -4,7 +4,7 @@ import {
   outputOptions,
   ownerKeyOptions,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { confirmation, flag, value } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 

@@ -5,9 +5,9 @@ import {
   outputOptions,
   prefixOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { value } from '../options/option.ts';
-import { parseRevisionNumber, pastTime } from '../options/values.ts';
+import { parseRevisionNumber, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const restorePointsOptions = {

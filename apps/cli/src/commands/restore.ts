@@ -6,10 +6,10 @@ import {
   prefixOption,
   revisionOption,
   storeOption,
-} from '../options/groups.ts';
+} from '../options/shared-options.ts';
 import { confirmation, flag, value, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { parseWholeNumber } from '../options/values.ts';
+import { parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { snapshotArgument } from './show.ts';
 

@@ -1,6 +1,6 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/groups.ts';
+import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { flag, list } from '../options/option.ts';
-import { parseLabel } from '../options/values.ts';
+import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const snapshotsOptions = {

@@ -1,4 +1,4 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/groups.ts';
+import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { defineCommand } from './command.ts';
 
 export const statsOptions = {

@@ -1,6 +1,6 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/groups.ts';
+import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { value, withFormerName } from '../options/option.ts';
-import { duration } from '../options/values.ts';
+import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const statusOptions = {

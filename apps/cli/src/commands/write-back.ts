@@ -1,6 +1,6 @@
-import { etcdOptions, spoolOption } from '../options/groups.ts';
+import { etcdOptions, spoolOption } from '../options/shared-options.ts';
 import { confirmation, flag, value, withFormerName } from '../options/option.ts';
-import { parseClusterName } from '../options/values.ts';
+import { parseClusterName } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';

@@ -1,6 +1,6 @@
 import { confirmation, flag, flagName, list, required, value, variableName, withDefault } from './option.ts';
 import { resolveOptions, normalizeBooleanFlags } from './resolve-options.ts';
-import { parseWholeNumber } from './values.ts';
+import { parseWholeNumber } from './value-parsers.ts';
 
 const options = {
   store: required(value('STORE', 'where the store is')),

@@ -1,5 +1,5 @@
 import { choice, flag, value, withFormerName, inGroup } from './option.ts';
-import { parseWholeNumber } from './values.ts';
+import { parseWholeNumber } from './value-parsers.ts';
 
 /** For commands that read chunks, which may be in cold storage. */
 export const thawOptions = inGroup('Cold storage', {

@@ -12,7 +12,7 @@ import { type Report } from '../output/report.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from './journal.ts';
 import { isSameMember } from './members.ts';
 import { quorumSize } from './other-host-instructions.ts';
-import { fetchPeerCluster, isListening, resolveTlsPaths } from './peers.ts';
+import { fetchPeerCluster, isListening, resolveTlsPaths } from './probe-peer-ports.ts';
 
 /**
  * How long etcd may take to start. The kubelet may need a second attempt, and etcd reads its whole database

@@ -11,7 +11,7 @@ import { formatBytes, formatCount, formatDuration, formatTime, plural } from '..
 import { type Report } from '../output/report.ts';
 import { formatFields } from '../output/table.ts';
 import { readHostMemberData, type RecoverableMember } from './member-folders.ts';
-import { resolveTlsPaths } from './peers.ts';
+import { resolveTlsPaths } from './probe-peer-ports.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 
 /** The state of a host's member and its cluster before a recovery. */

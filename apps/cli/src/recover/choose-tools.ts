@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type EtcdTool, detectEtcdMember, findTools, HostError, type HostFiles } from '@etcd-kloset/hosts';
 import { findRestoreTool } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { runsOnHostItself, runOnHost } from './host-programs.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 import { type ChosenTools, type RecoveryContext, STATE_FOLDER } from './journal.ts';
 import { type RecoverableMember } from './member-folders.ts';
 

@@ -8,12 +8,12 @@ import { type recoverOptions } from '../commands/recover.ts';
 import { formatTime, plural } from '../output/format.ts';
 import { findNewestSnapshot } from '../store/open-snapshot.ts';
 import { confirmPlan, formatSteps } from './confirmation.ts';
-import { findMemberInFiles } from './blank-host.ts';
+import { findMemberInFiles } from './set-up-new-kubeadm-host.ts';
 import { chooseTools } from './choose-tools.ts';
-import { runsOnHostItself } from './host-programs.ts';
+import { runsOnHostItself } from './run-on-host.ts';
 import { type RecoveryContext } from './journal.ts';
 import { listMemberFolders, type RecoverableMember } from './member-folders.ts';
-import { listOwnAddresses, parsePeerAddress } from './peers.ts';
+import { listOwnAddresses, parsePeerAddress } from './probe-peer-ports.ts';
 import { countRestoredBytes, requireSpace, requireThawed } from './preconditions.ts';
 import { planAttachmentRestore, restoreAttachedFiles } from './restore-attachments.ts';
 

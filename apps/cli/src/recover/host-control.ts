@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/hosts';
 import { OWN_PREFIX } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { runsOnHostItself, runOnHost } from './host-programs.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 import { isFolder, type RecoverableMember } from './member-folders.ts';
 
 /** The kubelet scans its manifest folder every 20 seconds, and gives a pod another 30 to stop. */

@@ -7,9 +7,9 @@ import { type KnownMember, syncFolder } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
 import { PROGRAM } from '../version.ts';
-import { type NewHostSetup } from './blank-host.ts';
+import { type NewHostSetup } from './set-up-new-kubeadm-host.ts';
 import { type RecoverableMember } from './member-folders.ts';
-import { type OwnerStore } from './owner-store.ts';
+import { type OwnerStore } from './open-store-as-owner.ts';
 import { parsePlan, type PlanChoices, type RecoveryPlan } from './recovery-plan.ts';
 
 /**

@@ -15,7 +15,7 @@ import { UsageError } from '../usage-error.ts';
 import { type MemberInspection } from './choose-source.ts';
 import { type Journal, parseJournalPlan } from './journal.ts';
 import { recoveryFolderNames, type RecoverableMember } from './member-folders.ts';
-import { fetchPeerCluster, resolveTlsPaths } from './peers.ts';
+import { fetchPeerCluster, resolveTlsPaths } from './probe-peer-ports.ts';
 import { type PlanChoices } from './recovery-plan.ts';
 
 /**

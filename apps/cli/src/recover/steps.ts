@@ -8,7 +8,7 @@ import {
   writeJournal,
   writePlanFile,
 } from './journal.ts';
-import { prepareRestoredData } from './prepare-data.ts';
+import { prepareRestoredData } from './stage-restored-data.ts';
 import {
   listMemberFolders,
   isFolder,
@@ -18,8 +18,8 @@ import {
 } from './member-folders.ts';
 import { planAttachmentRestore, restoreAttachedFiles, listFileRemovalSteps } from './restore-attachments.ts';
 import { saveMemberAsSnapshot } from './save-member-as-snapshot.ts';
-import { deleteStaleLeases } from './stale-leases.ts';
-import { bumpPreRecoveryRevision } from './undo-revision.ts';
+import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
+import { bumpPreRecoveryRevision } from './bump-revision-on-undo.ts';
 
 /** One idempotent step of a recovery or an undo. Its name is stored in the journal. */
 export interface Step {

@@ -1,4 +1,4 @@
-import { etcdOptions } from '../options/groups.ts';
+import { etcdOptions } from '../options/shared-options.ts';
 import { resolveOptions, type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
 import { etcdConnection } from './etcd-connection.ts';

@@ -1,6 +1,6 @@
 import { parseEndpoint, type EtcdAuth, type EtcdConnection, type EtcdTls } from '@etcd-kloset/etcd';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
-import { etcdOptions } from '../options/groups.ts';
+import { etcdOptions } from '../options/shared-options.ts';
 import { type OptionValues } from '../options/option.ts';
 import { type Environment, type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';

@@ -1,7 +1,7 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
 import { Group, Button, Card, Stack, Text, Title } from '@mantine/core';
 import { useQuery, useMutation } from '@tanstack/react-query';
-import { channelsQuery } from '../api/channels.ts';
+import { channelsQuery } from '../api/notification-channels.ts';
 import { api } from '../api/client.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Fact } from '../ui/fact.tsx';

@@ -5,7 +5,7 @@ import { useHasRole, useIsLimited } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { listStoreFindings } from '../stores/store-findings.ts';
 import { Finding } from '../ui/finding.tsx';
-import { channelsQuery } from '../api/channels.ts';
+import { channelsQuery } from '../api/notification-channels.ts';
 
 /** Problems of stores and notification channels. They are shown once, above the clusters that they affect. */
 export function StoreAlerts() {

@@ -14,7 +14,7 @@ import {
   type RestoreStatus,
 } from '../resources/restore-run.ts';
 import { isAdmissionPolicyEnforced } from './admission-check.ts';
-import { advanceRestore, beginStep } from './advance-restore.ts';
+import { advanceRestore, beginStep } from './run-current-step.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';

@@ -7,7 +7,7 @@ import { type SecretsState, type SecretTracker } from '../secrets/secret-tracker
 import { classifyError } from '../target-problem.ts';
 import { type Declaration, DECLARED } from './cluster-declaration.ts';
 import { matchesRegisteredDefinition } from './is-registered.ts';
-import { type Probes } from './probes.ts';
+import { type Probes } from './reachability-probes.ts';
 
 /** How long to wait before repeating a request that the API rejected. */
 const REFUSAL_MS = 60_000;

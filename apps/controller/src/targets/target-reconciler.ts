@@ -16,7 +16,7 @@ import {
 } from './cluster-declaration.ts';
 import { FirstBackups } from './first-backups.ts';
 import { unregisterIfDeleted } from './unregister-deleted.ts';
-import { canBackUp, Probes } from './probes.ts';
+import { canBackUp, Probes } from './reachability-probes.ts';
 import { Registrar } from './registrar.ts';
 import { findRule } from './namespace-rules.ts';
 import { buildTargetStatus, unknownStatus } from './target-status.ts';

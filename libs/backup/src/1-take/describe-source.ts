@@ -1,6 +1,6 @@
 import { type EtcdClient, type RankedMember } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { memberLabel } from './take-stream.ts';
+import { memberLabel } from './spool-snapshot-stream.ts';
 
 /** Builds the description of the source cluster for a snapshot's summary. */
 export function describeSourceCluster(

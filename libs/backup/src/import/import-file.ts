@@ -30,7 +30,7 @@ import { type Intake, StreamIntake } from '../1-take/stream-intake.ts';
 import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { createBackupThreads } from '../draft-snapshot.ts';
-import { makeDraft } from '../make-draft.ts';
+import { makeDraft } from '../stream-to-draft.ts';
 import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
 
 export interface ImportOptions extends Observer, AttachOptions {

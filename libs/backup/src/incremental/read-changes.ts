@@ -13,7 +13,7 @@ import { LEASE_SECONDS } from '@etcd-kloset/restore';
 import { describeSourceCluster } from '../1-take/describe-source.ts';
 import { chooseSpoolFolder } from '../1-take/spool-file.ts';
 import { findV2DataWarning } from '../1-take/source-warnings.ts';
-import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/take-stream.ts';
+import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/spool-snapshot-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';

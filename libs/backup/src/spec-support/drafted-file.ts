@@ -1,7 +1,7 @@
 import { type Cluster } from '@etcd-kloset/kloset';
 import { scanInSlices, type ScratchFolder } from '@etcd-kloset/pipeline/testing';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
-import { makeDraft, type MakeDraftOptions } from '../make-draft.ts';
+import { makeDraft, type MakeDraftOptions } from '../stream-to-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { unprovenVerdict } from '../3-prove/compare-hashes.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';

@@ -1,4 +1,4 @@
-import { BoltPlanner, type BoltPlan } from '../write/bolt-plan.ts';
+import { BoltPlanner, type BoltPlan } from '../write/page-layout-planner.ts';
 import { BoltWriter } from '../write/bolt-writer.ts';
 
 export interface ModelBucket {

@@ -13,7 +13,7 @@ import {
   writePlanned,
   type ModelBucket,
 } from '../spec-support/write-file.ts';
-import { BoltPlanner } from './bolt-plan.ts';
+import { BoltPlanner } from './page-layout-planner.ts';
 import { BoltWriter } from './bolt-writer.ts';
 
 const PAGE_SIZES = [1024, 4096, 8192, 16384, 65536];

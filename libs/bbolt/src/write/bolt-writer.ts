@@ -2,7 +2,7 @@ import { BoltError } from '../bolt-error.ts';
 import { compareBytes, toDataView, writeU64 } from '../format/bytes.ts';
 import { BUCKET_ELEMENT, BUCKET_HEADER_BYTES } from '../format/layout.ts';
 import { writeMeta } from '../format/meta.ts';
-import { type BoltPlan } from './bolt-plan.ts';
+import { type BoltPlan } from './page-layout-planner.ts';
 import { PageOutput, type BatchMemory, type BoltSink } from './page-output.ts';
 import { planMismatchError, TreeWriter, type WriteRow } from './tree-writer.ts';
 import { outOfOrderError } from './write-checks.ts';

@@ -8,7 +8,7 @@ import {
   MAX_KEY_BYTES,
   PAGE_HEADER_BYTES,
 } from '../format/layout.ts';
-import { type PlannedTree } from './bolt-plan.ts';
+import { type PlannedTree } from './page-layout-planner.ts';
 import { type Child } from './branch-levels.ts';
 import { type PageOutput } from './page-output.ts';
 import { BATCH_BYTES, SHARED_LEAF_BYTES, TreePacker, type PackedPages } from './tree-packer.ts';

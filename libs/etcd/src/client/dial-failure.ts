@@ -5,7 +5,7 @@ import tls, { type PeerCertificate } from 'node:tls';
 import { type EtcdTls } from './connection-settings.ts';
 import { type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError, type TlsFailure } from './etcd-error.ts';
-import { truncate } from './truncate.ts';
+import { truncate } from './truncate-server-text.ts';
 
 /** How far a connection attempt has progressed. */
 export type DialStage = 'dialling' | 'connected' | 'secured';

@@ -1,6 +1,6 @@
 import { type Alarm, type Member, type MemberStatus } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
-import { truncate } from './truncate.ts';
+import { truncate } from './truncate-server-text.ts';
 
 export interface MemberView {
   readonly member: Member;

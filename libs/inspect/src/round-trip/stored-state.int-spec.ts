@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeWith, EtcdCluster, requireEtcd, testedEtcdVersions } from '@etcd-kloset/testing';
-import { readKnownMembers } from '../summary/member-data.ts';
+import { readKnownMembers } from '../summary/read-member-data-dir.ts';
 
 for (const version of testedEtcdVersions()) {
   await describeWith(requireEtcd(version), `the members recorded by etcd ${version}`, () => {

@@ -7,9 +7,9 @@
  */
 import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { readRowChecksums, type RowChecksums } from './row-checksums.ts';
-import { type SegmentOutline, SKEW_MS } from './segment-outlines.ts';
+import { type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
 export interface TimelineDraft {
   readonly etcdCluster: string | undefined;

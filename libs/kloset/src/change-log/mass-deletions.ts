@@ -9,9 +9,9 @@
  *   restored to a later revision would delete the namespace's objects again.
  */
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
-import { readSegmentOutlines } from './segment-outlines.ts';
+import { readSegmentOutlines } from './segment-header-summaries.ts';
 import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
 
 export interface MassDeletionPolicy {

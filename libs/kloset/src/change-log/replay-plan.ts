@@ -6,8 +6,8 @@
  * - All candidates belong to the timeline of the base snapshot (see timelines.ts).
  * - A plan never crosses a gap or a retracted revision range.
  */
-import { type SnapshotSummary } from '../format/summary.ts';
-import { type SegmentOutline } from './segment-outlines.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { type SegmentOutline } from './segment-header-summaries.ts';
 
 export interface ReplayPlan {
   /** In replay order. Neighbours may overlap. */

@@ -12,7 +12,7 @@ import {
   createRowHasher,
   appendChecksumTrailer,
 } from '../crypto/digests.ts';
-import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';

@@ -11,10 +11,10 @@
  *   the last derived timeline.
  */
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { deriveTimelines, type TimelineDraft } from './derived-timelines.ts';
-import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-outlines.ts';
+import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
 export interface Timeline {
   /** The recorded number, raised where necessary to keep the numbers of a list unique and ascending. */

@@ -25,7 +25,7 @@ import {
   type Replacement,
   findReplacement,
   findStillLostChunks,
-} from '../damage/replacements.ts';
+} from '../damage/replaced-object-markers.ts';
 import {
   createChunkClaimIndex,
   reportTableDisagreement,

@@ -1,6 +1,6 @@
 import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { chunkName, snapshotName } from '../format/object-names.ts';
-import { encodeColumns } from '../format/table.ts';
+import { encodeColumns } from '../format/row-index-table.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { checkStore } from './check-store.ts';
 import { buildRowColumns, encodeRawRows, sampleRows } from './testing/plain-rows.ts';

@@ -5,7 +5,7 @@ import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { requireDigest } from '../cluster/cluster-folder.ts';
-import { findReplacement } from '../damage/replacements.ts';
+import { findReplacement } from '../damage/replaced-object-markers.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
 import { verifyChecksumTrailer } from '../crypto/digests.ts';

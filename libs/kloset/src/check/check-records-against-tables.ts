@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
 import { snapshotName, tableName } from '../format/object-names.ts';
-import { decodeColumns, type TableSection } from '../format/table.ts';
+import { decodeColumns, type TableSection } from '../format/row-index-table.ts';
 import {
   type Cluster,
   decryptRecordMap,
@@ -12,7 +12,7 @@ import {
 import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
 import { type DigestedObject } from './check-objects.ts';
 import { type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type ChunkKind } from '../objects/chunk-object.ts';
 import { catchFinding, isFinding } from './findings.ts';
 import { getObject } from '../store/read-object.ts';

@@ -9,12 +9,12 @@ import {
   decryptRecordSummary,
 } from '../cluster/cluster-folder.ts';
 import { SMALL_BYTES } from '../store/read-object.ts';
-import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replacements.ts';
+import { applyReplacementsToMap, applyReplacementsToNeeds } from '../damage/replaced-object-markers.ts';
 import { type ClusterCheck, effectiveMap, addFinding, tryDecrypt } from './cluster-check-state.ts';
 import { READ_CONCURRENCY, readSmallObject } from './check-objects.ts';
 import { catchFinding, type Finding, isFinding, tryOlderVersions } from './findings.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { describeLoss, measureLoss } from '../damage/snapshot-losses.ts';
 import { type MapClaims } from './check-records-against-tables.ts';
 

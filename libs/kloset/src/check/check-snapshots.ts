@@ -24,7 +24,7 @@ import { type ClusterCheck, effectiveMap, addFinding } from './cluster-check-sta
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
 import { catchFinding, isFinding, isLost } from './findings.ts';
 import { BLOCK_SIZE, decodeBlocksPayload, type PlainBlock } from '../format/bucket-and-block-payloads.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type OpenChunk } from '../objects/chunk-object.ts';
 import { KlosetStoreError } from '../errors.ts';
 

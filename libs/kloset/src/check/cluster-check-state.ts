@@ -2,7 +2,7 @@ import { type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
-import { applyReplacementsToMap, type Replacements } from '../damage/replacements.ts';
+import { applyReplacementsToMap, type Replacements } from '../damage/replaced-object-markers.ts';
 import { type CheckOptions, type CheckProblem } from './check-types.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type Finding, type Report } from './findings.ts';

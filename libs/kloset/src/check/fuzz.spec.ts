@@ -15,8 +15,8 @@ import {
 } from '../format/object-names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../format/rows-payload.ts';
 import { encodeSnapshotMap, type NeededObject } from '../format/snapshot-map.ts';
-import { encodeSummary } from '../format/summary.ts';
-import { encodeTable } from '../format/table.ts';
+import { encodeSummary } from '../format/snapshot-summary.ts';
+import { encodeTable } from '../format/row-index-table.ts';
 import { type ChunkKind } from '../objects/chunk-object.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';

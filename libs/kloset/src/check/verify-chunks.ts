@@ -14,7 +14,7 @@ import {
   type PlainBlock,
 } from '../format/bucket-and-block-payloads.ts';
 import { chunkName, tableName } from '../format/object-names.ts';
-import { decodeColumns, type RowColumns, type TableSection } from '../format/table.ts';
+import { decodeColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
 import { type DecodedRows, decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { openChunk, type OpenChunk, checkChunkFitsMemory } from '../objects/chunk-object.ts';

@@ -10,9 +10,9 @@ import {
   tableName,
 } from '../format/object-names.ts';
 import { createTableLoader } from '../rows/live-rows.ts';
-import { encodeSummary } from '../format/summary.ts';
+import { encodeSummary } from '../format/snapshot-summary.ts';
 import { compressWithSize } from '../objects/metadata-object.ts';
-import { encryptMetadata } from '../crypto/metadata.ts';
+import { encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { readNote } from '../damage/damage-notes.ts';

@@ -11,8 +11,8 @@ import {
   snapshotName,
   tableName,
 } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
-import { decodeTable, encodeTable, type TableSection } from '../format/table.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { decodeTable, encodeTable, type TableSection } from '../format/row-index-table.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
 import {

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { ByteReader, ByteWriter } from '../format/byte-reader-writer.ts';
 import { createSectionDecrypter, encryptSections } from '../objects/chunk-object.ts';
 import { countLiveRows, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';

@@ -1,4 +1,4 @@
-import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { createSectionDecrypter, encryptSections } from '../objects/chunk-object.ts';
 import { verifySignature, signInContext } from '../crypto/signature.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';

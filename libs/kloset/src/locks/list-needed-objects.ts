@@ -11,7 +11,7 @@ import {
 import { epochOfKeyFile } from '../keys/key-file.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
-import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replacements.ts';
+import { applyReplacementsToNeeds, readUnverifiedReplacements } from '../damage/replaced-object-markers.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';

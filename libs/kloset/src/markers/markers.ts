@@ -6,7 +6,7 @@ import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { compressWithSize, decompressWithSize } from '../objects/metadata-object.ts';
 import { verifySignedObject, parseSignedObject, signObject } from '../objects/signed-object.ts';
-import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';

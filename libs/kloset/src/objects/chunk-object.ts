@@ -4,7 +4,7 @@ import { ByteReader } from '../format/byte-reader-writer.ts';
 import { compress, decompress, decompressAsync, releaseBuffer } from '../format/compress.ts';
 import { type PayloadSections } from '../format/rows-payload.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from './header.ts';
-import { decryptWithOneTimeKey, encryptWithOneTimeKey, TAG_BYTES } from '../crypto/metadata.ts';
+import { decryptWithOneTimeKey, encryptWithOneTimeKey, TAG_BYTES } from '../crypto/encrypt-metadata.ts';
 import { CHUNK_SUITE, hpkeExporter, type HpkeExporter } from '../crypto/hpke-exporter.ts';
 import {
   decryptionError,

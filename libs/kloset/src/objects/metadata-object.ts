@@ -1,6 +1,6 @@
 import { type KeyRing } from '../keys/key-ring.ts';
 import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
-import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES, type Magic } from './header.ts';
 import { KlosetStoreError } from '../errors.ts';

@@ -7,11 +7,11 @@ import {
   type NeededObject,
   type SnapshotMap,
 } from '../format/snapshot-map.ts';
-import { decodeSummary, encodeSummary, type SnapshotSummary } from '../format/summary.ts';
+import { decodeSummary, encodeSummary, type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { snapshotName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { verifyChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
-import { decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import {
   decodeHeader,

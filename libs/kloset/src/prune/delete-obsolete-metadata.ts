@@ -3,7 +3,7 @@ import { deletionListName, markerName } from '../format/object-names.ts';
 import { findObsoleteRootCopies } from '../open/root-file-copies.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { deletionTimings } from '../store/store.ts';
-import { findRestoredOriginals } from '../damage/replacements.ts';
+import { findRestoredOriginals } from '../damage/replaced-object-markers.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 

@@ -1,5 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { changeLogNeededSince } from '../change-log/segment-outlines.ts';
+import { changeLogNeededSince } from '../change-log/segment-header-summaries.ts';
 import { isObjectError } from '../errors.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';

@@ -3,7 +3,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
-import { applyReplacementsToNeeds, type Replacements } from '../damage/replacements.ts';
+import { applyReplacementsToNeeds, type Replacements } from '../damage/replaced-object-markers.ts';
 import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';

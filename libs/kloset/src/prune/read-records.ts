@@ -4,7 +4,7 @@ import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
 import { readStoreClock } from '../store/store.ts';
 import { readObject } from '../store/read-object.ts';
-import { readReplacements } from '../damage/replacements.ts';
+import { readReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
 import { type History, readSnapshotHistory } from '../retention/forget.ts';

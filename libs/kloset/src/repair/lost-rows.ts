@@ -1,10 +1,10 @@
-import { decodeColumns, type RowColumns, type TableSection } from '../format/table.ts';
+import { decodeColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
 import { ROW_HASH_BYTES } from '../crypto/digests.ts';
 import { type ChunkRebuild } from './repair-types.ts';
 import { chunkName } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { countLiveRows, type SnapshotMap } from '../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster, MAX_CHUNK_OBJECT_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';

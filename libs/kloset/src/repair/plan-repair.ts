@@ -4,7 +4,7 @@ import { type CheckProblem } from '../check/check-types.ts';
 import { type Claim } from '../check/check-records-against-tables.ts';
 import { chunkName, parseObjectName, snapshotName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { type TableSection } from '../format/table.ts';
+import { type TableSection } from '../format/row-index-table.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
 import {
   type Cluster,
@@ -22,9 +22,9 @@ import {
   readReplacements,
   type Replacement,
   type Replacements,
-} from '../damage/replacements.ts';
+} from '../damage/replaced-object-markers.ts';
 import { lossAfterRepair, type LostChunks, lostKeyReader, createRowFinder } from './lost-rows.ts';
-import { collectObjectUses, type ReadContent, readWithReplacements, type Uses } from './object-uses.ts';
+import { collectObjectUses, type ReadContent, readWithReplacements, type Uses } from './damaged-object-references.ts';
 import {
   type UnrepairedDamage,
   type ChunkRebuild,

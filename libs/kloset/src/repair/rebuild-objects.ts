@@ -3,7 +3,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { computeRowColumns, computeBlockColumns, buildTableSection } from '../rows/build-table-section.ts';
 import { decodeBlocksPayload } from '../format/bucket-and-block-payloads.ts';
 import { chunkName, tableName } from '../format/object-names.ts';
-import { type TableSection } from '../format/table.ts';
+import { type TableSection } from '../format/row-index-table.ts';
 import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk, type OpenChunk, encryptChunk } from '../objects/chunk-object.ts';
@@ -11,7 +11,7 @@ import { decodeHeader } from '../objects/header.ts';
 import { type HashRowInto, createRowHasher } from '../crypto/digests.ts';
 import { type Cluster, readChunk, withDigest, encryptTable } from '../cluster/cluster-folder.ts';
 import { putObject } from '../store/read-object.ts';
-import { putReplacement } from '../damage/replacements.ts';
+import { putReplacement } from '../damage/replaced-object-markers.ts';
 import { type ChunkRebuild } from './repair-types.ts';
 
 /** Rebuilds a lost table from its chunks, and records the new table as its replacement. */

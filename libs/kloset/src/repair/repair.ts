@@ -5,7 +5,7 @@ import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';
-import { recordNoReplacement } from '../damage/replacements.ts';
+import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
 import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';

@@ -1,5 +1,5 @@
 import { timeOfId } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
   type Candidate,
   arrivedOnTime,

@@ -1,4 +1,4 @@
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readTimelines } from '../change-log/timelines.ts';

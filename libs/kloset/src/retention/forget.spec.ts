@@ -1,6 +1,6 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newTimestampedId } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import {
   createCredentialRing,

@@ -1,7 +1,7 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { isBackdatedId } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster-folder.ts';
 import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { type RowChunk } from '../format/snapshot-map.ts';
-import { type TableSection } from '../format/table.ts';
+import { type TableSection } from '../format/row-index-table.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import {
   hashWord,

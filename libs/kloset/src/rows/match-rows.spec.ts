@@ -13,7 +13,7 @@ import {
   SUB,
   type RowSequence,
 } from '@etcd-kloset/mvcc';
-import { type RowColumns } from '../format/table.ts';
+import { type RowColumns } from '../format/row-index-table.ts';
 import { columnsOfContent, buildChunksAndTables, type StoredRow } from '../spec-support/stored-chunks.ts';
 import { iterateLiveRows, type StoredRows } from './live-rows.ts';
 import { matchRowsAgainstParent, iterateNoRows } from './match-rows.ts';

@@ -1,7 +1,7 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { chunkName, keyListCacheName, keySectionCacheName } from '../format/object-names.ts';
 import { deriveKey } from '../crypto/object-context.ts';
-import { type MetadataKeyAndContext, decryptMetadata, encryptMetadata } from '../crypto/metadata.ts';
+import { type MetadataKeyAndContext, decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { type Cluster, readChunk } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';

@@ -1,5 +1,5 @@
 import { isBackdatedId, timeOfId } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
 /** The summary fields that decide which of two snapshots is newer. */
 export type DatedSnapshot = Pick<

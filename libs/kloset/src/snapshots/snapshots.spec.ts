@@ -2,7 +2,7 @@ import { countingStorage, StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newBackdatedId, newTimestampedId, snapshotName } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';

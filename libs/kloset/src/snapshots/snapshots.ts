@@ -3,7 +3,7 @@ import { isObjectError, KlosetStoreError, ignoreObjectError } from '../errors.ts
 import { clusterPrefix, parseObjectName } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
   type Cluster,
   clusterById,
@@ -31,7 +31,7 @@ import {
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
-import { applyReplacementsToMap, readReplacements, findStillLostChunks } from '../damage/replacements.ts';
+import { applyReplacementsToMap, readReplacements, findStillLostChunks } from '../damage/replaced-object-markers.ts';
 import { withSummaryCache } from './summary-cache.ts';
 import { type Store } from '../store/store.ts';
 

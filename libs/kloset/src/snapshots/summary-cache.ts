@@ -2,10 +2,10 @@ import { zstdDecompressSync } from 'node:zlib';
 import * as z from 'zod';
 import { compress } from '../format/compress.ts';
 import { snapshotName, summariesCacheName } from '../format/object-names.ts';
-import { type SnapshotSummary, summarySchema } from '../format/summary.ts';
+import { type SnapshotSummary, summarySchema } from '../format/snapshot-summary.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
 import { decryptSummary, parseSnapshotRecord } from '../objects/snapshot-record.ts';
-import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/metadata.ts';
+import { decryptMetadata, type MetadataKeyAndContext, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type Cluster, type ClusterListing, RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { readObject } from '../store/read-object.ts';
 

@@ -1,5 +1,5 @@
 import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';

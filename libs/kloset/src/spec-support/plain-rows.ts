@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { crc32c, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { newRowColumns, type RowColumns } from '../format/table.ts';
+import { newRowColumns, type RowColumns } from '../format/row-index-table.ts';
 import { type RawRows } from '../format/rows-payload.ts';
 
 /** A row of the `key` bucket, as it appears in a bbolt file. */

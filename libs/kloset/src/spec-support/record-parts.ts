@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { encodeHeader, FORMAT_VERSION } from '../objects/header.ts';
 import { compressWithSize } from '../objects/metadata-object.ts';
-import { encryptMetadata } from '../crypto/metadata.ts';
+import { encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 

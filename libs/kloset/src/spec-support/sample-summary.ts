@@ -1,4 +1,4 @@
-import { type SnapshotSummary } from '../format/summary.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
 export function sampleSummary(changes: Partial<SnapshotSummary> = {}): SnapshotSummary {
   return {

@@ -4,7 +4,7 @@ import { resolveTestProgram, runWithMemoryLimit } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { ByteWriter } from '../format/byte-reader-writer.ts';
 import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
-import { encodeSummary } from '../format/summary.ts';
+import { encodeSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { encodeCredential } from '../keys/credential-file.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';

@@ -2,10 +2,10 @@ import { parse } from 'yaml';
 import { type JsonObject } from '../json.ts';
 import { compareForApply } from './apply-order.ts';
 import { describeExternalState } from './external-state-warnings.ts';
-import { findRecreator } from './recreated-objects.ts';
+import { findRecreator } from './automatically-recreated-objects.ts';
 import { toManifest } from './manifest.ts';
 import { maskSecrets } from './mask-secrets.ts';
-import { buildNodeCommands } from './node-commands.ts';
+import { buildNodeCommands } from './node-label-and-taint-commands.ts';
 import { isNoisyResource, withoutNoise } from './noisy-fields.ts';
 
 function object(apiVersion: string, kind: string, rest = '{}'): JsonObject {

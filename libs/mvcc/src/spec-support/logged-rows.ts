@@ -16,7 +16,7 @@ import {
   RowRuns,
   SUB,
   type RowSequence,
-} from '../row-log.ts';
+} from '../row-metadata.ts';
 import { type ReferenceRow } from './reference-store.ts';
 
 const hasher = createKeyHasher(new Uint8Array(16).fill(7));

@@ -38,7 +38,7 @@ import {
   type StreamSums,
   TRAILER_BYTES,
 } from './scan-result.ts';
-import { summarizeKubernetesData } from './kubernetes-findings.ts';
+import { summarizeKubernetesData } from './summarize-kubernetes-data.ts';
 
 /** Finds the rows of a snapshot stream as its bytes arrive. It runs in the scan thread. */
 export class StreamScan {

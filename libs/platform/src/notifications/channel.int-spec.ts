@@ -10,7 +10,7 @@ import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { configurationFrom } from '../config/load-configuration.ts';
 import { type ConfigurationInput } from '../config/schema/file-schema.ts';
 import { findChannel, type NotificationChannel } from './channel.ts';
-import { listResolvedProblems } from './problems.ts';
+import { listResolvedProblems } from './raised-and-resolved-problems.ts';
 
 const folder = temporaryFolder();
 

@@ -9,7 +9,7 @@ import { type Configuration, type WebhookConfig } from '../config/configuration.
 import { PlatformError } from '../errors.ts';
 import { describeEvent, truncate } from './notification.ts';
 import { pagerDutyResolve, pagerDutyTrigger, slackMessage, teamsMessage } from './payloads.ts';
-import { findRaisedProblem } from './problems.ts';
+import { findRaisedProblem } from './raised-and-resolved-problems.ts';
 import { sendEmail } from './send-email.ts';
 import { readWebhookSecrets, type WebhookSecrets } from './webhook-secrets.ts';
 

@@ -1,6 +1,6 @@
 import { printable } from '@etcd-kloset/errors';
 import { type CloudEvent, summarizeEvent } from '@etcd-kloset/jobs/internal';
-import { findRaisedProblem } from './problems.ts';
+import { findRaisedProblem } from './raised-and-resolved-problems.ts';
 
 /** An event as people read it. All texts are plain text. */
 export interface Notification {

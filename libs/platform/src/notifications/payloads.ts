@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type CloudEvent } from '@etcd-kloset/jobs/internal';
 import { type Notification, truncate } from './notification.ts';
-import { type Problem } from './problems.ts';
+import { type Problem } from './raised-and-resolved-problems.ts';
 
 const SLACK_SECTION_LENGTH = 3000;
 const PAGERDUTY_SUMMARY_LENGTH = 1024;

@@ -6,7 +6,7 @@ import { type Labels } from '../auth/authorize.ts';
 import { labelsSchema, storedDefinitionSchema } from '../config/definition-schema.ts';
 import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { type Author } from './registry-types.ts';
-import { type DefinitionKeys } from './definition-keys.ts';
+import { type DefinitionKeys } from './definition-signing-keys.ts';
 import { buildDefinitionForOlderReleases } from './definition-for-older-releases.ts';
 import { type RegistryEntry } from './registry-cache.ts';
 

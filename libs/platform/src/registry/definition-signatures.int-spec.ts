@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
+import { parseDefinitionKeys, newDefinitionKeys } from './definition-signing-keys.ts';
 import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';

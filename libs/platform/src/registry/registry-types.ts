@@ -5,7 +5,7 @@ import { type Configuration } from '../config/configuration.ts';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
 import { type StorePool } from '../stores/store-pool.ts';
-import { type DefinitionKeys } from './definition-keys.ts';
+import { type DefinitionKeys } from './definition-signing-keys.ts';
 import { type EncryptedAttachment } from './secrets-cipher.ts';
 
 export interface RegisteredCluster extends ClusterDefinition {

@@ -18,7 +18,7 @@ import {
   type RegisteredCluster,
   type RegistryProblem,
 } from './registry-types.ts';
-import { type DefinitionKeys, NO_DEFINITION_KEYS } from './definition-keys.ts';
+import { type DefinitionKeys, NO_DEFINITION_KEYS } from './definition-signing-keys.ts';
 import {
   type CachedEntry,
   toCacheField,
@@ -29,7 +29,7 @@ import {
 import { KnownDefinitions, OpenedDefinitions } from './verified-definitions.ts';
 import { readUnverifiedDefinition, readSecretsPayload } from './definition-envelope.ts';
 import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
-import { splitDefinitionAndEncryptSecrets } from './prepare-definition.ts';
+import { splitDefinitionAndEncryptSecrets } from './separate-and-encrypt-credentials.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
 import { syncDefinitionsFromStore, readClusterEntry } from './sync-definitions.ts';
 

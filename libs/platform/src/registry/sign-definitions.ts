@@ -13,7 +13,7 @@ import {
 import * as z from 'zod';
 import { verifyAndReadDefinition, readSecretsPayload, signExistingDefinition, readSignedVersion } from './definition-envelope.ts';
 
-export { newDefinitionKeys, parseSigningKey } from './definition-keys.ts';
+export { newDefinitionKeys, parseSigningKey } from './definition-signing-keys.ts';
 export { buildSignedEnvelope } from './definition-envelope.ts';
 
 /** The fields that an administrator reviews before signing: which credentials are sent where. */

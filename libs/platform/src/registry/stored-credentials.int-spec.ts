@@ -24,7 +24,7 @@ import {
   RegistryFixture,
 } from '../spec-support/registry-fixture.ts';
 import { type ClusterRegistry, type ClusterSecrets } from './registry-types.ts';
-import { parseDefinitionKeys, newDefinitionKeys } from './definition-keys.ts';
+import { parseDefinitionKeys, newDefinitionKeys } from './definition-signing-keys.ts';
 import { type DefinitionEnvelope, readSecretsPayload, buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';

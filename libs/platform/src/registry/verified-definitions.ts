@@ -2,7 +2,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { clusterByName, type KeyRing } from '@etcd-kloset/kloset';
 import { type StorePool } from '../stores/store-pool.ts';
 import { type RegisteredCluster, type RegistryProblem } from './registry-types.ts';
-import { type DefinitionKeys } from './definition-keys.ts';
+import { type DefinitionKeys } from './definition-signing-keys.ts';
 import {
   isRewrittenByBackup,
   verifyAndReadDefinition,

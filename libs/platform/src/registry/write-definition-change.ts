@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '../stores/store-pool.ts';
 import { type Author, type Expected } from './registry-types.ts';
-import { type DefinitionKeys } from './definition-keys.ts';
+import { type DefinitionKeys } from './definition-signing-keys.ts';
 import {
   type DefinitionEnvelope,
   isRewrittenByBackup,
@@ -17,7 +17,7 @@ import {
   buildSignedEnvelope,
   readSignedVersion,
 } from './definition-envelope.ts';
-import { type PreparedDefinition } from './prepare-definition.ts';
+import { type PreparedDefinition } from './separate-and-encrypt-credentials.ts';
 import { type RegistryEntry } from './registry-cache.ts';
 import * as refusals from './registry-errors.ts';
 

@@ -4,7 +4,7 @@ import { type LiveConfiguration } from '../config/live-configuration.ts';
 import { type HealthRegistry } from '../health/health-registry.ts';
 import { type Logger } from '../logs/logger.ts';
 import { type ClusterRegistry } from '../registry/registry-types.ts';
-import { type DefinitionKeys } from '../registry/definition-keys.ts';
+import { type DefinitionKeys } from '../registry/definition-signing-keys.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import { type Metrics } from '../telemetry/metrics.ts';
 import { type Telemetry } from '../telemetry/start-telemetry.ts';

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { newDefinitionKeys } from '../registry/definition-keys.ts';
+import { newDefinitionKeys } from '../registry/definition-signing-keys.ts';
 import { type ServiceName } from './boot.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
 

@@ -4,7 +4,7 @@ import { connectRedis, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type Configuration, type StoreConfig } from '../config/configuration.ts';
 import { type ClusterDefinitionInput } from '../config/definition-schema.ts';
 import { type ClusterRegistry } from '../registry/registry-types.ts';
-import { type DefinitionKeys } from '../registry/definition-keys.ts';
+import { type DefinitionKeys } from '../registry/definition-signing-keys.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { LocalStore, indexStoresByName } from './local-store.ts';
 import { createClusterRegistry } from '../registry/registry.ts';

@@ -4,7 +4,7 @@ import { link, lstat, mkdir, open, readFile, rmdir, symlink, unlink } from 'node
 import path from 'node:path';
 import { resolveHostPath } from '@etcd-kloset/hosts';
 import { isPresetLocation, PipelineError } from '@etcd-kloset/pipeline';
-import { syncFolder } from '../folders.ts';
+import { syncFolder } from '../symlink-safe-folders.ts';
 import { type AttachedFile, requireSafeName } from './read-attachments.ts';
 
 /** How the files on a host compare with a snapshot's attachments. */

@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { lstat, mkdir, open, realpath, rmdir, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { PipelineError } from '@etcd-kloset/pipeline';
-import { withOpenFolder } from '../folders.ts';
+import { withOpenFolder } from '../symlink-safe-folders.ts';
 import { type AttachedFile } from './read-attachments.ts';
 
 /**

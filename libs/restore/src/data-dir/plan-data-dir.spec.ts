@@ -7,7 +7,7 @@ import {
   requireCompatibleTool,
   resolveRestoreOptions,
 } from './plan-data-dir.ts';
-import { type RestoreTool } from './restore-tool.ts';
+import { type RestoreTool } from './find-and-run-etcdutl.ts';
 
 type Summary = OpenedSnapshot['summary'];
 

@@ -6,7 +6,7 @@ import {
   parseInitialCluster,
   parsePeerUrls,
 } from './initial-cluster.ts';
-import { computeSafeBump, KUBERNETES_BUMP } from '../safe-bump.ts';
+import { computeSafeBump, KUBERNETES_BUMP } from '../compute-revision-bump.ts';
 import { resolveTargetFolder, type TargetFolder, resolveWalFolder, type WalFolder } from './target-folder.ts';
 import {
   compareMinors,
@@ -15,7 +15,7 @@ import {
   parseMinorVersion,
   formatMinorVersion,
   type RestoreTool,
-} from './restore-tool.ts';
+} from './find-and-run-etcdutl.ts';
 
 export interface DataDirOptions {
   readonly dataDir: string;

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { type Observer, type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { withOpenFolder, removeTree } from '../folders.ts';
+import { withOpenFolder, removeTree } from '../symlink-safe-folders.ts';
 import { type RestoredTo, restoreToFile } from '../restore-to-file.ts';
 import {
   moveStagedIntoTarget,
@@ -10,7 +10,7 @@ import {
 } from './target-folder.ts';
 import { formatInitialCluster } from './initial-cluster.ts';
 import { type FileRestorePlan, type RestoreChoices } from './plan-data-dir.ts';
-import { runTool } from './restore-tool.ts';
+import { runTool } from './find-and-run-etcdutl.ts';
 
 interface RestoredDataDir {
   readonly dataDir: string;

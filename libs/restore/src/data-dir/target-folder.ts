@@ -1,7 +1,7 @@
 import { lchown, lstat, mkdtemp, readdir, realpath, rename, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
 import { PipelineError } from '@etcd-kloset/pipeline';
-import { chownContents, removeTree, syncFolder } from '../folders.ts';
+import { chownContents, removeTree, syncFolder } from '../symlink-safe-folders.ts';
 
 /** A folder that a restore writes into. It is either empty or does not exist yet. */
 export interface TargetFolder {

@@ -13,7 +13,7 @@ import {
   storeDescriptionArguments,
   type StoreDescription,
 } from './command-arguments.ts';
-import { listRestoreRunProcedures } from './restore-run.ts';
+import { listRestoreRunProcedures } from './restore-run-manifest.ts';
 
 interface RecoveryHost {
   readonly name: string;

@@ -6,7 +6,7 @@ import {
   LIMITS,
   type Request,
   type ServerClock,
-} from '../http/requests.ts';
+} from '../http/request-limits.ts';
 import { type AzblobAddress } from './azblob-address.ts';
 import { translateAzureError, describeLocation } from './azblob-error.ts';
 import { type AzureCredentials } from './credentials.ts';

@@ -1,4 +1,4 @@
-import { readServerTime } from '../http/requests.ts';
+import { readServerTime } from '../http/request-limits.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';

@@ -4,7 +4,7 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { toHttpHeadersLike } from '@azure/core-http-compat';
 import { createHttpHeaders } from '@azure/core-rest-pipeline';
 import { type HttpOperationResponse, type RequestPolicy, type WebResource } from '@azure/storage-blob';
-import { type HttpLimits, type ServerClock, createServerClock } from '../http/requests.ts';
+import { type HttpLimits, type ServerClock, createServerClock } from '../http/request-limits.ts';
 import { StorageError } from '../storage-error.ts';
 
 /**

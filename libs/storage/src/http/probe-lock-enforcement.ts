@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LockReport, type LockState, type LockTerms } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
-import { type ServerClock } from './requests.ts';
+import { type ServerClock } from './request-limits.ts';
 
 /**
  * The lock settings that a bucket or container reports. A field is undefined if the credentials may not read

@@ -2,7 +2,7 @@ import { getFips, hash } from 'node:crypto';
 import { type Readable } from 'node:stream';
 import { type ByteRange, type GetOptions, type ObjectInfo } from '../storage.ts';
 import { badRangeError, isValidRange, StorageError, tooLargeError } from '../storage-error.ts';
-import { type Request } from './requests.ts';
+import { type Request } from './request-limits.ts';
 
 /** The response to a GET request for an object. */
 interface Answer {

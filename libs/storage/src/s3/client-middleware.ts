@@ -2,7 +2,7 @@ import { getFips, hash } from 'node:crypto';
 import { Readable, Transform } from 'node:stream';
 import { type S3Client, type ServiceInputTypes, type ServiceOutputTypes } from '@aws-sdk/client-s3';
 import { type FinalizeRequestMiddleware } from '@smithy/types';
-import { type ServerClock } from '../http/requests.ts';
+import { type ServerClock } from '../http/request-limits.ts';
 import { type StorageServer } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type S3Address } from './s3-address.ts';

@@ -5,7 +5,7 @@ import { resolveTestProgram, runWithMemoryLimit } from '@etcd-kloset/testing';
 import { type Storage } from '../storage.ts';
 import { type StorageError } from '../storage-error.ts';
 import { withRetry } from '../storage-wrappers.ts';
-import { type HttpLimits } from '../http/requests.ts';
+import { type HttpLimits } from '../http/request-limits.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
 

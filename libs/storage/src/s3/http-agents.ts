@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import { getCACertificates } from 'node:tls';
-import { type HttpLimits } from '../http/requests.ts';
+import { type HttpLimits } from '../http/request-limits.ts';
 import { StorageError } from '../storage-error.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -7,7 +7,7 @@ import {
   type Request,
   type ServerClock,
   createServerClock,
-} from '../http/requests.ts';
+} from '../http/request-limits.ts';
 import { type OpenOptions, type StorageServer } from '../storage.ts';
 import { createAgents } from './http-agents.ts';
 import { type AwsProfile } from './aws-profile.ts';

@@ -1,5 +1,5 @@
 import { ListObjectsV2Command } from '@aws-sdk/client-s3';
-import { readServerTime } from '../http/requests.ts';
+import { readServerTime } from '../http/request-limits.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';

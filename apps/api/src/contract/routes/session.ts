@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { store, time } from '../common.ts';
 import { defineRoute } from '../route.ts';
-import { callerSchema } from './service.ts';
+import { callerSchema } from './service-info.ts';
 
 const tag = 'Session';
 

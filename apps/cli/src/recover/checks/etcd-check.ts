@@ -6,7 +6,7 @@ import { connectToMember, fetchHashAtRevision, isConnectionSettingsError } from 
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { formatMemberName } from '../members.ts';
-import { fetchPeerCluster, resolveTlsPaths } from '../peers.ts';
+import { fetchPeerCluster, resolveTlsPaths } from '../probe-peer-ports.ts';
 import { type Check, formatNameList } from './check-result.ts';
 
 export interface EtcdCheck {

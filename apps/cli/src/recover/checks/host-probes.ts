@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { describeError } from '@etcd-kloset/errors';
 import { findApiServer, readKubeconfig } from '@etcd-kloset/hosts';
 import { type KnownMember } from '@etcd-kloset/restore';
-import { runsOnHostItself, runOnHost } from '../host-programs.ts';
+import { runsOnHostItself, runOnHost } from '../run-on-host.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
 import { checkEtcd, type EtcdCheck } from './etcd-check.ts';

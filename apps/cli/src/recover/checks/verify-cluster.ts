@@ -4,7 +4,7 @@ import { type ExitCode, type Invocation } from '../../commands/command.ts';
 import { type recoverOptions } from '../../commands/recover.ts';
 import { type RecoveryContext } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
-import { type OwnerStore, withOwnerStore } from '../owner-store.ts';
+import { type OwnerStore, withOwnerStore } from '../open-store-as-owner.ts';
 import { type Check, hasFailed, formatNameList } from './check-result.ts';
 import { createHostProbes } from './host-probes.ts';
 import { type CheckRequest, runChecks } from './run-checks.ts';

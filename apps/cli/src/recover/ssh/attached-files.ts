@@ -6,11 +6,11 @@ import {
   findMemberInFiles,
   type HostIdentity,
   type NewHostSetup,
-} from '../blank-host.ts';
+} from '../set-up-new-kubeadm-host.ts';
 import { findSnapshotWithHostFiles } from '../find-member.ts';
 import { type RecoveryContext, type Journal } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
-import { parsePeerAddress } from '../peers.ts';
+import { parsePeerAddress } from '../probe-peer-ports.ts';
 import { selectAttachments } from '../restore-attachments.ts';
 import { type RemoteHost } from './remote-hosts.ts';
 

@@ -12,7 +12,7 @@ import {
   OWN_PREFIX,
   removeTree,
 } from '@etcd-kloset/restore';
-import { finishNewNode, issueHostCertificates } from '../blank-host.ts';
+import { finishNewNode, issueHostCertificates } from '../set-up-new-kubeadm-host.ts';
 import { checkRestoredMember } from '../check-member.ts';
 import { createHostProbes } from '../checks/host-probes.ts';
 import { findHostTools, copyToolIfInContainer, makeToolFolder } from '../choose-tools.ts';
@@ -26,7 +26,7 @@ import {
   removeJournal,
   writeJournal,
 } from '../journal.ts';
-import { makeFolder, restoreFileIntoSubfolder } from '../prepare-data.ts';
+import { makeFolder, restoreFileIntoSubfolder } from '../stage-restored-data.ts';
 import {
   listMemberFolders,
   withDataInSubfolder,
@@ -34,13 +34,13 @@ import {
   type RecoverableMember,
 } from '../member-folders.ts';
 import { requireMembersStopped } from '../members.ts';
-import { resolveTlsPaths, waitForPeerPort } from '../peers.ts';
+import { resolveTlsPaths, waitForPeerPort } from '../probe-peer-ports.ts';
 import { lockHost, requireNoNestedMounts, requireSpace } from '../preconditions.ts';
 import { restoreAttachedFiles } from '../restore-attachments.ts';
 import { copyMember, removeMemberCopy } from '../save-member-as-snapshot.ts';
-import { deleteStaleLeases } from '../stale-leases.ts';
+import { deleteStaleLeases } from '../delete-stale-kubernetes-leases.ts';
 import { recoverySteps, runSteps, undoSteps } from '../steps.ts';
-import { readPreRecoveryData, requirePreRecoveryData } from '../undo-revision.ts';
+import { readPreRecoveryData, requirePreRecoveryData } from '../bump-revision-on-undo.ts';
 import { MISSED_PINGS, PING_MS } from './message-frames.ts';
 import { chooseAddress, identifyHost, inspectHost, inspectMember } from './inspect-host.ts';
 import { createFileOperations } from './transfer.ts';

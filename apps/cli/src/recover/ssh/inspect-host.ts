@@ -6,11 +6,11 @@ import { hostname } from 'node:os';
 import { findApiServer, detectEtcdMember, existsOnHost } from '@etcd-kloset/hosts';
 import { inspectMemberAndCluster, type MemberInspection } from '../choose-source.ts';
 import { explainMissingMember, findMember, type MemberOptions } from '../find-member.ts';
-import { runsOnHostItself, runOnHost } from '../host-programs.ts';
+import { runsOnHostItself, runOnHost } from '../run-on-host.ts';
 import { type JoinState, readJoinState } from '../join-member.ts';
 import { type RecoveryContext, type Journal, readJournal } from '../journal.ts';
 import { type RecoverableMember } from '../member-folders.ts';
-import { fetchPeerCluster, listOwnAddresses, resolveTlsPaths } from '../peers.ts';
+import { fetchPeerCluster, listOwnAddresses, resolveTlsPaths } from '../probe-peer-ports.ts';
 
 type HostContext = Pick<RecoveryContext, 'files' | 'signal' | 'report'>;
 

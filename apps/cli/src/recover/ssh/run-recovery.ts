@@ -9,7 +9,7 @@ import { formatInitialCluster, removeTree, streamOpenedSnapshot } from '@etcd-kl
 import { CliError } from '../../cli-error.ts';
 import { formatNameList } from '../checks/check-result.ts';
 import { type RecoveryContext, type Journal, parseJournalPlan } from '../journal.ts';
-import { predictHashAndAlarms } from '../prepare-data.ts';
+import { predictHashAndAlarms } from '../stage-restored-data.ts';
 import { storeMemberCopy } from '../save-member-as-snapshot.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import { type HostOperations } from './host-operations.ts';

@@ -10,7 +10,7 @@ import { findLiveRevision } from '../choose-source.ts';
 import { findJournalRevision, type Journal, type UndoPlan } from '../journal.ts';
 import { formatMemberName } from '../members.ts';
 import { describeNewCluster } from '../other-host-instructions.ts';
-import { listUndoWarnings, planUndo } from '../undo-revision.ts';
+import { listUndoWarnings, planUndo } from '../bump-revision-on-undo.ts';
 import {
   formatPhases,
   runOnAll,

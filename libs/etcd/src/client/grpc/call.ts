@@ -6,7 +6,7 @@ import {
   type OutgoingHttpHeaders,
 } from 'node:http2';
 import { loadHttp2 } from '../lazy-http-modules.ts';
-import { truncate } from '../truncate.ts';
+import { truncate } from '../truncate-server-text.ts';
 import { EtcdError } from '../etcd-error.ts';
 
 /** The gRPC status codes that etcd and proxies in front of it use. */

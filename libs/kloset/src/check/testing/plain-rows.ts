@@ -1,5 +1,5 @@
 import { crc32c, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { newRowColumns, type RowColumns } from '../../format/table.ts';
+import { newRowColumns, type RowColumns } from '../../format/row-index-table.ts';
 import { type RawRows } from '../../format/rows-payload.ts';
 import { createRowHasher } from '../../crypto/digests.ts';
 

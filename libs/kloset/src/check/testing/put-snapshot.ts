@@ -4,8 +4,8 @@ import { encodeBlocksPayload, encodeBucketsPayload } from '../../format/bucket-a
 import { chunkName, newTimestampedId, snapshotName, tableName } from '../../format/object-names.ts';
 import { encodeRowsPayload, type PayloadSections } from '../../format/rows-payload.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../../format/snapshot-map.ts';
-import { type SnapshotSummary } from '../../format/summary.ts';
-import { encodeColumns, type TableSection } from '../../format/table.ts';
+import { type SnapshotSummary } from '../../format/snapshot-summary.ts';
+import { encodeColumns, type TableSection } from '../../format/row-index-table.ts';
 import { type ChunkKind, encryptChunk } from '../../objects/chunk-object.ts';
 import { encryptRecord } from '../../objects/snapshot-record.ts';
 import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster-folder.ts';

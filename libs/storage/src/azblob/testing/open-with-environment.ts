@@ -1,4 +1,4 @@
-import { type HttpLimits, LIMITS } from '../../http/requests.ts';
+import { type HttpLimits, LIMITS } from '../../http/request-limits.ts';
 import { type Storage } from '../../storage.ts';
 import { parseAzblobAddress } from '../azblob-address.ts';
 import { connectAzblob } from '../azblob-connection.ts';

@@ -1,5 +1,5 @@
 import { type Storage } from '../../storage.ts';
-import { type HttpLimits, LIMITS } from '../../http/requests.ts';
+import { type HttpLimits, LIMITS } from '../../http/request-limits.ts';
 import { parseS3Address } from '../s3-address.ts';
 import { connectS3, type S3Connection } from '../s3-connection.ts';
 import { s3Storage } from '../s3-storage.ts';

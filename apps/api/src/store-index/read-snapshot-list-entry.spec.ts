@@ -1,0 +1,74 @@
+import { openOwnerKeys, openStore, readOwnerSecrets, rotateKeys } from '@etcd-kloset/kloset';
+import { configurationFrom, createStorePool } from '@etcd-kloset/platform';
+import { openStorage } from '@etcd-kloset/storage';
+import { type MadeUpSnapshot, putRecords } from '../spec-support/put-records.ts';
+import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
+import { getOrderingFields, resolveLatestView, readSnapshotView } from './read-snapshot-list-entry.ts';
+
+let store: TestStore;
+beforeEach(async () => (store = await makeTestStore()));
+afterEach(() => store.remove());
+
+async function sampleView(said: Omit<MadeUpSnapshot, 'time'>) {
+  const [id] = await putRecords(store, 'a', [{ time: new Date(0), ...said }]);
+  const { url, writerKeyFile } = store;
+  const stores = createStorePool({
+    stores: configurationFrom({ stores: { main: { url, writerKeyFile } } }).stores,
+  });
+  const opened = await stores.open('main', 'read');
+  const view = await readSnapshotView(opened, opened.ring.clusterIdOf('a'), id!);
+  await stores.close();
+  return view;
+}
+
+describe('the list view of a snapshot', () => {
+  it('has the fields of its record', async () => {
+    const said = { labels: { by: 'x' }, warnings: Array<string>(100).fill('a member is behind the others') };
+    expect(await sampleView(said)).toMatchObject(said);
+  });
+
+  it('names each alarm of etcd once', async () => {
+    const alarms = ['1', '2'].map((memberId) => ({ memberId, alarm: 'NOSPACE' }));
+    expect((await sampleView({ etcd: { members: [], alarms } }))?.alarms).toEqual(['NOSPACE']);
+    expect(await sampleView({})).not.toHaveProperty('alarms');
+  });
+
+  it('shows an incomplete file, which does not become the latest snapshot', async () => {
+    const said = { opaqueReason: 'bbolt.truncated: it ends too soon' };
+    expect(getOrderingFields((await sampleView(said))!)).toMatchObject(said);
+  });
+
+  it('marks a snapshot that was made with a rotated key as unverified', async () => {
+    const storage = await openStorage(store.url);
+    const files = { identityFiles: [store.identityFile], passphraseFiles: [] };
+    const secrets = await readOwnerSecrets(files, () => undefined);
+    const atHand = await openStore(storage);
+    await rotateKeys(atHand, await openOwnerKeys(atHand, secrets));
+    await storage.close();
+    const hour = (hours: number) => ({ time: new Date(Date.now() + hours * 3_600_000) });
+    const ids = await putRecords(store, 'a', [hour(-1), hour(2)]);
+
+    const { url, identityFile } = store;
+    const { stores } = configurationFrom({ stores: { main: { url, identityFile } } });
+    const pool = createStorePool({ stores });
+    const opened = await pool.open('main', 'read');
+    const folder = opened.ring.clusterIdOf('a');
+    const views = await Promise.all(ids.map((id) => readSnapshotView(opened, folder, id)));
+    const newest = new Map(views.map((view) => [view!.id, view!]));
+    const latest = await resolveLatestView(opened, folder, { ids, newest });
+    await pool.close();
+    expect(views.map((view) => view?.proof)).toEqual(['proven', 'unproven']);
+    expect(views.map((view) => view?.endedKeys)).toEqual([undefined, true]);
+    expect(latest?.id).toBe(ids[0]);
+  });
+
+  it.each([
+    { warnings: ['x'.repeat(5_000_000)] },
+    { warnings: Array<string>(100_000).fill('') },
+    { labels: { x: 'y'.repeat(5_000_000) } },
+  ])('stays small however large the record is', async (said) => {
+    const view = await sampleView(said);
+    expect(view).toMatchObject({ cluster: 'a', proof: 'proven', warnings: [expect.any(String)] });
+    expect(JSON.stringify([view, getOrderingFields(view!)]).length).toBeLessThan(2000);
+  });
+});

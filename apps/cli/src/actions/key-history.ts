@@ -1,0 +1,351 @@
+import {
+  type Cluster,
+  listCluster,
+  listSnapshots,
+  resolveSnapshot,
+  requireCluster,
+  selectClusters,
+} from '@etcd-kloset/kloset';
+import { type Resource, toJson } from '@etcd-kloset/kubernetes';
+import {
+  listChunksForHistory,
+  decryptAndDecodeValue,
+  readCustomResources,
+  formatNamespaceSuffix,
+  type KeyEvent,
+  parseKey,
+  readKeyHistory,
+  candidateKeysForName,
+  type ReadValue,
+  type Snapshots,
+  viewSnapshot,
+} from '@etcd-kloset/inspect';
+import {
+  isKubernetesSnapshot,
+  type OpenedSnapshot,
+  PipelineError,
+  kubernetesKeyPrefixes,
+} from '@etcd-kloset/pipeline';
+import { findNameAmbiguity } from '@etcd-kloset/restore';
+import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { type logOptions } from '../commands/key-history.ts';
+import { diffValueLines, diffLineStyle, valueDocument } from '../output/value-diff.ts';
+import { formatCount, formatTime, plural } from '../output/format.ts';
+import { shellCommand } from '../output/shell-command.ts';
+import { TextBuffer } from '../output/text-buffer.ts';
+import { type LineStyler } from '../output/escaping-writer.ts';
+import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
+import { createThawingReader, catchColdStorageExit } from '../store/with-snapshot-view.ts';
+import { withStore } from '../store/with-store.ts';
+import { UsageError } from '../usage-error.ts';
+import { PROGRAM } from '../version.ts';
+import { reportUnreadable } from './report-unreadable.ts';
+
+type LogInvocation = Invocation<typeof logOptions>;
+
+export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
+  const { options, report, signal } = invocation;
+  const [words] = invocation.arguments as [string];
+  return catchColdStorageExit(() =>
+    withStore(invocation, 'decrypt', async (store, ring) => {
+      await requireCluster(store, ring, options.cluster);
+      const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
+      const { snapshots: listed, unreadable } = await listSnapshots([cluster]);
+      const summaries = listed.map(({ summary }) => summary);
+      const newest = summaries.at(-1);
+      const doubt = newest && (await findNameAmbiguity({ cluster, summary: newest }));
+      // A warning is enough here, because each version is listed with its snapshot.
+      if (doubt !== undefined) report.warn(doubt);
+      const snapshots = { cluster, summaries, signal };
+      const reading = createThawingReader(invocation, cluster, {
+        document: { key: words },
+        subject: `the history of ${words}`,
+      });
+      const exitCode = await reading(
+        () => listChunksForHistory(snapshots),
+        () => printHistory(invocation, snapshots, words),
+      );
+      return Math.max(exitCode, reportUnreadable(unreadable, report)) as ExitCode;
+    }),
+  );
+};
+
+function requireSingleCluster([cluster, ...others]: readonly Cluster[]): Cluster {
+  if (cluster !== undefined && others.length === 0) return cluster;
+  throw new UsageError(
+    cluster === undefined ? 'There are no clusters in the store.' : 'The store has several clusters.',
+    'Give --cluster NAME, or set ETCD_KLOSET_CLUSTER.',
+  );
+}
+
+/**
+ * Returns the snapshots whose attached EncryptionConfigurations may be needed. Kubernetes rotates its
+ * encryption keys, so an old version needs the configuration of its own time.
+ */
+async function openSnapshotsWithAttachments(
+  { cluster, summaries }: Snapshots,
+  events: readonly KeyEvent[],
+): Promise<readonly OpenedSnapshot[]> {
+  const newest = summaries.findLast(({ attachments }) => attachments.length > 0);
+  const those = [newest, ...events.map(({ until }) => until)].flatMap((summary) =>
+    summary === undefined || summary.attachments.length === 0 ? [] : [summary],
+  );
+  const different = new Map(
+    those.map((summary) => [summary.attachments.map(({ sha256 }) => sha256).join(), summary]),
+  );
+  return Promise.all(
+    Array.from(different.values(), async ({ id }) => ({
+      cluster,
+      ...(await resolveSnapshot({ cluster, id }, true)),
+    })),
+  );
+}
+
+/** Buffers the output until all versions are read, because a chunk may turn out to be in cold storage. */
+async function printHistory(
+  invocation: LogInvocation,
+  snapshots: Snapshots,
+  words: string,
+): Promise<ExitCode> {
+  const { options, report } = invocation;
+  const { includeNoise: withNoise = false, showSecrets = false } = options;
+  const { key, events, opaque, read } = await findKeyHistory(snapshots, words, options.namespace);
+  if (opaque.length > 0)
+    report.warn(`skipped ${plural(opaque.length, 'snapshot')} stored as opaque files: ${opaque.join(', ')}`);
+  const opener = await loadValueDecryptor(
+    await openSnapshotsWithAttachments(snapshots, events),
+    options.encryptionConfig,
+    invocation.signal,
+  );
+  const kept = new TextBuffer(options.spoolDir);
+  let before: ReadValue | undefined;
+  let last: KeyEvent | undefined;
+  let shown = 0;
+  let leftOut = 0;
+  try {
+    for (const part of batchBySize(events)) {
+      const entries = part.flatMap(({ entry }) => (entry === undefined || entry.isDeleted ? [] : [entry]));
+      const values = new Map<unknown, ReadValue>();
+      await read(entries, (at, value) => {
+        const bytes = new Uint8Array(value);
+        values.set(entries[at], { bytes, content: decryptAndDecodeValue(key, bytes, opener) });
+      });
+      for (const event of part) {
+        const holder = findDeletedValueSource(event, last);
+        last = event;
+        const now = values.get(event.entry);
+        const lines = diffValueLines(before, now, { withNoise, showSecrets });
+        const isNoise = before !== undefined && now !== undefined && lines.length === 0 && !event.isBack;
+        if (isNoise && !withNoise) {
+          leftOut++;
+          continue;
+        }
+        const again =
+          holder && restoreCommand(holder, words, options.namespace, before?.content.is === 'object');
+        if (report.json) {
+          const document = toJson(versionDocument(event, valueDocument(now, showSecrets), again));
+          kept.add(`${shown === 0 ? '' : ',\n'}${document}`);
+        } else {
+          const title = [
+            formatVersionTitle(event, holder),
+            ...(again === undefined ? [] : [`to restore it: ${again}`]),
+          ];
+          kept.add(`${shown === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
+        }
+        shown++;
+        before = now;
+      }
+    }
+    if (report.json) await report.pieces(streamJsonArray(kept));
+    else await report.pieces(kept.readPieces(), lineStyle);
+  } finally {
+    kept.close();
+  }
+  if (leftOut > 0)
+    report.note(
+      `omitted: ${plural(leftOut, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
+    );
+  return 0;
+}
+
+function* streamJsonArray(kept: TextBuffer): Generator<string> {
+  yield '[';
+  yield* kept.readPieces();
+  yield ']\n';
+}
+
+const MAX_BATCH_BYTES = 64 * 1024 * 1024;
+
+/** Splits the events into batches whose values fit in memory. */
+function* batchBySize(events: readonly KeyEvent[]): Generator<readonly KeyEvent[]> {
+  let part: KeyEvent[] = [];
+  let bytes = 0;
+  for (const event of events) {
+    const size = event.entry?.valueSize ?? 0;
+    if (part.length > 0 && bytes + size > MAX_BATCH_BYTES) {
+      yield part;
+      part = [];
+      bytes = 0;
+    }
+    part.push(event);
+    bytes += size;
+  }
+  yield part;
+}
+
+/** @throws PipelineError `look.no-such-key` if no snapshot has the key */
+async function findKeyHistory(
+  snapshots: Snapshots,
+  words: string,
+  namespace: string | undefined,
+): Promise<Awaited<ReturnType<typeof readKeyHistory>> & { readonly key: Uint8Array }> {
+  const prefixes = [
+    ...new Set(snapshots.summaries.filter(isKubernetesSnapshot).flatMap(kubernetesKeyPrefixes)),
+  ];
+  const listCandidateKeys = (defined: () => Promise<readonly Resource[]>): Promise<readonly string[]> =>
+    candidateKeysForName(words, { namespace, prefixes, defined });
+  const findFirstHistory = async (keys: readonly Uint8Array[]) => {
+    for (const key of keys) {
+      const history = await readKeyHistory(snapshots, key);
+      if (history.events.length > 0) return { ...history, key };
+    }
+    return undefined;
+  };
+  let places = await listCandidateKeys(() => Promise.resolve([]));
+  let found = await findFirstHistory([...singleObjectKeys(places), parseKey(words)]);
+  if (found === undefined && places.length === 0) {
+    places = await listCandidateKeys(() => readLatestCustomResources(snapshots));
+    found = await findFirstHistory(singleObjectKeys(places));
+  }
+  if (found !== undefined) return found;
+  throw new PipelineError(
+    'look.no-such-key',
+    `no snapshot has ${words}${formatNamespaceSuffix(places, prefixes)}`,
+    {
+      advice:
+        places.length === 0
+          ? '`etcd-kloset ls` lists the keys. For a custom resource that the cluster no longer defines, add its group: widgets.example.com/one.'
+          : 'Give a single object, and its namespace with --namespace. `etcd-kloset find` searches by name.',
+    },
+  );
+}
+
+/** Keeps the keys of single objects. A candidate that ends with a slash is a prefix. */
+function singleObjectKeys(places: readonly string[]): readonly Uint8Array[] {
+  return places.filter((place) => !place.endsWith('/')).map((place) => Buffer.from(place));
+}
+
+async function readLatestCustomResources({
+  cluster,
+  summaries,
+  signal,
+}: Snapshots): Promise<readonly Resource[]> {
+  const newest = summaries.findLast(
+    (summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows',
+  );
+  if (newest === undefined) return [];
+  const { markers } = await listCluster(cluster, signal);
+  const view = await viewSnapshot(
+    { cluster, ...(await resolveSnapshot({ cluster, id: newest.id, markers }, true)) },
+    { signal },
+  );
+  return readCustomResources(view);
+}
+
+/**
+ * A snapshot that contains a deleted key. `revision` is set if the key exists only at an earlier revision of
+ * that snapshot.
+ */
+interface DeletedValueSource {
+  readonly id: string;
+  readonly revision?: number;
+}
+
+/**
+ * For a deletion, returns the snapshot from which the deleted value can be read.
+ *
+ * @param last the deleted version. If it was created and deleted between two snapshots, only the later
+ * snapshot has it.
+ */
+function findDeletedValueSource(
+  { entry, after, until }: KeyEvent,
+  last: KeyEvent | undefined,
+): DeletedValueSource | undefined {
+  if (entry?.isDeleted === false) return undefined;
+  if (entry !== undefined && last?.from !== undefined)
+    return { id: last.from.id, revision: entry.modRevision - 1 };
+  return entry !== undefined && last?.until.id === until.id
+    ? { id: until.id, revision: entry.modRevision - 1 }
+    : after && { id: after.id };
+}
+
+function restoreCommand(
+  { id, revision }: DeletedValueSource,
+  words: string,
+  namespace: string | undefined,
+  isObject: boolean,
+): string {
+  const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(words) ?? [];
+  // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before
+  // it is.
+  return shellCommand(
+    name === undefined
+      ? [
+          ...[PROGRAM, 'get', id, words, ...(namespace === undefined ? [] : ['-n', namespace])],
+          ...(revision === undefined ? [] : ['--revision', String(revision)]),
+          ...(isObject ? ['--manifest'] : []),
+        ]
+      : [PROGRAM, 'export', id, '-n', name, '--output', name],
+  );
+}
+
+function formatVersionTitle(event: KeyEvent, holder: DeletedValueSource | undefined): string {
+  const { entry, after, until, written, from, isBack } = event;
+  const when =
+    written !== undefined
+      ? `at ${formatTime(written.toISOString())}`
+      : after === undefined
+        ? `before ${formatTime(until.time)}`
+        : after === until
+          ? `after ${formatTime(after.time)}`
+          : `between ${formatTime(after.time)} and ${formatTime(until.time)}`;
+  const revision = entry === undefined ? '' : ` ${formatCount(entry.modRevision)}`;
+  const what =
+    entry === undefined
+      ? 'deleted at a compacted revision'
+      : isBack
+        ? `back to revision${revision} after a restore`
+        : `${entry.isDeleted ? 'deleted at ' : ''}revision${revision}`;
+  // For a deletion, name the snapshot that still has the value.
+  const at = holder?.revision === undefined ? '' : `, at revision ${formatCount(holder.revision)}`;
+  const first =
+    from === undefined ? `first in snapshot ${until.id}` : `in the change log after snapshot ${from.id}`;
+  const where = holder === undefined ? first : `last in snapshot ${holder.id}${at}`;
+  return `${what}, ${when}, ${where}`;
+}
+
+const lineStyle: LineStyler = (line) =>
+  /^(revision|deleted|back)\b/.test(line) ? 'bold' : diffLineStyle(line);
+
+/** One version in the `--json` result. @json [] */
+function versionDocument(
+  { entry, after, until, written, from, isBack }: KeyEvent,
+  value: ReturnType<typeof valueDocument>,
+  again: string | undefined,
+) {
+  return {
+    revision: entry?.modRevision ?? null,
+    createRevision: entry?.createRevision ?? null,
+    version: entry?.version ?? null,
+    deleted: entry?.isDeleted !== false,
+    restored: isBack,
+    after: after?.time ?? null,
+    until: after === until ? null : until.time,
+    written: written?.toISOString() ?? null,
+    // The snapshot with which `get --revision` returns this version.
+    snapshot: (from ?? until).id,
+    snapshotBefore: after?.id ?? null,
+    command: again ?? null,
+    value,
+  };
+}

@@ -1,0 +1,113 @@
+import {
+  extendLocks,
+  type LockSurvey,
+  type CountedNames,
+  openStore,
+  requireLockSupport,
+  surveyLocks,
+} from '@etcd-kloset/kloset';
+import { type Storage } from '@etcd-kloset/storage';
+import { type Action } from '../commands/command.ts';
+import { type locksExtendOptions, type locksListOptions } from '../commands/object-locks.ts';
+import { formatBytes, formatTime, plural } from '../output/format.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
+import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
+import { withStorage } from '../store/with-storage.ts';
+import { UsageError } from '../usage-error.ts';
+
+export const locksList: Action<typeof locksListOptions> = async ({ options, environment, report, signal }) =>
+  withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
+    const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
+    const survey = await surveyLocks(store, { cluster: options.cluster, signal });
+    report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
+      [
+        ...formatLockSurvey(survey),
+        ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
+      ].join('\n'),
+    );
+    return hasNoMissingOrUnreadableObjects(survey) && survey.unlocked.count === 0 ? 0 : 1;
+  });
+
+function formatLockAdvice(isAnyLocked: boolean): string {
+  const command = 'etcd-kloset locks extend';
+  return isAnyLocked
+    ? `to lock the remaining objects: ${command}`
+    : `to lock them, if the bucket has Object Lock (\`etcd-kloset check\` shows that): ${command}`;
+}
+
+export const locksExtend: Action<typeof locksExtendOptions> = async ({
+  options,
+  sourceOf,
+  environment,
+  report,
+  signal,
+}) =>
+  withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
+    const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
+    const days = options.days ?? (await defaultLockDays(storage, signal));
+    const use = { given: options, sourceOf, environment, report, signal };
+    const ring = await openGivenKeyIfAny(store, 'keep', use);
+    const done = await extendLocks(store, { days, cluster: options.cluster, ring, signal });
+    const { before, until, extended, enough, failed, reason } = done;
+    report.answer(
+      {
+        store: storage.url,
+        days,
+        until: until.toISOString(),
+        extended,
+        enough,
+        failed: { ...failed, reason: reason ?? null },
+        before: lockSurveyDocument(before),
+      },
+      () =>
+        [
+          ...formatLockSurvey(before),
+          `extended until ${formatTime(until.toISOString())}: ${extended}; already locked for more than half of ${plural(days, 'day')}: ${enough}`,
+          ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
+        ].join('\n'),
+    );
+    return hasNoMissingOrUnreadableObjects(before) && failed.count === 0 ? 0 : 1;
+  });
+
+/** Returns the lock period from the store URL, or else the bucket's default. */
+async function defaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
+  const lock = requireLockSupport(storage);
+  const days = lock.wanted?.days ?? (await lock.verify({ signal })).byDefault?.days;
+  if (days !== undefined) return days;
+  throw new UsageError(
+    'The lock period is missing: neither the store URL nor the bucket sets one.',
+    'Give --days, or add lock=compliance:30d to the store URL.',
+  );
+}
+
+function lockSurveyDocument({ soonest, latest, ...survey }: LockSurvey) {
+  return { ...survey, soonest: soonest?.toISOString() ?? null, latest: latest?.toISOString() ?? null };
+}
+
+/** Whether all records are readable and every object that they need exists. */
+export function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): boolean {
+  return missing.count === 0 && unreadable.count === 0;
+}
+
+function formatLockSurvey(survey: LockSurvey): string[] {
+  const { objects, bytes, locked, unlocked, unknown, soonest, latest, missing, doubtful, unreadable } =
+    survey;
+  return [
+    `${plural(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots: ${locked} locked, ${unlocked.count} unlocked`,
+    ...(soonest === undefined || latest === undefined
+      ? []
+      : [
+          `the first lock expires ${formatTime(soonest.toISOString())}, the last ${formatTime(latest.toISOString())}`,
+        ]),
+    ...formatObjectList(unknown, 'locked in a mode that this version does not know, and counted as locked'),
+    ...formatObjectList(missing, 'needed but missing'),
+    ...formatObjectList(unreadable, 'unreadable, so the objects that the snapshot needs are unknown'),
+    ...formatObjectList(doubtful, 'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`'),
+  ];
+}
+
+function formatObjectList({ count, names }: CountedNames, what: string): string[] {
+  if (count === 0) return [];
+  const more = count > names.length ? [`  and ${count - names.length} more`] : [];
+  return [`${count} ${what}:`, ...names.map((name) => `  ${name}`), ...more];
+}

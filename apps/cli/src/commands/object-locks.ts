@@ -1,0 +1,65 @@
+import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import { value } from '../options/option.ts';
+import { parsePositiveNumber } from '../options/value-parsers.ts';
+import { defineCommand } from './command.ts';
+
+const folderOption = {
+  cluster: {
+    ...clusterOption.cluster,
+    about: "the name of a cluster's folder in the store, 32 hex digits (default: all)",
+  },
+} as const;
+
+export const locksListOptions = { ...storeOption, ...folderOption, ...outputOptions } as const;
+
+export const locksList = defineCommand({
+  name: 'locks list',
+  about: 'show when the object locks that protect the snapshots expire',
+  details: `Needs no key, but needs the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
+The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
+  arguments: [],
+  options: locksListOptions,
+  examples: [
+    {
+      what: 'in a bucket with Object Lock',
+      line: 'locks list --store s3://backups/etcd?lock=compliance:30d',
+    },
+  ],
+  load: async () => (await import('../actions/object-locks.ts')).locksList,
+});
+
+export const locksExtendOptions = {
+  ...storeOption,
+  ...folderOption,
+  days: value(
+    'DAYS',
+    'how many days to lock the objects for (default: the period in the store URL or of the bucket)',
+    parsePositiveNumber,
+  ),
+  ...keyOptions,
+  ...outputOptions,
+} as const;
+
+export const locksExtend = defineCommand({
+  name: 'locks extend',
+  about: 'extend the locks on the objects that snapshots still need',
+  details: `Renews every lock that has less than half of the lock period left, so run it more often than
+that. It is safe to run at any time. With a maintenance key, the locks of forgotten snapshots are left to
+expire; without a key, everything is locked.
+
+Needs the permissions s3:ListBucket, s3:ListBucketVersions, s3:GetObject, s3:GetObjectRetention and
+s3:PutObjectRetention. The exit code is 1 if an object could not be locked or is missing.`,
+  arguments: [],
+  options: locksExtendOptions,
+  examples: [
+    {
+      what: 'once a day',
+      line: 'locks extend --store s3://backups/etcd?lock=compliance:30d --key-file keeper.key',
+    },
+    {
+      what: 'for a year',
+      line: 'locks extend --store s3://backups/etcd --days 365 --key-file keeper.key',
+    },
+  ],
+  load: async () => (await import('../actions/object-locks.ts')).locksExtend,
+});

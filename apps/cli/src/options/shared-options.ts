@@ -1,0 +1,167 @@
+import { flag, list, required, value, withDefault, withFormerName, inGroup } from './option.ts';
+import { parseClusterName, parseStoreId, parseTimeout, parseRevisionNumber } from './value-parsers.ts';
+import { parseTargetTime } from '@etcd-kloset/timing';
+
+/** Options that several commands share. The help lists them in groups, after the command's own options. */
+
+export const outputOptions = inGroup('Output', {
+  json: flag('print the result as one JSON document on standard output'),
+  quiet: flag('print only results, warnings and errors', { letter: 'q' }),
+});
+
+const store = value('STORE', 'location of the store: a folder, s3://…, azblob://… or sftp://…', undefined, {
+  completes: 'folder',
+});
+
+export const storeOption = inGroup('Store', {
+  store: required(store),
+  retryTimeout: withFormerName(
+    'storePatience',
+    value('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
+  ),
+});
+
+/** For commands that can do some of their work without a store. */
+export const optionalStoreOption = { ...storeOption, ...inGroup('Store', { store }) } as const;
+
+export const clusterOption = inGroup('Store', {
+  cluster: value('NAME', 'name of the cluster in the store', parseClusterName),
+});
+
+export const timeOption = {
+  time: value(
+    'TIME',
+    'use the state at this time, such as 2026-11-24T14:05:00Z or "10m ago"; "now" is the newest stored write',
+    parseTargetTime,
+    {
+      commandLineOnly: true,
+    },
+  ),
+} as const;
+
+export const revisionOption = {
+  revision: value('N', 'use the state at this etcd revision (see `restore-points`)', parseRevisionNumber, {
+    commandLineOnly: true,
+  }),
+  ...timeOption,
+} as const;
+
+/** For commands that take PREFIX. */
+export const prefixOption = {
+  prefix: flag('treat PREFIX as a plain prefix, as etcdctl does (default: as a folder, ending in /)', {
+    commandLineOnly: true,
+  }),
+} as const;
+
+const keyFile = list(
+  'FILE',
+  'an owner key (age identity), writer key or maintenance key; the type is detected',
+  undefined,
+  { completes: 'file' },
+);
+const identityFile = list('FILE', 'the owner key: a file of age identities', undefined, {
+  completes: 'file',
+  hidden: true,
+});
+const passphraseFile = list('FILE', 'a file whose first line is an owner passphrase', undefined, {
+  completes: 'file',
+});
+
+const storeId = value(
+  'ID',
+  'fail unless the store has this id, as printed by `init` (default: the id last seen at this location)',
+  parseStoreId,
+);
+
+/** For commands that need the owner key. */
+export const ownerKeyOptions = {
+  ...inGroup('Key', { keyFile, identityFile, passphraseFile }),
+  ...inGroup('Store', { storeId }),
+} as const;
+
+/** For commands that accept several types of key. */
+export const keyOptions = {
+  writerKeyFile: value('FILE', 'a key that can back up and list (see `keys writer`)', undefined, {
+    completes: 'file',
+    hidden: true,
+  }),
+  keeperKeyFile: value('FILE', 'a key that can list, forget and prune (see `keys keeper`)', undefined, {
+    completes: 'file',
+    hidden: true,
+  }),
+  ...ownerKeyOptions,
+} as const;
+
+export const cacheOptions = inGroup('Cache and temporary file', {
+  cacheDir: value(
+    'DIR',
+    'cache folder for the encrypted records and tables of remote stores (default: etcd-kloset in $XDG_CACHE_HOME or ~/.cache)',
+    undefined,
+    { completes: 'folder' },
+  ),
+  cache: flag('use the cache; --no-cache reads everything from the store'),
+});
+
+export const spoolOption = inGroup('Cache and temporary file', {
+  spoolDir: value(
+    'DIR',
+    'folder for private temporary files as large as the database (default: memory if enough is free, otherwise $TMPDIR or /tmp)',
+    undefined,
+    {
+      completes: 'folder',
+    },
+  ),
+});
+
+/** These options have the same names as in etcdctl. */
+export const etcdOptions = inGroup('etcd connection', {
+  endpoints: withDefault(
+    list('HOST:PORT', 'client URLs of the members, separated by commas', undefined, {
+      commas: true,
+      // The last two are those of etcdctl v2.
+      alsoEnv: ['ETCDCTL_ENDPOINTS', 'ETCDCTL_ENDPOINT', 'ETCDCTL_PEERS'],
+    }),
+    ['127.0.0.1:2379'],
+  ),
+  cacert: value('FILE', 'CA certificate to verify the members with', undefined, {
+    completes: 'file',
+    alsoEnv: ['ETCDCTL_CACERT'],
+  }),
+  cert: value('FILE', 'client certificate', undefined, { completes: 'file', alsoEnv: ['ETCDCTL_CERT'] }),
+  key: value('FILE', 'private key of the client certificate', undefined, {
+    completes: 'file',
+    alsoEnv: ['ETCDCTL_KEY'],
+  }),
+  tlsServerName: value('NAME', "name to expect in the members' certificates, if it is not their host name"),
+  insecureSkipTlsVerify: flag("do not verify the members' certificates (for tests only)", {
+    alsoEnv: ['ETCDCTL_INSECURE_SKIP_TLS_VERIFY'],
+  }),
+  insecureTransport: flag('set to false to use TLS for endpoints without a scheme', {
+    alsoEnv: ['ETCDCTL_INSECURE_TRANSPORT'],
+  }),
+  user: value('NAME[:PASSWORD]', 'user name, for a cluster with authentication', undefined, {
+    alsoEnv: ['ETCDCTL_USER'],
+  }),
+  password: value('PASSWORD', "the user's password (visible to other users in the process list)", undefined, {
+    alsoEnv: ['ETCDCTL_PASSWORD'],
+  }),
+  passwordFile: value('FILE', 'a file whose first line is the password', undefined, { completes: 'file' }),
+  dialTimeout: value('TIME', 'timeout for connecting (default: 5s)', parseTimeout, {
+    alsoEnv: ['ETCDCTL_DIAL_TIMEOUT'],
+  }),
+  commandTimeout: value(
+    'TIME',
+    'timeout for each request except the snapshot download (default: 10s)',
+    parseTimeout,
+    {
+      alsoEnv: ['ETCDCTL_COMMAND_TIMEOUT'],
+    },
+  ),
+  hashTimeout: value('TIME', 'timeout for a member to hash its data (default: 2m)', parseTimeout),
+  stallTimeout: value(
+    'TIME',
+    'give up on a member whose snapshot download stalls for this long',
+    parseTimeout,
+  ),
+  onlyEndpoints: flag('connect only to the given endpoints, not to the URLs that members advertise'),
+});

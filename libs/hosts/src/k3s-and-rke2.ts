@@ -1,0 +1,201 @@
+import path from 'node:path';
+import { describeApiServer } from './kube-apiserver-settings.ts';
+import { runAndCollectHostError, HostError } from './errors.ts';
+import { findEtcdPods } from './etcd-pods.ts';
+import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
+import { type HostFiles, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
+import { type HostKind } from './host-member.ts';
+import { parseGoFlags, findCommand } from './find-etcd-command.ts';
+import { readManifestFolder } from './static-pods.ts';
+import { readServiceByName } from './systemd.ts';
+import { asList, parseYamlEntries, asString } from './yaml.ts';
+
+/** K3s and RKE2 have the same layout, in folders named after them. */
+export type Distribution = Extract<HostKind, 'k3s' | 'rke2'>;
+
+export const SERVICES: Readonly<Record<Distribution, string>> = {
+  k3s: 'k3s.service',
+  rke2: 'rke2-server.service',
+};
+
+/** The settings of a K3s or RKE2 server. */
+interface ServerSettings {
+  /** `--data-dir` */
+  readonly folder: string;
+  /** `--datastore-endpoint`, which names an external datastore. */
+  readonly datastore: string | undefined;
+  /** `--config`. The files in the folder `CONFIG.d` are read too. */
+  readonly config: string;
+  /** The files that `--kube-apiserver-arg` tells the API server to read. */
+  readonly apiServerReads: readonly string[];
+}
+
+/**
+ * Reads the settings with the server's own precedence (k3s: pkg/configfilearg/parser.go). Flags override
+ * configuration files, which override variables. The exception is the path of the configuration file, where
+ * the variable overrides the flag.
+ *
+ * @param malformed if given, a configuration file that is not valid YAML is added to it and skipped
+ */
+export async function readServerSettings(
+  files: HostFiles,
+  kind: Distribution,
+  malformed?: HostError[],
+): Promise<ServerSettings> {
+  const service = await readServiceByName(files, SERVICES[kind]);
+  const started = service?.commands
+    .map((words) => findCommand(new RegExp(kind), words, service.variables))
+    .find((found) => found !== undefined);
+  const variable = (name: string): string | undefined =>
+    (started ?? service)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
+  const words = started?.args ?? [];
+  const given = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
+  const config =
+    variable('CONFIG_FILE') ?? findLastFlag(given, 'config', 'c') ?? `/etc/rancher/${kind}/config.yaml`;
+  const all = [...(await readConfigFlags(files, config, malformed)), ...given];
+  const folder = findLastFlag(all, 'data-dir', 'd') ?? variable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
+  const apiServer = all
+    .filter(([name]) => name === 'kube-apiserver-arg')
+    .map(([, value]) => value.replace(/^-*/, '--'));
+  return {
+    folder: path.posix.resolve('/', folder),
+    datastore: findLastFlag(all, 'datastore-endpoint') ?? variable('DATASTORE_ENDPOINT'),
+    config,
+    apiServerReads: describeApiServer([...parseGoFlags(apiServer)], (file) => path.posix.normalize(file))
+      .reads,
+  };
+}
+
+function findLastFlag(flags: readonly [string, string][], ...names: readonly string[]): string | undefined {
+  return flags.findLast(([name]) => names.includes(name))?.[1];
+}
+
+/**
+ * Reads the configuration files as flags. A later key, in the same file or a later one, replaces an earlier one, or appends to it
+ * if its name ends in `+`.
+ */
+async function readConfigFlags(
+  files: HostFiles,
+  config: string,
+  malformed: HostError[] | undefined,
+): Promise<[string, string][]> {
+  const more = (await listHostFolder(files, `${config}.d`)).filter((name) => /\.ya?ml$/i.test(name));
+  const all = new Map<string, readonly unknown[]>();
+  for (const file of [config, ...more.map((name) => `${config}.d/${name}`)]) {
+    const text = (await readHostText(files, file)) ?? '';
+    const parse = () => Promise.resolve(parseYamlEntries(text, file));
+    const entries = await (malformed === undefined ? parse() : runAndCollectHostError(malformed, parse));
+    for (const [key, value] of entries ?? []) {
+      const name = key.replace(/\+$/, '');
+      const before = name === key ? [] : (all.get(name) ?? []);
+      all.set(name, [...before, ...(Array.isArray(value) ? asList(value) : [value])]);
+    }
+  }
+  return [...all].flatMap(([name, values]) =>
+    values.flatMap((value): [string, string][] => {
+      const text = asString(value);
+      return text === undefined ? [] : [[name, text]];
+    }),
+  );
+}
+
+/**
+ * Finds the etcd that K3s or RKE2 manages. Returns undefined if this host is not such a server. If the server
+ * uses another datastore, that is added to `problems`.
+ */
+export async function findEmbeddedEtcd(
+  files: HostFiles,
+  kind: Distribution,
+  { folder, datastore }: ServerSettings,
+  problems: HostError[],
+): Promise<EtcdStart | undefined> {
+  const server = `${folder}/server`;
+  const etcd = `${server}/db/etcd`;
+  if (!(await existsOnHost(files, server))) return undefined;
+  const other = await findOtherDatastore(files, kind, { folder, datastore });
+  if (other !== undefined) {
+    problems.push(other);
+    return undefined;
+  }
+  const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);
+  const pod = (await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind)))?.[0];
+  const settings = new Map(await readEmbeddedEtcdSettings(files, `${etcd}/config`));
+  // The member name has a random suffix, and is stored in its own file.
+  const name = (await readHostText(files, `${etcd}/name`))?.trim();
+  if (name !== undefined) settings.set('name', name);
+  const encryption = `${server}/cred/encryption-config.json`;
+  return {
+    kind,
+    toldBy: `${etcd}/config`,
+    settings: new Map([['data-dir', etcd], ['config-file', `${etcd}/config`], ...settings]),
+    onHost: (file) => file,
+    runAs: pod?.runAs,
+    version: pod?.version,
+    manifests: pod?.manifests ?? [],
+    unit: SERVICES[kind],
+    clientTls: [
+      {
+        caFile: `${server}/tls/etcd/server-ca.crt`,
+        certFile: `${server}/tls/etcd/client.crt`,
+        keyFile: `${server}/tls/etcd/client.key`,
+      },
+    ],
+    apiServer: {
+      etcdPrefix: undefined,
+      encryptionConfig: (await existsOnHost(files, encryption)) ? encryption : undefined,
+      etcdServers: [],
+      clientTls: [],
+      reads: [],
+    },
+  };
+}
+
+/** Returns `host.no-etcd` if the server of this host keeps its state in SQLite. */
+export async function findSqliteProblem(
+  files: HostFiles,
+  kind: Distribution,
+): Promise<HostError | undefined> {
+  const settings = await readServerSettings(files, kind);
+  // An external datastore may be an etcd.
+  return settings.datastore === undefined ? findOtherDatastore(files, kind, settings) : undefined;
+}
+
+/** k3s creates `db/etcd/name` with every datastore, so only `db/etcd/member` shows that etcd is in use. */
+async function findOtherDatastore(
+  files: HostFiles,
+  kind: Distribution,
+  { folder, datastore }: Pick<ServerSettings, 'folder' | 'datastore'>,
+): Promise<HostError | undefined> {
+  if (await existsOnHost(files, `${folder}/server/db/etcd/member`)) return undefined;
+  if (datastore !== undefined) return noEtcdError(kind, undefined);
+  const sqlite = `${folder}/server/db/state.db`;
+  return (await existsOnHost(files, sqlite)) ? noEtcdError(kind, sqlite) : undefined;
+}
+
+/**
+ * Reads etcd's configuration. After a member has joined, that may omit its advertised peer URLs, so its
+ * listen URLs are the default.
+ */
+async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise<EtcdSettings> {
+  const text = await readHostText(files, file);
+  if (text === undefined) return new Map();
+  const settings = parseConfigFile(text, file);
+  const peers = (settings.get('listen-peer-urls') ?? '')
+    .split(',')
+    .filter((url) => url !== '' && !/\/\/(127\.|localhost|\[::1?\]|0\.0\.0\.0)/.test(url));
+  return peers.length === 0
+    ? settings
+    : new Map([['initial-advertise-peer-urls', peers.join(',')], ...settings]);
+}
+
+function noEtcdError(kind: Distribution, sqlite: string | undefined): HostError {
+  const name = { k3s: 'K3s', rke2: 'RKE2' }[kind];
+  const where = sqlite === undefined ? 'an external database' : `SQLite (${sqlite})`;
+  return new HostError('host.no-etcd', `${name} on this host keeps its state in ${where}, not in etcd.`, {
+    advice:
+      sqlite === undefined
+        ? 'Restore that database with its own tools.'
+        : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${name} is stopped.`,
+    context: { path: sqlite },
+  });
+}

@@ -1,0 +1,77 @@
+import { decodeBlocksPayload, encodeBlocksPayload } from '../format/bucket-and-block-payloads.ts';
+import { decryptMetadata, encryptMetadata, type MetadataKeyAndContext } from '../crypto/encrypt-metadata.ts';
+import { deriveKey } from '../crypto/object-context.ts';
+import { KlosetStoreError } from '../errors.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
+import { openChunk, encryptChunk, checkChunkFitsMemory } from './chunk-object.ts';
+import { FORMAT_VERSION } from './header.ts';
+
+/** What the encryption of a cluster's etcd credentials depends on. */
+export interface CredentialsKey {
+  /** A writer's or an owner's: a maintenance key lacks the row id key. */
+  readonly ring: KeyRing;
+  /** The cluster's id. */
+  readonly cluster: string;
+  readonly epoch: number;
+  /** Authenticated text: the credentials decrypt only with the same one. */
+  readonly boundTo: string;
+  /** A second secret that is needed besides the store's key. */
+  readonly extraSecret: string | undefined;
+}
+
+/** @throws KlosetStoreError `key.needs-writer`, `key.epoch` */
+export function encryptForWriters(key: CredentialsKey, plain: Uint8Array): Uint8Array {
+  return encryptMetadata(encryptionParams(key), plain);
+}
+
+/** @throws KlosetStoreError `seal.does-not-open`, `key.needs-writer`, `key.epoch` */
+export function decryptForWriters(key: CredentialsKey, encrypted: Uint8Array): Uint8Array {
+  return decryptMetadata(encryptionParams(key), encrypted);
+}
+
+function encryptionParams({
+  ring,
+  cluster,
+  epoch,
+  boundTo,
+  extraSecret,
+}: CredentialsKey): MetadataKeyAndContext {
+  return {
+    key: deriveKey(ring.idKey(cluster, epoch), 'etcd-credentials', [extraSecret ?? '']),
+    context: { format: FORMAT_VERSION, store: ring.store, cluster, kind: 'credentials', id: boundTo, epoch },
+  };
+}
+
+/** An older release restores an encrypted attachment as it is stored, so its first line says what to do. */
+const NOTICE = Buffer.from('This attachment is encrypted. Restore it with a newer release of etcd-kloset.\n');
+
+/**
+ * Encrypts a file so that only the store's owner can read it. A worker can then attach it to snapshots without seeing it.
+ *
+ * @throws KlosetStoreError `key.needs-writer`
+ */
+export function encryptForOwner(ring: KeyRing, cluster: string, bytes: Uint8Array): Uint8Array {
+  const key = { store: ring.store, cluster, epoch: ring.epoch };
+  const payload = encodeBlocksPayload([{ number: 0, bytes }]);
+  return Buffer.concat([NOTICE, ...encryptChunk(ring.dataPublicKey(ring.epoch), key, 'blocks', payload)]);
+}
+
+/**
+ * @param name the attachment's name, for errors
+ * @throws KlosetStoreError `key.needs-owner`, `seal.does-not-open`, `object.malformed`, `object.too-large`
+ */
+export function decryptForOwner(
+  ring: KeyRing,
+  cluster: string,
+  encrypted: Uint8Array,
+  name: string,
+): Uint8Array {
+  const bytes = encrypted.subarray(NOTICE.length);
+  const tooLarge = checkChunkFitsMemory(bytes, name);
+  if (tooLarge !== undefined) throw tooLarge;
+  const chunk = openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster }, name);
+  const [block, ...more] = decodeBlocksPayload(chunk.index(), chunk.values());
+  if (block === undefined || more.length > 0)
+    throw new KlosetStoreError('object.malformed', `The attachment ${name} does not hold exactly one block.`);
+  return block.bytes;
+}

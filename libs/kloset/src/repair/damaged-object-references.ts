@@ -1,0 +1,69 @@
+import { ignoreObjectError } from '../errors.ts';
+import { type Claim } from '../check/check-records-against-tables.ts';
+import { type Cluster, readSnapshot, type SnapshotContent } from '../cluster/cluster-folder.ts';
+import {
+  applyReplacementsToMap,
+  applyReplacementsToNeeds,
+  type Replacements,
+} from '../damage/replaced-object-markers.ts';
+
+/** How the records use the damaged objects. */
+export interface Uses {
+  /** Bytes of each damaged object. */
+  readonly sizes: ReadonlyMap<string, number>;
+  /** The maps' claims about the sections of each damaged table. */
+  readonly claims: ReadonlyMap<string, ReadonlyMap<number, Claim>>;
+  /** The damaged tables that belong to opaque snapshots. */
+  readonly opaque: ReadonlySet<string>;
+  /** The table section that describes each damaged chunk. */
+  readonly places: ReadonlyMap<string, { readonly table: string; readonly section: number }>;
+}
+
+export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
+
+export async function collectObjectUses(
+  read: ReadContent,
+  snapshots: readonly string[],
+  objects: readonly string[],
+): Promise<Uses> {
+  const wanted = new Set(objects);
+  const sizes = new Map<string, number>();
+  const claims = new Map<string, Map<number, Claim>>();
+  const opaque = new Set<string>();
+  const places = new Map<string, { table: string; section: number }>();
+  for (const snapshot of snapshots) {
+    const content = await read(snapshot);
+    if (content === undefined) continue;
+    for (const { digest, size } of content.record.needs) if (wanted.has(digest)) sizes.set(digest, size);
+    for (const { table, live: _, ...claim } of content.map.rowChunks) {
+      if (wanted.has(claim.digest)) places.set(claim.digest, { table, section: claim.section });
+      if (!wanted.has(table)) continue;
+      const tableClaims = claims.get(table) ?? new Map<number, Claim>();
+      claims.set(table, tableClaims.set(claim.section, claim));
+      if (content.summary.encoding === 'opaque') opaque.add(table);
+    }
+  }
+  return { sizes, claims, opaque, places };
+}
+
+/**
+ * Reads a snapshot with replacements applied. Its needs include both the replacements and their lost
+ * originals.
+ *
+ * @returns undefined if the record is damaged (which is reported separately) or has been pruned
+ */
+export async function readWithReplacements(
+  cluster: Cluster,
+  snapshot: string,
+  replacements: Replacements,
+): Promise<SnapshotContent | undefined> {
+  const content = await ignoreObjectError(readSnapshot(cluster, snapshot));
+  if (content === undefined) return undefined;
+  const { record, summary, map } = content;
+  const { needs, replaced } = applyReplacementsToNeeds(record.needs, replacements);
+  return {
+    record: { ...record, needs: [...needs, ...replaced] },
+    summary,
+    map: applyReplacementsToMap(map, replacements),
+  };
+}
