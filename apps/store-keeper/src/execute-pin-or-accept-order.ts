@@ -48,8 +48,8 @@ export async function executeOrder(
       advice: 'Get the retention preview again, and accept its newest snapshot.',
     });
   }
-  // Accept only up to the snapshot that the user reviewed. The expected backup interval comes from all
-  // snapshots.
+  // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
+  // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
   const { current } = await planForget(cluster, { rules: { last: -1 }, signal });
   await acceptSnapshotAnomalies(cluster, { upTo: snapshot, arrived, every: current?.every }, now);
 }

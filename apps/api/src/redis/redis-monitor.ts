@@ -2,7 +2,7 @@ import { JobsError, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/int
 import { withTimeout } from '@etcd-kloset/timing';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 
-/** Injection token for the Redis connection of requests. Its commands fail within seconds while Redis is unavailable. */
+/** Injection token for the Redis connection that HTTP requests use. Its commands fail within seconds while Redis is unavailable. */
 export const REDIS = Symbol('REDIS');
 
 const PING_INTERVAL_MS = 1000;

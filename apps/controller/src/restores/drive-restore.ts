@@ -56,7 +56,7 @@ function findApprover({ metadata: { annotations = {} }, status }: RestoreRun): s
 }
 
 /**
- * Takes a run as far as it can go: to its plan, or after its approval to its end. All state is in the run's status, so this may be
+ * Publishes the plan of a new run, or executes an approved run to its end. All state is in the run's status, so this may be
  * interrupted anywhere, and called again by any controller.
  *
  * @throws ControllerError; the caller calls it again later

@@ -100,8 +100,8 @@ export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
     keepFailed: { count: 1000, ageSeconds: 7 * DAY },
     throttling: { codes: ['storage.busy', 'storage.throttled'], pauseMs: 2000 },
   },
-  // Each job copies many objects in parallel. The attempts cover an outage of one day, because no backup
-  // waits for them and they use no staging space.
+  // Each job copies many objects in parallel. A job may retry for a whole day, because no backup
+  // waits for it and it keeps no chunks in Redis.
   copies: {
     ...LOCKS,
     concurrency: 2,

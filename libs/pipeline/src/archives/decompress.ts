@@ -68,7 +68,7 @@ export async function* readParts(handle: FileHandle): Parts {
   }
 }
 
-/** Copies each part, because a stream reads ahead. */
+/** Copies each part, because the producer reuses its buffers while the stream reads ahead. */
 export function toReadable(parts: Parts): Readable {
   async function* copyEachPart(): Parts {
     for await (const part of parts) yield Buffer.from(part);

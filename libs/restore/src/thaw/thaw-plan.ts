@@ -87,7 +87,7 @@ export interface ThawPlan {
   /** The address of the storage. */
   readonly url: string;
   readonly made: Date;
-  /** The chunks that are readable without thawing, possibly in an older version. */
+  /** The chunks that are readable without thawing. In a versioned bucket, any readable version counts. */
   readonly hot: Amount;
   /** The hot chunks that have a storage class, by class. Reading them may be charged. */
   readonly hotClasses: ReadonlyMap<string, Amount>;
