@@ -22,7 +22,7 @@ const DUPLICATE_SIGNAL_MS = 300;
 // speed. V8 reads the flag at every collection, so it can be set at run time.
 setFlagsFromString('--semi-space-growth-factor=1');
 
-// The compile cache halves the time to load a command. The path repeats `userFolder`, because importing that
+// The compile cache halves the time to load a command. The path repeats `resolveXdgFolder`, because importing that
 // would load a library.
 const { HOME = '', XDG_CACHE_HOME = path.join(HOME, '.cache') } = process.env;
 if (path.isAbsolute(XDG_CACHE_HOME)) enableCompileCache(path.join(XDG_CACHE_HOME, 'etcd-kloset/compiled'));

@@ -20,7 +20,7 @@ import { type RecoveryPlan } from './recovery-plan.ts';
 
 /**
  * The conditions that a recovery checks before it changes anything, in that order. The last one, that no
- * excluded member runs, is `requireStopped` in members.ts.
+ * excluded member runs, is `requireMembersStopped` in members.ts.
  */
 
 /**

@@ -92,7 +92,7 @@ export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly Ran
     if (excluded !== undefined) warn?.(`member ${memberLabel(member)} is skipped: ${excluded}`);
 }
 
-/** @param ofV2 the result of `checkV2Data` */
+/** @param ofV2 the result of `findV2DataWarning` */
 export function warnAboutSourceMember(
   { warn }: Observer,
   { member, warnings }: RankedMember,

@@ -138,7 +138,7 @@ export function verifyAndListJoinedSegments(
 }
 
 /**
- * Like `verifyAndListJoined`, but refuses an object that arrived after its maintenance key was revoked. The holder of
+ * Like `verifyAndListJoinedSegments`, but refuses an object that arrived after its maintenance key was revoked. The holder of
  * an old key could otherwise backdate any segment.
  *
  * @throws also `key.ended`

@@ -225,7 +225,7 @@ export async function readClusterDefinition(
  *
  * @param change JSON of at most 2 MiB, a function that builds it from the new configuration number, or
  * `'removed'`
- * @param after the number that `readDefinition` returned to the caller, or 0 if it found none. Any change
+ * @param after the number that `readClusterDefinition` returned to the caller, or 0 if it found none. Any change
  * since then is a conflict. If omitted, the current definition is replaced unconditionally
  * @returns the number of the new configuration
  * @throws KlosetStoreError `store.conflict`, `store.bad-definition`; StorageError
