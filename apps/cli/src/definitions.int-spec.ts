@@ -67,7 +67,12 @@ describe('definitions of clusters', () => {
         const auth = { user: 'root', passwordFile: `${name}/password` };
         const definition = { name, store: 'main', endpoints: [`${name}.example.net:2379`], auth };
         const sealed = buildSignedEnvelope(ring, name, definition);
-        await writeClusterDefinition(clusterByName(store, ring, name), name, { definition: sealed }, new Date());
+        await writeClusterDefinition(
+          clusterByName(store, ring, name),
+          name,
+          { definition: sealed },
+          new Date(),
+        );
       }
     });
 

@@ -49,7 +49,12 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
         const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
       };
-      return runServicesUntilStopped({ ...configured, config: { ...configured.config, redis } }, reload, env, demo);
+      return runServicesUntilStopped(
+        { ...configured, config: { ...configured.config, redis } },
+        reload,
+        env,
+        demo,
+      );
     });
     return 0;
   } finally {

@@ -36,7 +36,10 @@ export async function runSmokeTest(
       subject: `Backup of ${name}`,
       run: () => testClusterBackup(client, name, retryTimeoutMs),
     })),
-    ...webhooks.map((name) => ({ subject: `Notification to ${name}`, run: () => testWebhookDelivery(client, name) })),
+    ...webhooks.map((name) => ({
+      subject: `Notification to ${name}`,
+      run: () => testWebhookDelivery(client, name),
+    })),
   ];
   let allPassed = true;
   for (const { subject, run } of checks) {
@@ -60,7 +63,11 @@ async function waitForApi(client: KlosetClient): Promise<void> {
   }
 }
 
-async function testClusterBackup(client: KlosetClient, cluster: string, retryTimeoutMs: number): Promise<Outcome> {
+async function testClusterBackup(
+  client: KlosetClient,
+  cluster: string,
+  retryTimeoutMs: number,
+): Promise<Outcome> {
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );

@@ -3,7 +3,11 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
 import { putRetraction } from '@etcd-kloset/kloset';
 import { PipelineError, requireSaneClock } from '@etcd-kloset/pipeline';
-import { collectDistinctVoterHashes, DEFAULT_HASH_INTERVAL_MS, describeDisagreement } from './collect-member-hashes.ts';
+import {
+  collectDistinctVoterHashes,
+  DEFAULT_HASH_INTERVAL_MS,
+  describeDisagreement,
+} from './collect-member-hashes.ts';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';

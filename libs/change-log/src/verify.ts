@@ -96,7 +96,9 @@ export async function verifyChangeLog(
     readonly signal?: AbortSignal | undefined;
   },
 ): Promise<Verification> {
-  const hashes = selectRecomputableHashes(snapshot.summary, segments).filter(({ revision }) => revision <= upTo);
+  const hashes = selectRecomputableHashes(snapshot.summary, segments).filter(
+    ({ revision }) => revision <= upTo,
+  );
   const last = hashes.at(-1)?.revision;
   const state = last === undefined ? undefined : await replayIfPossible(snapshot, last, segments, signal);
   if (state === undefined) return { status: 'unverified', verifiedUpTo: undefined };
@@ -109,7 +111,10 @@ export async function verifyChangeLog(
 }
 
 /** The hashes that can be recomputed from a snapshot and the change log after it, by revision. */
-function selectRecomputableHashes(base: SnapshotSummary, segments: readonly SegmentOutline[]): readonly RecordedHash[] {
+function selectRecomputableHashes(
+  base: SnapshotSummary,
+  segments: readonly SegmentOutline[],
+): readonly RecordedHash[] {
   const { reached } = planReplay(base, Infinity, segments);
   return segments
     .flatMap(({ hashes = [] }) => hashes)

@@ -34,7 +34,9 @@ export async function parseContainerRun(
   for (const file of optionValues('--env-file'))
     lines.push(...((await readHostText(files, file)) ?? '').split('\n'));
   const variables = new Map<string, string>();
-  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(splitNameAndValue)) {
+  for (const [name, value = outer.get(name)] of [...lines, ...optionValues('-e', '--env')].map(
+    splitNameAndValue,
+  )) {
     if (value !== undefined) variables.set(name.trim(), value);
   }
   const mounts = [

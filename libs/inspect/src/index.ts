@@ -76,4 +76,9 @@ export {
   type WriteBackPlan,
 } from './write-back/plan-write-back.ts';
 export { replacePrefix } from './write-back/replace-prefix.ts';
-export { leaseTtl, withShortTtlsForMissingLeases, writeBack, type WriteOutcome } from './write-back/write-back.ts';
+export {
+  leaseTtl,
+  withShortTtlsForMissingLeases,
+  writeBack,
+  type WriteOutcome,
+} from './write-back/write-back.ts';

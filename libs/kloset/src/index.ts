@@ -14,7 +14,11 @@ export {
   withLiveMap,
 } from './rows/live-rows.ts';
 export { matchRowsAgainstParent } from './rows/match-rows.ts';
-export { chunksToRewrite, DEFAULT_REWRITE, chooseIndexesForSizeTieredMerge } from './rows/choose-chunks-to-rewrite.ts';
+export {
+  chunksToRewrite,
+  DEFAULT_REWRITE,
+  chooseIndexesForSizeTieredMerge,
+} from './rows/choose-chunks-to-rewrite.ts';
 export { computeRowColumns, buildTableSection } from './rows/build-table-section.ts';
 export {
   type IndexedChunk,
@@ -67,8 +71,18 @@ export {
   type PlainBucketRow,
 } from './format/bucket-and-block-payloads.ts';
 export { type NeededObject, type RowChunk, type SnapshotMap } from './format/snapshot-map.ts';
-export { decodeSummary, encodeSummary, type HashAnswer, type SnapshotSummary } from './format/snapshot-summary.ts';
-export { encodeColumns, newRowColumns, type RowColumns, type TableSection } from './format/row-index-table.ts';
+export {
+  decodeSummary,
+  encodeSummary,
+  type HashAnswer,
+  type SnapshotSummary,
+} from './format/snapshot-summary.ts';
+export {
+  encodeColumns,
+  newRowColumns,
+  type RowColumns,
+  type TableSection,
+} from './format/row-index-table.ts';
 export { createRowHasher } from './crypto/digests.ts';
 export {
   type ChunkKind,

@@ -56,7 +56,13 @@ export {
 export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
 export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';
-export { type Boot, createShutdownController, type ServiceName, type Stop, whenAborted } from './service/boot.ts';
+export {
+  type Boot,
+  createShutdownController,
+  type ServiceName,
+  type Stop,
+  whenAborted,
+} from './service/boot.ts';
 export { BOOT, bootModule } from './service/boot.module.ts';
 export { createServiceInfrastructure } from './service/create-boot.ts';
 export {

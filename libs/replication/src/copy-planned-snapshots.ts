@@ -7,7 +7,12 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
-import { copyClusterConfigObjects, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
+import {
+  copyClusterConfigObjects,
+  copyRecord,
+  readEncryptedRecord,
+  warnIfForgottenInTarget,
+} from './copy-record.ts';
 import { RETRY_ADVICE } from './copy-snapshot.ts';
 import { type CopyPlan, type FailedCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';
 import {

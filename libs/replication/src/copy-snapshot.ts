@@ -2,7 +2,12 @@ import { renewRootCopyIfDue, type Store } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
 import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
 import { copyChangeLog } from './copy-change-log.ts';
-import { copyClusterConfigObjects, copyRecord, readEncryptedRecord, warnIfForgottenInTarget } from './copy-record.ts';
+import {
+  copyClusterConfigObjects,
+  copyRecord,
+  readEncryptedRecord,
+  warnIfForgottenInTarget,
+} from './copy-record.ts';
 import { requireSameKeys } from './key-files.ts';
 import {
   copyRequiredObjects,
@@ -114,7 +119,11 @@ async function copyObjectsAndRecord(
   if (!isThere) reportCopiedBytes(recordBytes);
   const carriedNeeds = needs.filter((need) => !lost.has(need));
   if (done.objects > 0) {
-    await requireRecordAndObjectsStored(target, snapshot, carriedNeeds, { since, again: RETRY_ADVICE, ...waiting });
+    await requireRecordAndObjectsStored(target, snapshot, carriedNeeds, {
+      since,
+      again: RETRY_ADVICE,
+      ...waiting,
+    });
     if (!isThere) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
   const present = carriedNeeds.length + 1 - done.objects;

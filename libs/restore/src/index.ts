@@ -90,7 +90,12 @@ export {
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
 export { computeExpectedHashKV } from './restored-hash-kv.ts';
-export { computeSafeBump, findRevisionToExceed, KUBERNETES_BUMP, listBumpWarnings } from './compute-revision-bump.ts';
+export {
+  computeSafeBump,
+  findRevisionToExceed,
+  KUBERNETES_BUMP,
+  listBumpWarnings,
+} from './compute-revision-bump.ts';
 export { streamThroughSpool } from './stream-through-spool.ts';
 export {
   type SnapshotStream,

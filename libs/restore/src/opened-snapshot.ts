@@ -19,7 +19,11 @@ import {
   timeOfId,
 } from '@etcd-kloset/kloset';
 import { createEventLoopYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
-import { collectLeaseTtls, replayChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
+import {
+  collectLeaseTtls,
+  replayChangeLog,
+  verifyReplayAgainstRecordedHashes,
+} from '@etcd-kloset/change-log';
 
 /**
  * @param reference `latest`, an id, or a prefix of an id

@@ -12,7 +12,12 @@ import { nextRuns } from '../schedules/due-times.ts';
 import { readFirstSeenTime, computeRpoTimes } from '../schedules/rpo.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type Newest, type StoreState, findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
+import {
+  type Newest,
+  type StoreState,
+  findIndexedCluster,
+  findNewestClusterSnapshots,
+} from '../store-index/store-state.ts';
 import { describeConnection } from './connection-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ClusterHealthService } from './cluster-health.service.ts';

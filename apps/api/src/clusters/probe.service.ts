@@ -80,7 +80,10 @@ async function prepareUnsavedConnection(
   saved: RegisteredCluster | undefined,
 ): Promise<() => Connection> {
   const { definition, credentials } = await mergeCredentials(
-    parseDefinitionFromRequest({ name: saved?.name ?? 'unsaved', store: 'unsaved', ...request }, { secretsFolder }),
+    parseDefinitionFromRequest(
+      { name: saved?.name ?? 'unsaved', store: 'unsaved', ...request },
+      { secretsFolder },
+    ),
     request.credentials,
     saved && { definition: saved, decrypt: async () => (await registry.readSecrets(saved)).credentials },
   );

@@ -123,7 +123,11 @@ function notReplicatedError({ id }: FoundSnapshot, store: string): ApiError {
   });
 }
 
-function copyAlreadyStartedError({ id }: FoundSnapshot, store: string, state: 'copied' | 'running'): ApiError {
+function copyAlreadyStartedError(
+  { id }: FoundSnapshot,
+  store: string,
+  state: 'copied' | 'running',
+): ApiError {
   return new ApiError(
     'copy.not-waiting',
     state === 'copied'

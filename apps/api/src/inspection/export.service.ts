@@ -86,7 +86,12 @@ export class ExportService {
                   'Content-Disposition': `attachment; filename="${found.id}.tar"`,
                 });
               }
-              const options = { opener, all, types: await readApiServicesAndCrds(held.view, entries), signal };
+              const options = {
+                opener,
+                all,
+                types: await readApiServicesAndCrds(held.view, entries),
+                signal,
+              };
               const result = await exportObjects(
                 readable,
                 entries,

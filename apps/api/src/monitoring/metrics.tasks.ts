@@ -30,7 +30,10 @@ export class MetricsTasks extends BackgroundService {
     const clustersWithSnapshots = () =>
       this.clusterAccess
         .listLastKnown()
-        .filter(({ name, store }) => findNewestClusterSnapshots(this.storeIndex.get(store), name).newest !== undefined);
+        .filter(
+          ({ name, store }) =>
+            findNewestClusterSnapshots(this.storeIndex.get(store), name).newest !== undefined,
+        );
     return [
       observeMetrics(this.boot, {
         redis: this.redis,

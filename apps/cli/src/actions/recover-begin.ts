@@ -32,7 +32,12 @@ import {
   writeJournal,
 } from '../recover/journal.ts';
 import { listMemberFolders, type RecoverableMember } from '../recover/member-folders.ts';
-import { listExcludedMembers, chooseNewMembers, findOldMembers, requireMembersStopped } from '../recover/members.ts';
+import {
+  listExcludedMembers,
+  chooseNewMembers,
+  findOldMembers,
+  requireMembersStopped,
+} from '../recover/members.ts';
 import { describeNewCluster, listOtherHostNotes } from '../recover/other-host-instructions.ts';
 import {
   countRestoredBytes,

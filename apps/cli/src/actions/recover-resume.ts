@@ -14,7 +14,12 @@ import {
   writePlanFile,
 } from '../recover/journal.ts';
 import { recoveryFolderNames } from '../recover/member-folders.ts';
-import { listExcludedMembers, formatMemberName, requireMembersStopped, withOldMembers } from '../recover/members.ts';
+import {
+  listExcludedMembers,
+  formatMemberName,
+  requireMembersStopped,
+  withOldMembers,
+} from '../recover/members.ts';
 import {
   describeNewCluster,
   listRejoinInstructions,

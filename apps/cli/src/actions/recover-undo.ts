@@ -20,7 +20,12 @@ import {
 import { readHostMemberData, isFolder, recoveryFolderNames } from '../recover/member-folders.ts';
 import { listFileRemovalSteps } from '../recover/restore-attachments.ts';
 import { runSteps, undoSteps } from '../recover/steps.ts';
-import { listUndoWarnings, planUndo, readPreRecoveryData, requirePreRecoveryData } from '../recover/bump-revision-on-undo.ts';
+import {
+  listUndoWarnings,
+  planUndo,
+  readPreRecoveryData,
+  requirePreRecoveryData,
+} from '../recover/bump-revision-on-undo.ts';
 
 /** Undoes the last recovery on this host, by restoring the data that it moved aside. */
 export async function undoLocalRecovery(

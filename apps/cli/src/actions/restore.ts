@@ -90,7 +90,8 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
     const { output, dataDir, thawPlan: plan } = invocation.options;
     if (output !== undefined && plan !== true) await requireFreeOutput(output);
-    if (output !== undefined && resolveSnapshotFileRevisionBump(snapshot, invocation) > 0) requireBumpable(snapshot.summary);
+    if (output !== undefined && resolveSnapshotFileRevisionBump(snapshot, invocation) > 0)
+      requireBumpable(snapshot.summary);
     if (dataDir !== undefined && plan !== true) await planDataDirWithFallback(snapshot, dataDir, invocation);
     const words = replaceReferenceWithId(invocation.words, typed, snapshot.summary.id);
     const frozen = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
@@ -123,7 +124,11 @@ function replaceReferenceWithId(words: readonly string[], reference: string, id:
     : words;
 }
 
-function requireValidDestinationOptions({ options, sourceOf, arguments: [, below] }: RestoreInvocation): void {
+function requireValidDestinationOptions({
+  options,
+  sourceOf,
+  arguments: [, below],
+}: RestoreInvocation): void {
   if (options.output === '-') {
     throw new UsageError(
       '--output - is not standard output: the snapshot is verified while it is written, so a pipe could receive corrupt data.',

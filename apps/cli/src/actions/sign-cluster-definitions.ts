@@ -9,7 +9,10 @@ import {
   listUnsignedDefinitions,
 } from '@etcd-kloset/platform/definitions';
 import { type Action } from '../commands/command.ts';
-import { type definitionsKeyOptions, type definitionsSignOptions } from '../commands/sign-cluster-definitions.ts';
+import {
+  type definitionsKeyOptions,
+  type definitionsSignOptions,
+} from '../commands/sign-cluster-definitions.ts';
 import { formatTime, plural } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';

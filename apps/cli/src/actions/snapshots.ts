@@ -83,7 +83,10 @@ function formatSnapshotTable(listed: readonly ListedSnapshot[]): string {
   );
 }
 
-function formatSnapshotFlags({ isPinned, isIncomplete }: Pick<ListedSnapshot, 'isPinned' | 'isIncomplete'>): string {
+function formatSnapshotFlags({
+  isPinned,
+  isIncomplete,
+}: Pick<ListedSnapshot, 'isPinned' | 'isIncomplete'>): string {
   return [...(isPinned ? ['pinned'] : []), ...(isIncomplete ? ['incomplete'] : [])].join(', ');
 }
 

@@ -96,7 +96,9 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const objects = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || objects.length > 0);
-      const leases = attachesLeases ? withShortTtlsForMissingLeases(await storedLeases(snapshot), objects) : undefined;
+      const leases = attachesLeases
+        ? withShortTtlsForMissingLeases(await storedLeases(snapshot), objects)
+        : undefined;
       const facts = { then, now, summary, plan, leases, objects, endpoints: options.endpoints };
       const preview = formatPreview(facts);
       refuseKubernetesObjects(facts, invocation);

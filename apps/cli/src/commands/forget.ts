@@ -1,4 +1,10 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
 import { confirmation, flag, list, value, withFormerName } from '../options/option.ts';
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';

@@ -1,4 +1,10 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
 import { flag, list } from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';

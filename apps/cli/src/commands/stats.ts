@@ -1,4 +1,10 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
 import { defineCommand } from './command.ts';
 
 export const statsOptions = {

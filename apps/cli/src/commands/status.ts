@@ -1,4 +1,10 @@
-import { cacheOptions, clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
 import { value, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';

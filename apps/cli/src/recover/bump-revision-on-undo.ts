@@ -32,7 +32,10 @@ import { copyMember, removeMemberCopy } from './save-member-as-snapshot.ts';
 export type OldData = Pick<MemberData, 'revision' | 'members'>;
 
 /** Reads the data that the recovery moved aside. Undefined if there is none or it is corrupt. */
-export async function readPreRecoveryData(files: HostFiles, { host, id }: Journal): Promise<OldData | undefined> {
+export async function readPreRecoveryData(
+  files: HostFiles,
+  { host, id }: Journal,
+): Promise<OldData | undefined> {
   const data = await readHostMemberData(files, withDataInSubfolder(host, recoveryFolderNames(id).before));
   return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
 }
@@ -84,7 +87,10 @@ export function planUndo(
  * Restores a copy of the old data with a bump. If that fails, the undo continues without the bump, because it
  * must always be possible.
  */
-export async function bumpPreRecoveryRevision(context: RecoveryContext, journal: Journal): Promise<Partial<Journal>> {
+export async function bumpPreRecoveryRevision(
+  context: RecoveryContext,
+  journal: Journal,
+): Promise<Partial<Journal>> {
   const { before, bumped } = recoveryFolderNames(journal.id);
   try {
     const { file } = await copyMember(context, journal, withDataInSubfolder(journal.host, before));

@@ -194,7 +194,9 @@ export async function connectToMember(
 
 export function isConnectionSettingsError({ code, context, failures }: EtcdError): boolean {
   // A failed handshake is not a refusal: a member that is starting or stopping drops connections.
-  return (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isConnectionSettingsError);
+  return (
+    (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isConnectionSettingsError)
+  );
 }
 
 async function compareWithSnapshot(

@@ -5,7 +5,12 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ClusterProbe, probeCluster } from '@etcd-kloset/backup';
 import { type MemberData } from '@etcd-kloset/inspect';
 import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { encryptionNotes, restoreNotices, alarmAndAuthWarnings, readAlarmsAndAuthState } from '@etcd-kloset/restore';
+import {
+  encryptionNotes,
+  restoreNotices,
+  alarmAndAuthWarnings,
+  readAlarmsAndAuthState,
+} from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { formatBytes, formatCount, formatDuration, formatTime, plural } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -259,7 +264,9 @@ export async function warnAboutRestoredState(
     // A running etcd writes an alarm to its database slightly later than it raises it, so its answer is
     // preferred.
     const raised = situation?.cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type }));
-    alarmAndAuthWarnings({ ...data.state, alarms: raised ?? data.state.alarms }, 'member').forEach(report.warn);
+    alarmAndAuthWarnings({ ...data.state, alarms: raised ?? data.state.alarms }, 'member').forEach(
+      report.warn,
+    );
     return;
   }
   restoreNotices(snapshot!, await readAlarmsAndAuthState(snapshot!)).warnings.forEach(report.warn);

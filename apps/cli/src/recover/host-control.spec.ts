@@ -31,7 +31,9 @@ it('waits for an etcd that still has its database open after the data was moved 
   await mkdir(path.join(root, 'proc/1'));
   await symlink(path.join(snap, 'db'), path.join(etcd, 'fd/9'));
   let hasStopped = false;
-  const stopping = stopEtcdAndControlPlane({ files: { root }, member, signal }).then(() => (hasStopped = true));
+  const stopping = stopEtcdAndControlPlane({ files: { root }, member, signal }).then(
+    () => (hasStopped = true),
+  );
   await sleep(300);
   expect(hasStopped).toBe(false);
   expect(await readdir(path.join(root, MANIFESTS))).toEqual([]);

@@ -163,7 +163,8 @@ async function runMembershipChange<T>(
       try {
         return await change(client);
       } catch (error) {
-        if (!(error instanceof EtcdError) || isConnectionSettingsError(error) || Date.now() > until) throw error;
+        if (!(error instanceof EtcdError) || isConnectionSettingsError(error) || Date.now() > until)
+          throw error;
         await sleep(500, undefined, { signal: context.signal });
       }
     }

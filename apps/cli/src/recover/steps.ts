@@ -1,6 +1,11 @@
 import path from 'node:path';
 import { checkMember } from './check-member.ts';
-import { hasMemberFolder, startControlPlanePods, startEtcd, stopEtcdAndControlPlane } from './host-control.ts';
+import {
+  hasMemberFolder,
+  startControlPlanePods,
+  startEtcd,
+  stopEtcdAndControlPlane,
+} from './host-control.ts';
 import {
   type RecoveryContext,
   type Journal,

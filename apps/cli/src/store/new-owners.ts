@@ -161,7 +161,8 @@ async function requireNewFile(file: string): Promise<void> {
   try {
     await lstat(file);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return requireWritableFolder(path.dirname(file), file);
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT')
+      return requireWritableFolder(path.dirname(file), file);
     throw new KlosetStoreError('key.file-failed', `The file ${file} cannot be created`, {
       advice: 'Check the path and the permissions.',
       cause: error,

@@ -115,7 +115,11 @@ function retryAfterConflict(error: unknown): true {
 }
 
 /** Starts an approved run, or calls its current step. Returns false if the run could not start. */
-async function startOrAdvanceRun(options: DriveOptions, run: RestoreRun, lock: NamespaceLock): Promise<boolean> {
+async function startOrAdvanceRun(
+  options: DriveOptions,
+  run: RestoreRun,
+  lock: NamespaceLock,
+): Promise<boolean> {
   const { kube, log, pollMs, signal } = options;
   const fields = {
     restoreRun: `${run.metadata.namespace!}/${run.metadata.name}`,

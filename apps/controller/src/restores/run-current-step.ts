@@ -88,7 +88,10 @@ function beginRollback(status: RestoreStatus, error: Failure, now: Date): Restor
 }
 
 function finishStep(status: RestoreStatus, message: string, now: Date): RestoreStatus {
-  const finished = { ...status, steps: updateCurrentStep(status, { message, finishedAt: now.toISOString() }) };
+  const finished = {
+    ...status,
+    steps: updateCurrentStep(status, { message, finishedAt: now.toISOString() }),
+  };
   const order = listSteps(status);
   const next = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
   return next === undefined ? finishRun(finished, now) : beginStep(finished, next, now);

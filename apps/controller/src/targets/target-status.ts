@@ -23,7 +23,11 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
   const conditions = withTransitionTimes(
     target,
     target.status?.conditions,
-    [ready, withFirstBackupRequirement(buildProtectedCondition(view), findings), ...buildProgressConditions(ready)],
+    [
+      ready,
+      withFirstBackupRequirement(buildProtectedCondition(view), findings),
+      ...buildProgressConditions(ready),
+    ],
     now,
   );
   const common = {

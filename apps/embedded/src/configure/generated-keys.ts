@@ -56,7 +56,9 @@ export async function findReplacedAdminKey(
   return found === '' || keys.some((key) => key.hash === hash) ? undefined : { file, hash };
 }
 
-async function readAdminKeyFile(state: StateFolder): Promise<{ readonly file: string; readonly found: string }> {
+async function readAdminKeyFile(
+  state: StateFolder,
+): Promise<{ readonly file: string; readonly found: string }> {
   const file = state.file('api-key');
   try {
     return { file, found: (await readFile(file, 'utf8')).trim() };

@@ -12,7 +12,12 @@ import {
 } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder, type Observer } from '@etcd-kloset/pipeline';
-import { selectReusableParentChunks, readFirstReadableParent, type Parent, type ReadParent } from './parent-snapshot.ts';
+import {
+  selectReusableParentChunks,
+  readFirstReadableParent,
+  type Parent,
+  type ReadParent,
+} from './parent-snapshot.ts';
 
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the

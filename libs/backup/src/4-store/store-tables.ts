@@ -40,7 +40,9 @@ export async function storeTables(
   }));
   const newRows = written.reduce((sum, section) => sum + section.rows, 0);
   const sizes = tables.map(({ rows }) => rows);
-  const merge = new Set(chooseIndexesForSizeTieredMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS));
+  const merge = new Set(
+    chooseIndexesForSizeTieredMerge(newRows > 0 ? [...sizes, newRows] : sizes, FULL_TABLE_ROWS),
+  );
 
   const merged = await Promise.all(
     tables

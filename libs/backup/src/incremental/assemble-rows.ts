@@ -87,7 +87,11 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   const since = Math.max(oldest, parent.revision);
   const listedAt = keepsParentRows ? since : Math.min(since + 1, reached);
 
-  const { written, living, listed, keptOfKubernetes } = await watchWritesAndListKeys(options, since, listedAt);
+  const { written, living, listed, keptOfKubernetes } = await watchWritesAndListKeys(
+    options,
+    since,
+    listedAt,
+  );
   spooled.flush();
   // A member serves no listings while it computes a hash, so request this one now, while the tables are being
   // read.

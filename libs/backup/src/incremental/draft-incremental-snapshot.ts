@@ -16,7 +16,10 @@ interface DraftChangesOptions extends Omit<RecordOptions, 'intake'> {
 }
 
 /** Stores the rows written since the parent snapshot, and drafts the record of the incremental snapshot. */
-export async function storeChangesAndDraftRecord(options: DraftChangesOptions, changes: ReadChanges): Promise<MadeDraft> {
+export async function storeChangesAndDraftRecord(
+  options: DraftChangesOptions,
+  changes: ReadChanges,
+): Promise<MadeDraft> {
   const { cluster, read } = options;
   const { parent, rows, spooled, revision, compactRevision, verdict } = changes;
   const { basis, map, summary: before } = parent;

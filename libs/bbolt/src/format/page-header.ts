@@ -43,7 +43,11 @@ function readU32(bytes: Uint8Array, at: number): number {
  * Checks the id and type of a page. The id of an inline page is not checked: bbolt writes 0 there and never
  * reads it.
  */
-export function requirePageIdAndType(header: PageHeader, flags: number, expectedId: number | undefined): void {
+export function requirePageIdAndType(
+  header: PageHeader,
+  flags: number,
+  expectedId: number | undefined,
+): void {
   if (expectedId !== undefined && header.id !== expectedId) {
     throw damagedFileError(
       'bbolt.page-header',

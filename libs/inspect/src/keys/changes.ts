@@ -11,7 +11,12 @@ import {
   type ValueDecryptor,
   withoutNoise,
 } from '@etcd-kloset/kubernetes';
-import { type CompareOptions, compareViews, listEntriesForComparison, type KeyWithValue } from './compare-views.ts';
+import {
+  type CompareOptions,
+  compareViews,
+  listEntriesForComparison,
+  type KeyWithValue,
+} from './compare-views.ts';
 import { tryDecodeUtf8 } from './key-text.ts';
 import { type KeyView } from './key-view.ts';
 
@@ -90,7 +95,11 @@ export function listEntriesForChanges(
   after: KeyView,
   options: Omit<ChangesOptions, 'opener' | 'onNoise'>,
 ): ReturnType<typeof listEntriesForComparison> {
-  return listEntriesForComparison(before, after, withoutNoisyKeys(kubernetesPrefixes(before, after), options));
+  return listEntriesForComparison(
+    before,
+    after,
+    withoutNoisyKeys(kubernetesPrefixes(before, after), options),
+  );
 }
 
 function kubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
@@ -115,7 +124,9 @@ function withoutNoisyKeys(
 }
 
 function decodeFoundValue(found: KeyWithValue | undefined, opener: ValueDecryptor): ReadValue | undefined {
-  return found && { bytes: found.value, content: decryptAndDecodeValue(found.entry.key, found.value, opener) };
+  return (
+    found && { bytes: found.value, content: decryptAndDecodeValue(found.entry.key, found.value, opener) }
+  );
 }
 
 /** Compares decrypted objects, because Kubernetes may have re-encrypted an object without changing it. */

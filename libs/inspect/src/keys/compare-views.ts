@@ -131,7 +131,8 @@ async function* compareBatch(
   after: KeyView,
   { signal, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
 ): AsyncGenerator<KeyDifference> {
-  const fitsInMemory = pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
+  const fitsInMemory =
+    pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
   const left = fitsInMemory ? pairs : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
   for (let from = 0, to = 0; from < left.length; from = to) {

@@ -24,7 +24,8 @@ export async function createValueDecryptor(
   for (const snapshot of given.length > 0 ? [] : [snapshots].flat()) {
     const { kubernetes, attachments } = snapshot.summary;
     if ((kubernetes?.encrypted.length ?? 0) === 0) continue;
-    const attached = attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
+    const attached =
+      attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
     if (attached === undefined) continue;
     const files = await readAttachments(attached, signal);
     texts.push(...files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes) ?? '')));

@@ -227,8 +227,7 @@ function tryResolveResourceKeys(
 /** Reads the custom resources that the clusters define. */
 export async function readCustomResources(...views: readonly KeyView[]): Promise<readonly Resource[]> {
   const all: Resource[] = [];
-  for (const view of views)
-    all.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
+  for (const view of views) all.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
   return all;
 }
 
@@ -253,7 +252,10 @@ async function listCrdEntries(view: KeyView): Promise<readonly KeyEntry[]> {
 const API_SERVICES = 'apiregistration.k8s.io/apiservices/';
 
 /** Reads the API services and custom resource definitions needed to build manifests for the entries. */
-export async function readApiServicesAndCrds(view: KeyView, entries: readonly KeyEntry[]): Promise<KnownTypes> {
+export async function readApiServicesAndCrds(
+  view: KeyView,
+  entries: readonly KeyEntry[],
+): Promise<KnownTypes> {
   const wanted = new Set(
     entries.map(({ latin1: key }) => {
       const { resource, group = '' } = parseObjectKey(key, view.kubernetes) ?? {};

@@ -42,7 +42,10 @@ export async function replacePrefix(
   try {
     const written = await findDifferences(source, connection, prefix, signal);
     if (dryRun) return { written, differing: [] };
-    const leases = withShortTtlsForMissingLeases(file === undefined ? new Map() : await readLeaseTtls(file), written);
+    const leases = withShortTtlsForMissingLeases(
+      file === undefined ? new Map() : await readLeaseTtls(file),
+      written,
+    );
     const client = await connectEtcd(connection);
     try {
       await writeBack(client, source, written, { leases, onOutcome: () => undefined, signal });

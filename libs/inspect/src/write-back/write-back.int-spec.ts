@@ -49,7 +49,9 @@ for (const version of testedEtcdVersions()) {
       choices?: WriteBackChoices,
     ): Promise<WriteBackPlan> {
       const now = await view();
-      const pairs = await findSelectedKeysInBothViews(then, now, [{ key: Buffer.from(prefix), isPrefix: true }]);
+      const pairs = await findSelectedKeysInBothViews(then, now, [
+        { key: Buffer.from(prefix), isPrefix: true },
+      ]);
       return planWriteBack(then, now, pairs, choices);
     }
     async function write(
@@ -198,7 +200,9 @@ for (const version of testedEtcdVersions()) {
       for (const key of ['service/leader', 'service/member']) await etcd.put(key, 'then', lease);
       const then = await view();
       await etcd.delete('service/', 'service0');
-      const pairs = await findSelectedKeysInBothViews(then, await view(), [{ key: Buffer.from('service/'), isPrefix: true }]);
+      const pairs = await findSelectedKeysInBothViews(then, await view(), [
+        { key: Buffer.from('service/'), isPrefix: true },
+      ]);
       // A live etcd 3.7 reports the leases only with the values. A snapshot always has them.
       await then.read(
         pairs.map((pair) => pair.then!),
@@ -303,7 +307,9 @@ await describeWith(requireEtcd(), 'write-back to a cluster with several members'
       await etcd.delete('many/', 'many0');
       views.push(await viewCluster({ endpoints: endpoints.slice(1) }));
       const [then, now] = views as [ClusterView, ClusterView];
-      const pairs = await findSelectedKeysInBothViews(then, now, [{ key: Buffer.from('many/'), isPrefix: true }]);
+      const pairs = await findSelectedKeysInBothViews(then, now, [
+        { key: Buffer.from('many/'), isPrefix: true },
+      ]);
       const { writes } = await planWriteBack(then, now, pairs);
       const outcomes: WriteOutcome[] = [];
       let killed: Promise<void> | undefined;

@@ -128,7 +128,11 @@ async function writeKeysInTransaction(
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.request-too-large') {
-        if (wasRejectedByAnyMember(error) && (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))) continue;
+        if (
+          wasRejectedByAnyMember(error) &&
+          (await hasAnyLeaseExpired(client, leasesToAttach(pairs, leases)))
+        )
+          continue;
         if (error.retryable) onOutcome(pairs, 'not known');
         throw error;
       }

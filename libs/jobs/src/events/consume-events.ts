@@ -147,7 +147,11 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
 type Options = ConsumeEventsOptions & { readonly claimIdleMs: number; readonly maxDeliveries: number };
 
 /** Passes an entry to the handler. The group redelivers the entry unless it is acknowledged here. */
-async function processAndAcknowledgeEntry(group: ConsumerGroup, delivered: Delivered, options: Options): Promise<void> {
+async function processAndAcknowledgeEntry(
+  group: ConsumerGroup,
+  delivered: Delivered,
+  options: Options,
+): Promise<void> {
   const stopHeartbeat = startHeartbeat(group, delivered.id, options.claimIdleMs);
   try {
     if (await processEntry(delivered, options)) await group.acknowledge(delivered.id);

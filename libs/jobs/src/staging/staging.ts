@@ -304,7 +304,10 @@ export async function countStoredChunks(
   { backup, attempt }: Omit<ChunkRef, 'sequence'>,
 ): Promise<{ readonly chunks: number; readonly bytes: number }> {
   const results = await orRedisError(client.hvals(keys.staging(prefix, 'results', backup, attempt)));
-  return { chunks: results.length, bytes: results.reduce((sum, text) => sum + parseStoredChunk(text).size, 0) };
+  return {
+    chunks: results.length,
+    bytes: results.reduce((sum, text) => sum + parseStoredChunk(text).size, 0),
+  };
 }
 
 function supersededError(ref: AttemptRef): JobsError {

@@ -19,7 +19,10 @@ export function assertPublicHost(host: string): void {
  * which prevents DNS rebinding. A name with any private address is rejected, because the socket could choose
  * any of them.
  */
-export function createPublicAddressLookup(allowPrivate: boolean, resolve: Resolve = resolveBySystem): LookupFunction {
+export function createPublicAddressLookup(
+  allowPrivate: boolean,
+  resolve: Resolve = resolveBySystem,
+): LookupFunction {
   return (hostname, options, callback) => {
     resolveAllowedAddresses(hostname, allowPrivate, resolve).then(
       (addresses) => {

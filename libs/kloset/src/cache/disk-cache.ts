@@ -36,7 +36,11 @@ const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
 const PARTIAL_OBJECTS = /\/(key-sections|followed-heads)\//;
 
 function isCacheable(name: string): boolean {
-  return isSummariesOrKeyListEntry(name) || PARTIAL_OBJECTS.test(name) || CACHED_KINDS.has(parseObjectName(name).kind);
+  return (
+    isSummariesOrKeyListEntry(name) ||
+    PARTIAL_OBJECTS.test(name) ||
+    CACHED_KINDS.has(parseObjectName(name).kind)
+  );
 }
 
 /** Entries that replace many reads with one. They are worth caching even for a local store. */

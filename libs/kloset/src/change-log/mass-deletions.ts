@@ -126,7 +126,9 @@ function summarizeMassDeletion(
 ): MassDeletion {
   const entriesFrom = (from: number) =>
     inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
-  const deletions = entriesFrom(first).filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
+  const deletions = entriesFrom(first).filter(
+    ({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind),
+  );
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
     ...entriesFrom(first - 1).map(({ firstUpdate }) => firstUpdate),

@@ -58,7 +58,8 @@ export async function checkChangeLog(
         listedAs.get(each)!,
         bytes,
       )) {
-        if (missed === undefined) segments.push({ history: clusterTimelineKey(etcdCluster, timeline), after, to });
+        if (missed === undefined)
+          segments.push({ history: clusterTimelineKey(etcdCluster, timeline), after, to });
         else report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
       }
     });
@@ -72,7 +73,10 @@ export async function checkChangeLog(
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */
-function requireDecodableSegmentRows({ ring, id }: Cluster, { id: segment, chunk }: Pick<Segment, 'id' | 'chunk'>): void {
+function requireDecodableSegmentRows(
+  { ring, id }: Cluster,
+  { id: segment, chunk }: Pick<Segment, 'id' | 'chunk'>,
+): void {
   const place = { store: ring.store, cluster: id };
   const rows = openChunk(
     chunk,

@@ -68,7 +68,8 @@ export async function checkDigests(
     const damage = isFinding(read) ? read.found : compareDigestAndSize(read, digest, need?.size);
     // An unneeded object that is missing now was pruned after the listing.
     if (damage?.problem === 'missing' && need === undefined) continue;
-    const object = damage === undefined ? read : await reportDamageAndFindOlderVersion(check, name, damage, need);
+    const object =
+      damage === undefined ? read : await reportDamageAndFindOlderVersion(check, name, damage, need);
     if (object === undefined || isFinding(object)) continue;
     const result = await catchFinding(() =>
       readUnlessFrozen(async () => {

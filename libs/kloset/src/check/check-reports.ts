@@ -212,7 +212,11 @@ function computeShareWidth(gap: number, allWithinMs: number): number {
 }
 
 /** Adds the share that was just read to the progress. */
-export function addShareToReadProgress(share: Share, now: Date, before: ReadProgress | undefined): ReadProgress {
+export function addShareToReadProgress(
+  share: Share,
+  now: Date,
+  before: ReadProgress | undefined,
+): ReadProgress {
   const run = { width: share.width, time: now.toISOString() };
   if (share.width === RING) return { next: before?.next ?? 0, runs: [run] };
   const next = (share.from + share.width) % RING;

@@ -1,4 +1,10 @@
-import { chunkName, clusterConfigObjectName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
+import {
+  chunkName,
+  clusterConfigObjectName,
+  snapshotName,
+  STORE_FILE,
+  tableName,
+} from '../format/object-names.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { listCluster } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
@@ -83,7 +89,12 @@ describe('a check of a versioned bucket', () => {
   });
 
   it('reports objects that were overwritten with unreadable versions', async () => {
-    const overwritten = [needed('chunk'), needed('table'), record(first), clusterConfigObjectName(first.cluster.id, 1)];
+    const overwritten = [
+      needed('chunk'),
+      needed('table'),
+      record(first),
+      clusterConfigObjectName(first.cluster.id, 1),
+    ];
     for (const name of overwritten) await test.storage.overwrite(name, Buffer.from('x'), 'storage.io');
     await test.storage.overwrite(STORE_FILE, Buffer.from('x'), 'storage.frozen');
     // A frozen chunk is normal, but one with the wrong size is not.

@@ -31,7 +31,9 @@ const ensure = async (name: string, ring = test.ring): Promise<string[]> => {
 const namesFor = async (ring = test.ring): Promise<string[]> =>
   (await listClusters(test.store, ring)).map(({ name }) => name);
 const corrupt = (name: string, number: number) =>
-  damageObject(test.folder, clusterConfigObjectName(clusterFor(name).id, number), (bytes) => flipBit(bytes, 40));
+  damageObject(test.folder, clusterConfigObjectName(clusterFor(name).id, number), (bytes) =>
+    flipBit(bytes, 40),
+  );
 
 describe('the name of a cluster', () => {
   it('is written once, and clusters are listed by name', async () => {

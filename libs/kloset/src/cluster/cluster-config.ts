@@ -1,8 +1,19 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
-import { clusterPrefix, CLUSTERS_PREFIX, clusterConfigObjectName, parseObjectName } from '../format/object-names.ts';
+import {
+  clusterPrefix,
+  CLUSTERS_PREFIX,
+  clusterConfigObjectName,
+  parseObjectName,
+} from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { type Cluster, clusterById, listCluster, readSummary, withoutCacheOrOlderVersions } from './cluster-folder.ts';
+import {
+  type Cluster,
+  clusterById,
+  listCluster,
+  readSummary,
+  withoutCacheOrOlderVersions,
+} from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireNameMatchesFolder } from '../objects/header.ts';
@@ -322,7 +333,10 @@ function conflictError(name: string): KlosetStoreError {
 }
 
 /** Lists a cluster's configuration numbers in ascending order, zero-padded as in object names. */
-export async function listClusterConfigNumbers({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
+export async function listClusterConfigNumbers({
+  store,
+  id,
+}: Pick<Cluster, 'store' | 'id'>): Promise<string[]> {
   const configs: string[] = [];
   for await (const { name } of listWithinMemoryLimit(store.storage, `${clusterPrefix(id)}config/`)) {
     const parsed = parseObjectName(name);
@@ -334,7 +348,9 @@ export async function listClusterConfigNumbers({ store, id }: Pick<Cluster, 'sto
 /** @throws `object.missing`, and the errors of {@link decryptClusterConfigObject} */
 export async function readClusterConfigObject(cluster: Cluster, id: string): Promise<ConfigObject> {
   const name = clusterConfigObjectName(cluster.id, Number(id));
-  return readObject(cluster.store, name, MAX_CONFIG_BYTES, (bytes) => decryptClusterConfigObject(cluster, id, bytes));
+  return readObject(cluster.store, name, MAX_CONFIG_BYTES, (bytes) =>
+    decryptClusterConfigObject(cluster, id, bytes),
+  );
 }
 
 /**

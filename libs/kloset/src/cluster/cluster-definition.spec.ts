@@ -56,14 +56,26 @@ describe('the definition of a cluster', () => {
   it('can be deleted and written again', async () => {
     await write({ a: 1 });
     expect(await remove()).toBe(2);
-    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 2, removed: true, definition: undefined });
+    expect(await readClusterDefinition(cluster)).toMatchObject({
+      number: 2,
+      removed: true,
+      definition: undefined,
+    });
     await write({ a: 2 });
-    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 3, removed: false, definition: { a: 2 } });
+    expect(await readClusterDefinition(cluster)).toMatchObject({
+      number: 3,
+      removed: false,
+      definition: { a: 2 },
+    });
   });
 
   it('is not hidden by a later configuration that has only a name', async () => {
     await ensure();
-    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 1, definition: undefined, removed: false });
+    expect(await readClusterDefinition(cluster)).toMatchObject({
+      number: 1,
+      definition: undefined,
+      removed: false,
+    });
     await write({ a: 1 });
     // This is what a version without support for definitions writes.
     await putClusterConfigObject(cluster, 3, { name: 'prod', created: now.toISOString() });

@@ -11,7 +11,13 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
-import { ensureClusterConfigObject, listClusters, putClusterConfigObject, readClusterConfigObject, readClusterDefinition } from './cluster-config.ts';
+import {
+  ensureClusterConfigObject,
+  listClusters,
+  putClusterConfigObject,
+  readClusterConfigObject,
+  readClusterDefinition,
+} from './cluster-config.ts';
 import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster-folder.ts';
 import { findSnapshot, listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
 
@@ -92,7 +98,10 @@ describe('a cluster name that does not match its folder', () => {
     await putConfigWithDefinition(stolen(), 2, 'prod');
     const warnings: string[] = [];
     await ensureClusterConfigObject(mine, 'mine', ['00000002'], now, (sentence) => warnings.push(sentence));
-    expect(await readClusterConfigObject(mine, '00000003')).toMatchObject({ name: 'mine', definition: { of: 'mine' } });
+    expect(await readClusterConfigObject(mine, '00000003')).toMatchObject({
+      name: 'mine',
+      definition: { of: 'mine' },
+    });
     expect(warnings).toEqual([
       expect.stringMatching(/configuration 2 of cluster mine .* rewritten as configuration 3/),
     ]);
@@ -104,9 +113,9 @@ describe('a cluster name that does not match its folder', () => {
     const seal = () => encryptRecord(test.ring, id, sampleSummary({ cluster: 'prod' }), map, []);
     expect(await captureErrorCode(seal)).toBe('object.other-cluster');
     const created = now.toISOString();
-    expect(await captureErrorCode(() => putClusterConfigObject(clusterFor('mine'), 1, { name: 'prod', created }))).toBe(
-      'object.other-cluster',
-    );
+    expect(
+      await captureErrorCode(() => putClusterConfigObject(clusterFor('mine'), 1, { name: 'prod', created })),
+    ).toBe('object.other-cluster');
     expect((await listCluster(clusterFor('mine'))).configs).toEqual([]);
   });
 

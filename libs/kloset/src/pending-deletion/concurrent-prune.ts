@@ -49,7 +49,8 @@ export async function confirmSnapshotKept(
     const listTimes: Date[] = [];
     for (const [id, written] of lists) {
       if (+now - +written >= deletionTimings(folder.store).settledMs) continue;
-      if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest)) listTimes.push(written);
+      if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
+        listTimes.push(written);
     }
     if (!(await waitForRunningPrunes(folder, listTimes, now, options)) || (await exists())) return;
   }

@@ -24,7 +24,12 @@ import {
   type Replacements,
 } from '../damage/replaced-object-markers.ts';
 import { lossAfterRepair, type LostChunks, lostKeyReader, createRowFinder } from './lost-rows.ts';
-import { collectObjectUses, type ReadContent, readWithReplacements, type Uses } from './damaged-object-references.ts';
+import {
+  collectObjectUses,
+  type ReadContent,
+  readWithReplacements,
+  type Uses,
+} from './damaged-object-references.ts';
 import {
   type UnrepairedDamage,
   type ChunkRebuild,
@@ -128,7 +133,9 @@ async function planClusterRepair(
   const replacements = await readReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete
   // ones.
-  const partial = new Map([...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)));
+  const partial = new Map(
+    [...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)),
+  );
   const replaced = options.from === undefined ? partial : replacements;
   const rebuiltTables = await readRebuiltTables(cluster, replacements);
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planning;

@@ -72,7 +72,10 @@ function findKeyCountDrop(
  * Compares Kubernetes key counts if the parent has one. Otherwise compares row counts, less the rows that a
  * compaction may have removed.
  */
-function comparableKeyOrRowCounts(parent: SnapshotSummary, summary: SnapshotSummary): [had: number, has: number] {
+function comparableKeyOrRowCounts(
+  parent: SnapshotSummary,
+  summary: SnapshotSummary,
+): [had: number, has: number] {
   if (parent.kubernetes !== undefined) return [parent.kubernetes.keys, summary.kubernetes?.keys ?? 0];
   const compacted = Math.max(0, summary.compactRevision - parent.compactRevision);
   return [parent.rows.total - compacted, summary.rows.total];

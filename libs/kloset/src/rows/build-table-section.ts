@@ -1,7 +1,12 @@
 import { crc32c } from '@etcd-kloset/mvcc';
 import { type DecodedRows } from '../format/rows-payload-reader.ts';
 import { type PlainBlock } from '../format/bucket-and-block-payloads.ts';
-import { encodeColumns, newRowColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
+import {
+  encodeColumns,
+  newRowColumns,
+  type RowColumns,
+  type TableSection,
+} from '../format/row-index-table.ts';
 import { type HashRowInto, ROW_HASH_BYTES } from '../crypto/digests.ts';
 
 /** Builds the table section that describes a chunk. */

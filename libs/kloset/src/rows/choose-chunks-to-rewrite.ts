@@ -64,7 +64,8 @@ export function chunksToRewrite(
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
     const small = among.filter(({ use, i }) => !rewrite[i] && use.rows < policy.chunkRows / 2);
     const sizes = small.map(({ use }) => use.bytes);
-    for (const at of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan)) rewrite[small[at]!.i] = true;
+    for (const at of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, fan))
+      rewrite[small[at]!.i] = true;
   };
   markSmallChunksForMerge(mature);
   markSmallChunksForMerge(

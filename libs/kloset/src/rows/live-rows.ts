@@ -1,5 +1,10 @@
 import { isStorageError } from '@etcd-kloset/storage';
-import { decodeColumns, newRowColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
+import {
+  decodeColumns,
+  newRowColumns,
+  type RowColumns,
+  type TableSection,
+} from '../format/row-index-table.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type Cluster, readTable } from '../cluster/cluster-folder.ts';

@@ -85,7 +85,8 @@ async function latestByTime(
 
   const past = ids.slice(0, firstInFuture);
   const last = past.at(-1);
-  const isLater = last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), read));
+  const isLater =
+    last !== undefined && (await wasTakenAfterFutureDatedSnapshots(past, ids.slice(firstInFuture), read));
   const wrong = `snapshot ${top} is dated in the future, so a clock was wrong`;
   return isLater
     ? { id: last, doubt: `${wrong}: the latest snapshot is ${last}, which came after it` }
@@ -103,7 +104,10 @@ async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<D
 }
 
 /** Handles a snapshot that was dated ahead, but whose timestamp is in the past by now. */
-async function chooseLatestPastDatedSnapshot(ids: readonly string[], read: LatestInput['read']): Promise<Latest> {
+async function chooseLatestPastDatedSnapshot(
+  ids: readonly string[],
+  read: LatestInput['read'],
+): Promise<Latest> {
   const [before, id] = ids.length > 1 ? [ids.at(-2)!, ids.at(-1)!] : [undefined, ids[0]!];
   if (before === undefined) return { id };
   const newest = await read(id);

@@ -31,7 +31,11 @@ import {
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
 import { isPinned, readMarkers } from '../markers/markers.ts';
-import { applyReplacementsToMap, readReplacements, findStillLostChunks } from '../damage/replaced-object-markers.ts';
+import {
+  applyReplacementsToMap,
+  readReplacements,
+  findStillLostChunks,
+} from '../damage/replaced-object-markers.ts';
 import { withSummaryCache } from './summary-cache.ts';
 import { type Store } from '../store/store.ts';
 

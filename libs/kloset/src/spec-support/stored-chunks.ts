@@ -1,5 +1,10 @@
 import { hash } from 'node:crypto';
-import { encodeColumns, newRowColumns, type RowColumns, type TableSection } from '../format/row-index-table.ts';
+import {
+  encodeColumns,
+  newRowColumns,
+  type RowColumns,
+  type TableSection,
+} from '../format/row-index-table.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 
 /** A table row for tests. `content` is a number from which its length, CRC and hash are derived. */

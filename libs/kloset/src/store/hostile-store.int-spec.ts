@@ -132,7 +132,10 @@ describe('a store with decompression bombs that were written with one cluster’
     const summary = Buffer.concat([filled(before, things, 24), text('0]}')]);
     await putRecords({ summary, map: NO_NEEDS, list: NO_NEEDS });
     const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
-    await test.storage.put(clusterConfigObjectName(mine().id, 1), encryptObject(mine().ring, mine().id, kind, [summary]));
+    await test.storage.put(
+      clusterConfigObjectName(mine().id, 1),
+      encryptObject(mine().ring, mine().id, kind, [summary]),
+    );
     expect(await readIt('summaries', 'lists')).toEqual([['object.malformed'], [1, 0, 3]]);
   });
 

@@ -7,7 +7,13 @@ import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { createDiskCache } from '../cache/disk-cache.ts';
-import { chunkName, clusterConfigObjectName, snapshotName, STORE_FILE, tableName } from '../format/object-names.ts';
+import {
+  chunkName,
+  clusterConfigObjectName,
+  snapshotName,
+  STORE_FILE,
+  tableName,
+} from '../format/object-names.ts';
 import { ownerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';

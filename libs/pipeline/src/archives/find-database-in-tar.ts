@@ -2,7 +2,13 @@ import { pipeline } from 'node:stream';
 import { extract, type Header } from 'tar-stream';
 import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
 import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
-import { NotOneSnapshot, type Parts, peekFirstBytes, translateUnpackingErrors, toReadable } from './decompress.ts';
+import {
+  NotOneSnapshot,
+  type Parts,
+  peekFirstBytes,
+  translateUnpackingErrors,
+  toReadable,
+} from './decompress.ts';
 import { type ArchiveEntry } from './find-database-in-zip.ts';
 
 /**
@@ -21,7 +27,10 @@ export async function findDatabaseInTar(archive: Parts, others: ArchiveFiles): P
   async function nextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
     for (let step = await entries.next(); step.done !== true; step = await entries.next()) {
       const { header } = step.value;
-      const { head, parts } = await peekFirstBytes(translateUnpackingErrors(step.value as AsyncIterable<Buffer>), HEAD_BYTES);
+      const { head, parts } = await peekFirstBytes(
+        translateUnpackingErrors(step.value as AsyncIterable<Buffer>),
+        HEAD_BYTES,
+      );
       if (header.type === 'directory') continue;
       if (names.push(header.name) > MAX_ENTRIES)
         throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);

@@ -3,7 +3,12 @@ import { crc32 } from 'node:zlib';
 import { type Entry, type ZipFile } from 'yauzl';
 import { type ArchiveFiles, formatNames, MAX_ENTRIES } from './archive-attachments.ts';
 import { inspectDatabaseHead, HEAD_BYTES } from './database-head.ts';
-import { readFirstBytesAndClose, NotOneSnapshot, PackedError, translateUnpackingErrors } from './decompress.ts';
+import {
+  readFirstBytesAndClose,
+  NotOneSnapshot,
+  PackedError,
+  translateUnpackingErrors,
+} from './decompress.ts';
 
 /** The database in an archive. */
 export interface ArchiveEntry {
@@ -31,7 +36,10 @@ export async function findDatabaseInZip(handle: FileHandle, others: ArchiveFiles
   });
   const found: Entry[] = [];
   for (const entry of entries) {
-    if (inspectDatabaseHead(await readFirstBytesAndClose(readZipEntry(zip, entry), HEAD_BYTES)).is !== 'something-else')
+    if (
+      inspectDatabaseHead(await readFirstBytesAndClose(readZipEntry(zip, entry), HEAD_BYTES)).is !==
+      'something-else'
+    )
       found.push(entry);
   }
   const [entry, ...more] = found;

@@ -68,7 +68,10 @@ export class StreamScan {
   finish(hasTrailer: boolean, onRevision: (revision: number) => void): Omit<ScanResult, keyof StreamSums> {
     const size = this.#size - (hasTrailer && this.#size >= TRAILER_BYTES ? TRAILER_BYTES : 0);
     const source = this.#scanner.sums.withChecksumVerification(fileSource(this.#spool, size));
-    return { size, analysis: analyzeDatabaseTree(source, this.#scanner, this.#digester, this.#log, onRevision) };
+    return {
+      size,
+      analysis: analyzeDatabaseTree(source, this.#scanner, this.#digester, this.#log, onRevision),
+    };
   }
 
   /** Closes the row log. Other threads that share it can no longer read it. */

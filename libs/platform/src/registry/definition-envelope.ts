@@ -1,6 +1,12 @@
 import { type KeyObject, sign, verify } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type Cluster, isSameMac, type KeyRing, computeMac, readClusterDefinition } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  isSameMac,
+  type KeyRing,
+  computeMac,
+  readClusterDefinition,
+} from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { type Labels } from '../auth/authorize.ts';
 import { labelsSchema, storedDefinitionSchema } from '../config/definition-schema.ts';

@@ -44,7 +44,12 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
   /** Writes a definition directly to the store, as any holder of this key could. */
   async function writeWith(ring: KeyRing, cluster: string, what: Change): Promise<void> {
     const storage = await openStorage(place.main.pathInFolder('store'));
-    await writeClusterDefinition(clusterByName(await openStore(storage), ring, cluster), cluster, what, new Date());
+    await writeClusterDefinition(
+      clusterByName(await openStore(storage), ring, cluster),
+      cluster,
+      what,
+      new Date(),
+    );
     await storage.close();
   }
 

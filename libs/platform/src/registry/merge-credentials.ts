@@ -43,10 +43,14 @@ export async function mergeCredentials(
 
   const secret = kept.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
-    serializeCredentialDestination(before) === serializeCredentialDestination(definition) && stored.ca === credentials.ca;
+    serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
+    stored.ca === credentials.ca;
   if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
 
-  const findings = [...findMissingOrConflictingCredentials(definition, credentials), ...checkPem(credentials)];
+  const findings = [
+    ...findMissingOrConflictingCredentials(definition, credentials),
+    ...checkPem(credentials),
+  ];
   if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials };
 }
@@ -77,7 +81,10 @@ function listFiles({ tls, auth }: ClusterDefinition): Record<CredentialField, st
   return { ca: tls?.caFile, cert: tls?.certFile, key: tls?.keyFile, password: auth?.passwordFile };
 }
 
-function findMissingOrConflictingCredentials(definition: ClusterDefinition, credentials: Credentials): Finding[] {
+function findMissingOrConflictingCredentials(
+  definition: ClusterDefinition,
+  credentials: Credentials,
+): Finding[] {
   const files = listFiles(definition);
   const findings = CREDENTIAL_FIELDS.filter(
     (field) => credentials[field] !== undefined && files[field] !== undefined,

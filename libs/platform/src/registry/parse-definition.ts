@@ -28,7 +28,11 @@ export function parseDefinitionFromRequest(given: ClusterRequest, author: Author
   return parseDefinitionWithSchema(clusterRequestSchema, given, author);
 }
 
-function parseDefinitionWithSchema(schema: z.ZodType<Parsed>, given: unknown, author: Author): ClusterDefinition {
+function parseDefinitionWithSchema(
+  schema: z.ZodType<Parsed>,
+  given: unknown,
+  author: Author,
+): ClusterDefinition {
   const parsed = schema.safeParse(given);
   const findings = parsed.success
     ? findRuleViolations(parsed.data, author)

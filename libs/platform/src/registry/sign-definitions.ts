@@ -11,7 +11,12 @@ import {
   writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
-import { verifyAndReadDefinition, readSecretsPayload, signExistingDefinition, readSignedVersion } from './definition-envelope.ts';
+import {
+  verifyAndReadDefinition,
+  readSecretsPayload,
+  signExistingDefinition,
+  readSignedVersion,
+} from './definition-envelope.ts';
 
 export { newDefinitionKeys, parseSigningKey } from './definition-signing-keys.ts';
 export { buildSignedEnvelope } from './definition-envelope.ts';
@@ -90,7 +95,10 @@ export async function signDefinition(
   return writeClusterDefinition(
     clusterByName(store, ring, name),
     name,
-    (next) => ({ ...signExistingDefinition(ring, name, sealed, { key, number: next }), payload: readSecretsPayload(sealed) }),
+    (next) => ({
+      ...signExistingDefinition(ring, name, sealed, { key, number: next }),
+      payload: readSecretsPayload(sealed),
+    }),
     now,
     number,
   );

@@ -149,7 +149,10 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const cluster = await openCluster();
     const stored = (await readClusterDefinition(cluster))!.definition as DefinitionEnvelope;
     const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
-    const sealed = { ...buildSignedEnvelope(cluster.ring, 'prod', moved), payload: readSecretsPayload(stored) };
+    const sealed = {
+      ...buildSignedEnvelope(cluster.ring, 'prod', moved),
+      payload: readSecretsPayload(stored),
+    };
     await writeClusterDefinition(cluster, 'prod', { definition: sealed }, new Date());
     expect(await captureErrorCode(read())).toBe('credentials.unreadable');
   });

@@ -1,6 +1,10 @@
 import { type Configuration } from '../config/configuration.ts';
 import { readSecretSync } from '../config/source/variables.ts';
-import { type DefinitionKeys, parseDefinitionKeys, NO_DEFINITION_KEYS } from '../registry/definition-signing-keys.ts';
+import {
+  type DefinitionKeys,
+  parseDefinitionKeys,
+  NO_DEFINITION_KEYS,
+} from '../registry/definition-signing-keys.ts';
 import { type ServiceName } from './boot.ts';
 
 /** Whether the service runs the API, and so signs definitions. */

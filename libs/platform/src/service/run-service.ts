@@ -59,7 +59,10 @@ async function bootAndServe(
   const config = loadConfiguration(file, env);
   requireUsableConfigurationFile(config, service);
   const boot = await createServiceInfrastructure({ service, config, env });
-  installSignalAndCrashHandlers(boot, { graceMs, reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)) });
+  installSignalAndCrashHandlers(boot, {
+    graceMs,
+    reload: reloadOnChange(boot, () => loadConfiguration(config.file, env)),
+  });
   const running = await startService(boot, moduleFactory, createApplication);
   if (running.app !== undefined) logStartup(boot);
   await serveUntilStopped(boot, running);

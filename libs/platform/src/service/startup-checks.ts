@@ -21,11 +21,15 @@ export function requireUsableConfigurationFile(
   service?: ServiceName,
 ): void {
   if (service === undefined && tolerated.length > 0) throw invalidConfigurationError(file, tolerated);
-  if (service !== 'chunk-worker' && service !== 'embedded') requireNonEmptyConfigurationFile({ file, isFileEmpty });
+  if (service !== 'chunk-worker' && service !== 'embedded')
+    requireNonEmptyConfigurationFile({ file, isFileEmpty });
 }
 
 /** @throws PlatformError `config.invalid` */
-export function requireNonEmptyConfigurationFile({ file, isFileEmpty }: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
+export function requireNonEmptyConfigurationFile({
+  file,
+  isFileEmpty,
+}: Pick<Configuration, 'file' | 'isFileEmpty'>): void {
   if (isFileEmpty) throw invalidConfigurationError(file, [{ path: '', line: 1, column: 1, message: EMPTY }]);
 }
 

@@ -418,7 +418,12 @@ describe('the cache of a remote store', () => {
       return requests.map(({ operation }) => operation);
     };
     const { store, ring } = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
-    await writeClusterDefinition(clusterByName(store, ring, 'prod'), 'prod', { definition: { a: 1 } }, new Date());
+    await writeClusterDefinition(
+      clusterByName(store, ring, 'prod'),
+      'prod',
+      { definition: { a: 1 } },
+      new Date(),
+    );
     await pool?.close();
     expect(await named('local')).toEqual(['list', 'get']);
     expect(await named('s3')).toEqual(['list', 'get']);

@@ -64,7 +64,9 @@ export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()
   });
   const waitMs = waits.reduce((most, wait) => Math.max(most, wait), 0);
   return plan.cold.filter(
-    (chunk) => chunk.state === 'frozen' || (chunk.state === 'thawed' && !staysThawedThroughRestore(chunk, now, waitMs)),
+    (chunk) =>
+      chunk.state === 'frozen' ||
+      (chunk.state === 'thawed' && !staysThawedThroughRestore(chunk, now, waitMs)),
   );
 }
 

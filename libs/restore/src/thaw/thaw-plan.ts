@@ -260,7 +260,11 @@ export function isThawComplete(plan: ThawPlan, now = new Date()): boolean {
 }
 
 /** Whether a thawed copy lasts for a restore that starts after `waitMs`. */
-export function staysThawedThroughRestore({ until }: Pick<ColdChunk, 'until'>, now: Date, waitMs: number): boolean {
+export function staysThawedThroughRestore(
+  { until }: Pick<ColdChunk, 'until'>,
+  now: Date,
+  waitMs: number,
+): boolean {
   return until === undefined || until.getTime() >= now.getTime() + waitMs + RESTORE_MS;
 }
 

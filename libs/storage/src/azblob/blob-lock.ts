@@ -101,7 +101,10 @@ export async function readVersionLock(
   return { mode: /^locked$/i.test(mode ?? '') ? 'compliance' : 'governance', until };
 }
 
-async function verifyLockEnforcement(azure: AzblobConnection, signal: AbortSignal | undefined): Promise<LockReport> {
+async function verifyLockEnforcement(
+  azure: AzblobConnection,
+  signal: AbortSignal | undefined,
+): Promise<LockReport> {
   const found = await azure.request(
     'read the immutability settings of the container',
     signal,
@@ -122,7 +125,10 @@ async function verifyLockEnforcement(azure: AzblobConnection, signal: AbortSigna
   }
   if (enabled === false) return lockReport(reported, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
-    lockReport(reported, await probeLockEnforcement(azure.clock, createLockProbe(azure, abortSignal), abortSignal)),
+    lockReport(
+      reported,
+      await probeLockEnforcement(azure.clock, createLockProbe(azure, abortSignal), abortSignal),
+    ),
   );
 }
 

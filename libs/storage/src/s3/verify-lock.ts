@@ -20,7 +20,10 @@ import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
 
 /** Reads the bucket's lock configuration, and tests whether a locked object really cannot be deleted. */
-export async function verifyLockEnforcement(s3: S3Connection, signal: AbortSignal | undefined): Promise<LockReport> {
+export async function verifyLockEnforcement(
+  s3: S3Connection,
+  signal: AbortSignal | undefined,
+): Promise<LockReport> {
   const reported = await s3.request(
     'read the Object Lock configuration of the bucket',
     signal,

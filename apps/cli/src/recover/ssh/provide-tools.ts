@@ -45,11 +45,16 @@ export async function provideRestoreTools(
       : undefined;
 
   const provided = await runOnAll(found, report, async ({ tool, ...target }) => {
-    if (given !== undefined) return uploadAndIdentifyTool(target, path.basename(given), createReadStream(given));
+    if (given !== undefined)
+      return uploadAndIdentifyTool(target, path.basename(given), createReadStream(given));
     if (hasMatchingVersion(tool)) return tool;
     try {
       if (donor !== undefined)
-        return await uploadAndIdentifyTool(target, donor.tool!.program, receiveFile(donor.run, donor.tool!.path));
+        return await uploadAndIdentifyTool(
+          target,
+          donor.tool!.program,
+          receiveFile(donor.run, donor.tool!.path),
+        );
       if (local !== undefined && (tool === undefined || hasMatchingVersion(local)))
         return await uploadAndIdentifyTool(target, local.program, createReadStream(local.path));
     } catch (error) {
@@ -96,7 +101,11 @@ async function requireLocalProgram(given: string): Promise<string> {
   });
 }
 
-async function uploadAndIdentifyTool(target: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<RestoreTool> {
+async function uploadAndIdentifyTool(
+  target: Target,
+  name: string,
+  bytes: AsyncIterable<Uint8Array>,
+): Promise<RestoreTool> {
   return target.run.identifyTool(await uploadTool(target, name, bytes));
 }
 

@@ -58,7 +58,9 @@ export async function readListedClients(
     ({ kind, name }) => !found.some((each) => each.kind === kind && each.name === name),
   );
   if (missing === undefined) return found;
-  throw unsupportedFailure(`The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`);
+  throw unsupportedFailure(
+    `The ${missing.kind} ${missing.name} in into.clients does not exist in this namespace.`,
+  );
 }
 
 /** Removes duplicates, such as a client that is both listed and part of a product. */

@@ -58,7 +58,9 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   const require = (flag: string, field: keyof Overrides): string => {
     const value = overrides[field]?.replaceAll('$(POD_NAME)', pod) ?? read(flag);
     if (value !== undefined) return value;
-    throw unsupportedFailure(`The pod template does not show etcd's --${flag}. Give its value in into.${field}.`);
+    throw unsupportedFailure(
+      `The pod template does not show etcd's --${flag}. Give its value in into.${field}.`,
+    );
   };
   const peerUrls = require('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {

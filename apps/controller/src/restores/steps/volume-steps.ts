@@ -136,21 +136,25 @@ export const swapVolumes: Step = (context) =>
   });
 
 export const putBackVolumes: Step = (context) =>
-  moveVolumesWhileStopped(context, 'The members have their old volumes.', async (member, { old, restored }) => {
-    if (old !== undefined)
-      return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
-    // Even a mere reservation must end, or the StatefulSet's next claim would get the restored volume.
-    const claimRef = (await context.kube.find<Volume>(volumePath(restored.name)))?.spec.claimRef;
-    const claim = await readClaim(context, member.claim);
-    if (claim?.spec.volumeName === restored.name) {
-      await releaseClaim(context.kube, claim);
-      return waiting(`Waiting until the claim ${member.claim} is deleted.`);
-    }
-    if (claimRef?.namespace !== context.namespace || claimRef.name !== member.claim) return done('');
-    const spare = nameSpareClaim(context.plan, member.claim, 'restore');
-    await reserveVolume(context.kube, context.namespace, restored.name, spare);
-    return waiting(`Taking the volume ${restored.name} from the claim ${member.claim}.`);
-  });
+  moveVolumesWhileStopped(
+    context,
+    'The members have their old volumes.',
+    async (member, { old, restored }) => {
+      if (old !== undefined)
+        return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
+      // Even a mere reservation must end, or the StatefulSet's next claim would get the restored volume.
+      const claimRef = (await context.kube.find<Volume>(volumePath(restored.name)))?.spec.claimRef;
+      const claim = await readClaim(context, member.claim);
+      if (claim?.spec.volumeName === restored.name) {
+        await releaseClaim(context.kube, claim);
+        return waiting(`Waiting until the claim ${member.claim} is deleted.`);
+      }
+      if (claimRef?.namespace !== context.namespace || claimRef.name !== member.claim) return done('');
+      const spare = nameSpareClaim(context.plan, member.claim, 'restore');
+      await reserveVolume(context.kube, context.namespace, restored.name, spare);
+      return waiting(`Taking the volume ${restored.name} from the claim ${member.claim}.`);
+    },
+  );
 
 /** Something else may have scaled etcd or a client up again, so both are stopped before every change. */
 async function moveVolumesWhileStopped(
@@ -170,7 +174,11 @@ export const verifyCluster: Step = async (context) => {
   return runJob(context, {
     suffix: 'verify',
     task: {
-      ...{ task: 'verify-cluster', etcd: describeEtcdAccess(context), ...buildInitialClusterSettings(context.plan) },
+      ...{
+        task: 'verify-cluster',
+        etcd: describeEtcdAccess(context),
+        ...buildInitialClusterSettings(context.plan),
+      },
       timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
     },
   });
