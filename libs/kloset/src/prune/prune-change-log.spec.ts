@@ -136,11 +136,16 @@ describe('pruning the change log', () => {
       await applyForgetPlan(await planForget(cluster, { rules: { last: 2 } }), clock.now);
       await run();
       const kept = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
-      for (const { revision, at } of written.filter((each) => +clock.now - each.at < WEEK)) {
-        const base = kept.findLast((each) => each.revision < revision)!;
+      const pointsByBase = Map.groupBy(
+        written.filter((each) => +clock.now - each.at < WEEK),
+        ({ revision }) => kept.findLast((each) => each.revision < revision)!,
+      );
+      for (const [base, points] of pointsByBase) {
         const segments = await readSegmentsAfter(cluster, base);
-        expect(planReplay(base, revision, segments).reached).toBe(revision);
-        expect(at - Date.parse(base.time)).toBeLessThanOrEqual(25 * HOUR);
+        for (const { revision, at } of points) {
+          expect(planReplay(base, revision, segments).reached).toBe(revision);
+          expect(at - Date.parse(base.time)).toBeLessThanOrEqual(25 * HOUR);
+        }
       }
       expect(kept.length).toBeLessThanOrEqual(11);
     }
