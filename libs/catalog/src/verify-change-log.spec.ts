@@ -7,9 +7,9 @@ import { crc32c } from '@etcd-kloset/mvcc';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
 import {
   encodeRow,
-  etcdFile,
+  buildEtcdFile,
   makeTestStore,
-  Scratch,
+  ScratchFolder,
   type TestStore,
   type Write,
 } from '@etcd-kloset/pipeline/testing';
@@ -34,16 +34,16 @@ function hashAt(revision: number, member = 'm1', writes = WRITES): RecordedHash 
 }
 
 describe("verifying the change log against etcd's hashes", () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let test: TestStore;
   let snapshot: OpenedSnapshot;
 
   beforeEach(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     test = await makeTestStore();
-    const file = scratch.named(
+    const file = scratch.writeNamedFile(
       'base.db',
-      etcdFile(
+      buildEtcdFile(
         WRITES.filter(({ main }) => main <= BASE),
         undefined,
         {},

@@ -1,21 +1,24 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { etcdFile, makeTestStore, Scratch, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
 import { importFile } from '../import/import-file.ts';
 
 describe('restoring to a file', () => {
-  let scratch: Scratch;
+  let scratch: ScratchFolder;
   let test: TestStore;
   let snapshot: OpenedSnapshot;
   let folder: string;
   let output: string;
 
   beforeEach(async () => {
-    scratch = new Scratch();
+    scratch = new ScratchFolder();
     test = await makeTestStore();
-    const file = scratch.named('source.db', etcdFile([{ main: 2, key: 'key', value: 'value' }]));
+    const file = scratch.writeNamedFile(
+      'source.db',
+      buildEtcdFile([{ main: 2, key: 'key', value: 'value' }]),
+    );
     const { store, ring } = test.cluster;
     const { id } = await importFile({ store, ring, cluster: 'prod', file, skipHashCheck: true });
     snapshot = await openSnapshot(store, ring, id);

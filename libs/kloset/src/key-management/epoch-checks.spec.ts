@@ -1,8 +1,8 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { type Cluster, clusterByName } from '../cluster/cluster.ts';
+import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { ensureConfig } from '../cluster/cluster-config.ts';
-import { credentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { COMMIT_GRACE_MS } from '../keys/ended-epoch.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
+import { COMMIT_GRACE_MS } from '../keys/late-writes-with-retired-keys.ts';
 import { recheckEpochBeforeCommit } from './epoch-checks.ts';
 import { rotateKeys } from './key-rotation.ts';
 
@@ -15,7 +15,7 @@ describe('a long backup', () => {
 
   beforeEach(async () => {
     test = await makeTestStore();
-    cluster = clusterByName(test.store, credentialRing(issueWriterCredential(test.bundle)), 'prod');
+    cluster = clusterByName(test.store, createCredentialRing(issueWriterCredential(test.bundle)), 'prod');
     await ensureConfig(cluster, 'prod', [], new Date());
     warnings = [];
   });

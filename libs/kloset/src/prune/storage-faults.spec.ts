@@ -3,14 +3,14 @@ import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { type Cluster, clusterByName, listCluster } from '../cluster/cluster.ts';
-import { newId, snapshotName } from '../format/names.ts';
-import { credentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { type Cluster, clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { newTimestampedId, snapshotName } from '../format/object-names.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { putMarker } from '../markers/markers.ts';
 import { deletionTimings, type Store } from '../store/store.ts';
-import { clockedStorage, type TestClock } from '../testing/index.ts';
+import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
-import { type PrunedCluster } from './prune-cluster.ts';
+import { type PrunedCluster } from './prune-run.ts';
 
 const HOUR = 3_600_000;
 let test: TestStore;
@@ -21,7 +21,7 @@ let oldRecord: string;
 
 beforeEach(async () => {
   clock = { now: new Date('2026-06-01T00:00:00Z') };
-  test = await makeTestStore((storage) => clockedStorage(storage, clock));
+  test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
   old = await backUp(1);
   oldRecord = snapshotName(cluster.id, old.summary.id);
@@ -46,7 +46,7 @@ const forgetOld = (): Promise<unknown> => putMarker(cluster, 'forgotten', old.su
 /** Prunes through a storage in which `faults` replace the real methods. */
 async function runPrune(faults: Partial<Storage> = {}, pace?: Store['pace']): Promise<PrunedCluster> {
   const store = { ...test.store, storage: { ...test.storage, ...faults }, pace };
-  const ring = credentialRing(issueMaintenanceCredential(test.bundle));
+  const ring = createCredentialRing(issueMaintenanceCredential(test.bundle));
   return (await prune(store, ring, { now: () => clock.now })).clusters[0]!;
 }
 
@@ -137,7 +137,7 @@ describe('prune on a faulty storage', () => {
     await runPrune();
     advanceHours(49);
     const chunks = await listChunks();
-    const id = newId(clock.now);
+    const id = newTimestampedId(clock.now);
     const { stopped } = await runPrune({
       // The first write of this run announces the deletion of the chunks.
       async put(name, parts, options) {
