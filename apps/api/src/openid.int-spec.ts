@@ -144,7 +144,7 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
   it('returns to its location, with the identity from the provider', async () => {
     const { browser, address } = await signIn('ada');
     expect(address).toBe(`${publicUrl}/#/clusters/prod`);
-    // The user is in two configured groups, and the first one applies.
+    // The user's second group is limited to other clusters, so only the first one applies.
     expect(await json(browser, '/v1/session')).toMatchObject({
       key: { name: 'ada@example.net', role: 'admin' },
     });
@@ -173,6 +173,24 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
     expect(await json(browser, '/metrics')).toMatchObject({ code: 'auth.limited' });
   });
 
+  it('combines the roles of several groups', async () => {
+    const before = api;
+    api = await start({
+      groups: [
+        { group: 'staff', role: 'operator' },
+        { group: 'shop', role: 'reader' },
+      ],
+    });
+    const { browser } = await signIn('ada');
+    await untilScanned(api, 'main');
+    const session = await json(browser, '/v1/session');
+    const value = await json(browser, '/v1/snapshots/latest/value?cluster=prod&key=/registry/a');
+    await api.close();
+    api = before;
+    expect(session).toMatchObject({ key: { roles: ['operator', 'reader'] } });
+    expect(value).toMatchObject({ key: '/registry/a' });
+  });
+
   it('is named in the audit events', async () => {
     const { browser } = await signIn('ben');
     await untilScanned(api, 'main');
@@ -181,7 +199,7 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
     const { client, prefix } = api.boot.redis;
     const events = (await client.xrange(keys.events(prefix), '-', '+')).map(([, fields]) => fields[5]!);
     const read = events.map((event) => JSON.parse(event) as { type: string; data: object });
-    expect(read.find(({ type }) => type.endsWith('values.read'))).toMatchObject({
+    expect(read.findLast(({ type }) => type.endsWith('values.read'))).toMatchObject({
       data: { requestedBy: `ben@${new URL(issuer).host}`, keys: ['/registry/a'] },
     });
   });

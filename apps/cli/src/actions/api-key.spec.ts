@@ -72,6 +72,19 @@ describe('api-key', () => {
     await expect(output('--name', 'shop', '--role', 'operator', ...words)).rejects.toThrow();
   });
 
+  it('gives one key several roles', async () => {
+    for (const roles of [['operator', '--role', 'reader'], ['operator,reader,operator']]) {
+      const text = await output('--name', 'on-call', '--show-secrets', '--role', ...roles);
+      const entry = parse(text.slice(text.indexOf('api:'))) as ConfigurationInput;
+      expect(configurationFrom(entry).api.keys[0]).toMatchObject({
+        role: ['operator', 'reader'],
+        showSecrets: true,
+      });
+    }
+    await expect(output('--name', 'a', '--role', 'operator,reader', '--key-prefix', '/a')).rejects.toThrow();
+    await expect(output('--name', 'a', '--role', ',')).rejects.toThrow();
+  });
+
   it('warns if a label-limited admin key has no secrets folder', async () => {
     const { errors } = await outputs('--name', 'a', '--role', 'admin', '--label', 'team=a');
     expect(errors).toMatch(/^warning: .*--secrets-folder.*\n$/);

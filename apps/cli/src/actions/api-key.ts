@@ -5,12 +5,19 @@ import { UsageError } from '../usage-error.ts';
 import { collectLabels } from './backup-result.ts';
 
 export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report }) => {
-  const { name, role, secretsFolder, keyPrefix, showSecrets } = options;
+  const { name, secretsFolder, keyPrefix, showSecrets } = options;
   const labels = collectLabels(options.label);
-  if (role !== 'reader' && (keyPrefix.length > 0 || showSecrets !== undefined))
+  const roles = [...new Set(options.role)];
+  if (roles.length === 0) throw new UsageError('--role names no role.');
+  if (!roles.includes('reader') && (keyPrefix.length > 0 || showSecrets !== undefined))
     throw new UsageError('--key-prefix and --show-secrets need --role reader.');
+  if (keyPrefix.length > 0 && (roles.includes('operator') || roles.includes('admin')))
+    throw new UsageError(
+      '--key-prefix cannot limit an operator or an admin, who can download whole snapshots.',
+    );
+  const role = roles.length === 1 ? roles[0]! : roles;
   const { token, hash } = newApiKey(name);
-  if (role === 'admin' && options.label.length > 0 && secretsFolder === undefined) {
+  if (roles.includes('admin') && options.label.length > 0 && secretsFolder === undefined) {
     report.warn(
       'This key can use the secret files of all clusters, whatever their labels. Create it with --secrets-folder instead.',
     );
@@ -36,7 +43,7 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
  */
 function formatConfigEntry(
   name: string,
-  role: string,
+  role: string | readonly string[],
   hash: string,
   labels: Readonly<Record<string, string>>,
 ): string[] {
@@ -47,7 +54,7 @@ function formatConfigEntry(
     'api:',
     '  keys:',
     `    - name: ${JSON.stringify(name)}`,
-    `      role: ${role}`,
+    `      role: ${typeof role === 'string' ? role : `[${role.join(', ')}]`}`,
     `      hash: ${hash}`,
     ...(clusters.length === 0 ? [] : [`      clusters: { ${clusters.join(', ')} }`]),
   ];

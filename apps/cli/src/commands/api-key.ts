@@ -1,8 +1,10 @@
 import { isCanonicalRelativePath } from '@etcd-kloset/platform/api-key';
 import { outputOptions } from '../options/shared-options.ts';
-import { confirmation, choice, list, required, value } from '../options/option.ts';
+import { confirmation, list, parseChoice, required, value } from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
+
+const ROLES = ['viewer', 'reader', 'operator', 'admin'] as const;
 
 /** Accepts the same names as the configuration of the services. */
 function parseKeyName(text: string): string {
@@ -27,10 +29,11 @@ function parseKeyPrefix(text: string): string {
 export const apiKeyOptions = {
   name: required(value('NAME', 'name that identifies the caller in logs and records', parseKeyName)),
   role: required(
-    choice(
+    list(
       'ROLE',
       'viewer lists clusters and backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
-      ['viewer', 'reader', 'operator', 'admin'],
+      parseChoice(ROLES),
+      { completes: ROLES, commas: true },
     ),
   ),
   label: list('KEY=VALUE', 'limit the key to clusters that have all of these labels', parseLabel),
@@ -57,6 +60,10 @@ This command needs neither a store nor running services.`,
   options: apiKeyOptions,
   examples: [
     { what: 'for an administrator', line: 'services api-key --name admin --role admin' },
+    {
+      what: 'for an on-call engineer who takes backups and restores objects',
+      line: 'services api-key --name on-call --role operator --role reader --show-secrets',
+    },
     {
       what: 'for the clusters of one team',
       line: 'services api-key --name ci --role operator --label team=payments',

@@ -11,6 +11,9 @@ function usageForms(name: string, given: readonly Argument[]): readonly string[]
     : [form];
 }
 
+/** Flags that were released with one value and are repeatable today. Commands that give them once keep working. */
+const MADE_REPEATABLE = ['api-key --role VALUE (required)', 'services api-key --role VALUE (required)'];
+
 /** Users' scripts and systemd units rely on these names. */
 it('the command line has every command, argument, flag and variable that was released', () => {
   const lines = allCommands.flatMap(({ name, arguments: given, options }) => [
@@ -27,5 +30,6 @@ it('the command line has every command, argument, flag and variable that was rel
       ];
     }),
   ]);
+  lines.push(...MADE_REPEATABLE.filter((line) => lines.includes(line.replace('VALUE', 'VALUE …'))));
   expect(compareWithReleased('command-line', lines)).toEqual({ gone: [], toBeAdded: [] });
 });

@@ -86,12 +86,16 @@ export function choice<const T extends string>(
   about: string,
   choices: readonly T[],
 ): Option<T | undefined> {
-  const parse = (text: string): T => {
+  return value(placeholder, about, parseChoice(choices), { completes: choices });
+}
+
+/** Returns a parser that accepts only the given words. */
+export function parseChoice<const T extends string>(choices: readonly T[]): (text: string) => T {
+  return (text) => {
     const found = choices.find((each) => each === text);
     if (found === undefined) throw new Error(`is not one of: ${choices.join(', ')}`);
     return found;
   };
-  return value(placeholder, about, parse, { completes: choices });
 }
 
 /** An option that may be given several times. */
