@@ -1,4 +1,4 @@
-import { copyFile, mkdtemp, writeFile } from 'node:fs/promises';
+import { copyFile, glob, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf } from '@etcd-kloset/client';
@@ -125,5 +125,12 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
       `snapshot: "${declared.snapshot}"`,
     );
     expect(await page.getByRole('main').innerText()).not.toContain('You need the store’s');
+  });
+
+  it('come with a warning when the store has lost objects of the snapshot', async () => {
+    for await (const folder of glob(path.join(install.services.state, 'store/**/chunks')))
+      await rm(folder, { recursive: true });
+    const page = await openRestorePage();
+    await page.getByText(`Snapshot ${snapshot} cannot be restored from this store`).waitFor();
   });
 });

@@ -1,4 +1,6 @@
+import { readdir, rename } from 'node:fs/promises';
 import { hostname } from 'node:os';
+import path from 'node:path';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { call, untilScanned } from './spec-support/call.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
@@ -69,6 +71,19 @@ await describeWith(tools, 'the recovery commands', ([program]) => {
     const recover = ways[0]!.steps.find(({ command }) => command.startsWith('etcd-kloset recover'))!.command;
     expect(recover).toMatch(/^etcd-kloset recover latest .* --time 2026-11-24T14:05:00\.000Z/);
     expect(commands.value).toMatch(/^etcd-kloset get latest app\/config --time 2026-11-24T14:05:00\.000Z /);
+  });
+
+  it('come with a warning as soon as the snapshot lacks an object, without a check or a repair', async () => {
+    const readWarnings = async () =>
+      (await call(api, 'readRecovery', 200, { key: 'viewer', params })).body.warnings;
+    const files = await readdir(store.url, { recursive: true, withFileTypes: true });
+    const { parentPath, name } = files.find((each) => each.isFile() && each.parentPath.includes('chunks'))!;
+    const [chunk, elsewhere] = [path.join(parentPath, name), path.join(store.url, '..', name)];
+    await rename(chunk, elsewhere);
+    const warnings = await readWarnings();
+    await rename(elsewhere, chunk);
+    expect(warnings).toEqual([expect.stringContaining(`Snapshot ${params.snapshot} cannot be restored`)]);
+    expect(await readWarnings()).toEqual([]);
   });
 
   it('hide the address of the store from viewers', async () => {

@@ -1,6 +1,5 @@
 import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
-  chunkName,
   type Cluster,
   type ClusterListing,
   type KeyRing,
@@ -8,15 +7,9 @@ import {
   listClusters,
   listClustersWithChangeLog,
   type Marker,
-  markerName,
-  applyReplacementsToNeeds,
-  readPlainRecord,
-  readReplacements,
   resolveClusterName,
-  resolveSnapshot,
   type SnapshotSummary,
   type Store,
-  tableName,
   type UnreadableSnapshot,
   findLatestIntact,
   ignoreObjectError,
@@ -34,6 +27,7 @@ import {
   type HealthEvidence,
   type HealthPolicy,
 } from './health.ts';
+import { listMissingObjects } from './missing-objects.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing or truncated. */
 interface IncompleteSnapshot {
@@ -231,26 +225,10 @@ async function findNewestRestorable(
   listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
 ): Promise<Pick<StoredEvidence, 'newestProven' | 'incomplete'>> {
-  const { markers } = listing;
   const incomplete: IncompleteSnapshot[] = [];
   for (const summary of oldestFirst.filter(({ proof }) => proof === 'proven').reverse()) {
     const { id } = summary;
-    if (
-      markers.incomplete.includes(id) &&
-      (await resolveSnapshot({ cluster, id, markers }, true)).loss !== undefined
-    ) {
-      incomplete.push({ id, missing: [markerName(cluster.id, 'incomplete', id)] });
-      continue;
-    }
-    const { needs } = await readPlainRecord(cluster, id);
-    const missing = applyReplacementsToNeeds(
-      needs,
-      await readReplacements(cluster, markers.replaced, { needs }),
-    )
-      .needs.filter(
-        ({ kind, digest, size }) => listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size,
-      )
-      .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
+    const missing = await listMissingObjects(cluster, listing, id);
     if (missing.length === 0) return { newestProven: summary, incomplete };
     incomplete.push({ id, missing });
   }

@@ -25,6 +25,7 @@ export {
   type HealthProblem,
   isRestorable,
 } from './health.ts';
+export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';
 export {
   findNamedSnapshot,

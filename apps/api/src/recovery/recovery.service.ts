@@ -25,7 +25,7 @@ import {
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
-import { findNewerChanges } from '@etcd-kloset/catalog';
+import { findMissingObjectsWarning, findNewerChanges } from '@etcd-kloset/catalog';
 
 /** Builds the command lines that restore a snapshot or inspect it with the CLI. */
 @Injectable()
@@ -47,6 +47,7 @@ export class RecoveryService {
     const base = { cluster: point.cluster, summary };
     const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
     const ambiguity = await findNameAmbiguity(base);
+    const missing = await findMissingObjectsWarning(point.cluster, id);
     const { description, view } = await describeStore(opened, caller);
     const seen = detectDistribution(summary);
     const { distribution = seen.distribution, host } = query;
@@ -61,7 +62,7 @@ export class RecoveryService {
       proof: summary.proof,
       writtenAt: point.at?.written.toISOString(),
       newerChanges: newer && { revision: newer.revision, time: newer.time.toISOString() },
-      warnings: [...point.warnings, ...(ambiguity === undefined ? [] : [ambiguity])],
+      warnings: [missing, ...point.warnings, ambiguity].filter((warning) => warning !== undefined),
       store: view,
       distribution,
       certain: query.distribution !== undefined || seen.isCertain,

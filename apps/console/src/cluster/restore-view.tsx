@@ -125,7 +125,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
             <Text size="sm" component="div" role="status">
               Restores the state of <PointSummary point={found} />
             </Text>
-            {found.warnings.map((warning) => (
+            {[...new Set([...(recovery.data?.warnings ?? []), ...found.warnings])].map((warning) => (
               <Finding key={warning} tone="warning" title="Check this restore point" message={warning} />
             ))}
             <QueryResult query={recovery}>
