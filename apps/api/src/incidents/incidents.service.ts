@@ -17,6 +17,7 @@ import type * as routes from '../contract/routes/incidents.ts';
 import { SnapshotReaderService } from '../inspection/snapshot-reader.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
+import { createKeySearch } from './key-search.ts';
 
 const DAY_MS = 86_400_000;
 const MAX_DELETED = 10_000;
@@ -90,10 +91,6 @@ export class IncidentsService {
     signal: AbortSignal,
   ): Promise<routes.DeletedView> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
-    const words = Buffer.from(query.search?.toLowerCase() ?? '')
-      .toString('latin1')
-      .split(' ')
-      .filter((word) => word !== '');
     const { items, truncated, newestWriteAt } = await listDeletedKeys(
       await this.restorePoints.readCatalog({ cluster, store }),
       {
@@ -102,13 +99,7 @@ export class IncidentsService {
           until: resolveNowKeyword(query.until),
         },
         ...{ routine: query.routine, limit: MAX_DELETED },
-        // The key of a Node has `minions` in it, so the resource name is searched too.
-        matches: (key, prefixes) =>
-          words.every((word) =>
-            `${key.replaceAll(/[A-Z]+/g, (text) => text.toLowerCase())} ${parseObjectKey(key, prefixes)?.resource ?? ''}`.includes(
-              word,
-            ),
-          ),
+        matches: createKeySearch(query.search ?? ''),
       },
       (snapshot, revision, work) => {
         signal.throwIfAborted();

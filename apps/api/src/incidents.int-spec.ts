@@ -1,0 +1,153 @@
+import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
+import { startTestApi, type TestApi } from './spec-support/test-api.ts';
+import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
+
+const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
+
+const SECRETS = Array.from({ length: 25 }, (_, index) => `/registry/secrets/doomed/s-${index}`);
+const PRICES = '/registry/configmaps/shop/prices';
+const DEPLOYMENT = '/registry/deployments/shop/web';
+const POLICY = '/registry/networkpolicies/shop/deny';
+const NODE = '/registry/minions/worker-1';
+const PLAIN = 'Österreich';
+const RECREATED = '/registry/configmaps/shop/recreated';
+const POD = '/registry/pods/shop/web-1';
+/** The keys that are deleted for good and are not routine, in the order of their deletion. */
+const DELETED = [...SECRETS, PRICES, DEPLOYMENT, POLICY, NODE, PLAIN];
+
+function configMap(colour: string): string {
+  const metadata = { name: 'prices', namespace: 'shop' };
+  return JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { colour } });
+}
+
+await describeWith(tools, 'the incident routes', ([program]) => {
+  const params = { cluster: 'prod' };
+  let redis: RedisServer;
+  let etcd: EtcdCluster;
+  let store: TestStore;
+  let api: TestApi;
+  let snapshot: string;
+  /** The revisions of the snapshot, of the last write before the deletions, and of the newest write. */
+  let base: number, beforeDeletion: number, newest: number;
+
+  const readTimeline = async (query: CallOptions['query'] = {}) =>
+    (await call(api, 'readTimeline', 200, { key: 'viewer', params, query })).body;
+  const search = async (query: CallOptions['query'] = {}, key: CallOptions['key'] = 'reader') =>
+    (await call(api, 'searchDeleted', 200, { key, params, query })).body;
+  const searchKeys = async (...request: Parameters<typeof search>) =>
+    (await search(...request)).items.map(({ key }) => key);
+
+  beforeAll(async () => {
+    [redis, etcd, store] = await Promise.all([
+      RedisServer.start(program),
+      EtcdCluster.start({ fsync: false }),
+      makeTestStore(),
+    ]);
+    const client = await etcd.client();
+    for (const key of [...DELETED, RECREATED, POD]) base = Number(await client.put(key, configMap('red')));
+    snapshot = await store.backUp('prod', etcd.endpoints);
+    beforeDeletion = Number(await client.put(PRICES, configMap('blue')));
+    for (const key of [...DELETED, RECREATED, POD]) await client.delete(key);
+    newest = Number(await client.put(RECREATED, configMap('green')));
+    await store.follow('prod', etcd.endpoints);
+    api = await startTestApi({
+      redisUrl: redis.url,
+      stores: { main: store },
+      config: { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } },
+    });
+    await untilScanned(api, 'main');
+  });
+  afterAll(async () => {
+    await api.close();
+    await redis.stop();
+    await etcd.stop();
+    store.remove();
+  });
+
+  it('count the writes and deletions on the timeline, and report the mass deletion', async () => {
+    const { activity, ...timeline } = await readTimeline({ since: '1h ago' });
+    const sum = (field: 'writes' | 'deletions' | 'routineDeletions'): number =>
+      activity.reduce((total, bucket) => total + bucket[field], 0);
+    expect([sum('writes'), sum('deletions'), sum('routineDeletions')]).toEqual([2, DELETED.length + 2, 1]);
+    expect(timeline).toMatchObject({
+      bucketSeconds: 60,
+      ranges: [{ to: newest, verifiedUntil: expect.any(String) as string }],
+      gaps: [],
+      rollbacks: [],
+      massDeletions: [
+        {
+          deleted: DELETED.length + 1,
+          kinds: { secrets: SECRETS.length, configmaps: 2 },
+          revisionBefore: beforeDeletion,
+          command: expect.stringContaining(`--cluster prod --revision ${beforeDeletion}`) as string,
+        },
+      ],
+    });
+    expect((await readTimeline({ since: '7d ago' })).bucketSeconds).toBe(1800);
+  });
+
+  it('resolve the newest stored write, a revision and a snapshot, and say which of them is verified', async () => {
+    const resolve = async (query: CallOptions['query']) =>
+      (await call(api, 'resolveRestorePoint', 200, { key: 'viewer', params, query })).body;
+    const replayed = { snapshot, isSnapshot: false, verified: false };
+    expect(await resolve({ time: 'now' })).toMatchObject({ ...replayed, revision: newest });
+    expect(await resolve({ revision: beforeDeletion })).toMatchObject({
+      ...replayed,
+      revision: beforeDeletion,
+    });
+    expect(await resolve({ snapshot })).toMatchObject({ revision: base, isSnapshot: true, verified: true });
+    const future = await call(api, 'resolveRestorePoint', 409, { params, query: { revision: newest + 1 } });
+    expect(future.body.code).toBe('moment.none');
+  });
+
+  it('list the deleted keys newest first, without recreated keys and by default without routine ones', async () => {
+    const { items, truncated } = await search();
+    expect([items.map(({ key }) => key), truncated]).toEqual([DELETED.toReversed(), false]);
+    expect(items.find(({ key }) => key === DEPLOYMENT)).toMatchObject({
+      ...{ group: 'apps', resource: 'deployments', namespace: 'shop', name: 'web' },
+      ...{ snapshot, deletedRevision: beforeDeletion + 1 + DELETED.indexOf(DEPLOYMENT) },
+    });
+    expect(await searchKeys({ routine: 'true' })).toEqual([POD, ...DELETED.toReversed()]);
+    expect(await searchKeys({ until: '1h ago' })).toEqual([]);
+  });
+
+  it.each([
+    ['prices', [PRICES]],
+    ['shop', [POLICY, DEPLOYMENT, PRICES]],
+    ['Secret s-24', SECRETS.slice(24)],
+    ['deployments.apps', [DEPLOYMENT]],
+    ['NetworkPolicy', [POLICY]],
+    ['node', [NODE]],
+    [PLAIN, [PLAIN]],
+    ['prices doomed', []],
+  ])('find the deleted keys that match "%s"', async (words, keys) => {
+    expect(await searchKeys({ search: words })).toEqual(keys);
+  });
+
+  it('restore a deleted object in its last state, which only the change log has', async () => {
+    const { snapshot: source, deletedRevision } = (await search({ search: 'prices' })).items[0]!;
+    const body = {
+      sources: [{ snapshot: source, revision: deletedRevision, keys: [PRICES], deleted: true }],
+    };
+    const manifest = await call(api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
+    expect(manifest.body.yaml).toContain('colour: blue');
+  });
+
+  it('show a limited API key nothing outside its key prefixes and its clusters', async () => {
+    expect(await searchKeys({}, 'shop-reader')).toEqual([PRICES]);
+    for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted'] as const)
+      await call(api, operation, 404, { key: 'red-reader', params });
+  });
+
+  it('show a gap where etcd compacted writes that the change log lacks', async () => {
+    const client = await etcd.client();
+    await client.put('unseen', '1');
+    await client.compact(await client.put('unseen', '2'), true);
+    await store.backUp('prod', etcd.endpoints);
+    const { ranges, gaps } = await until(readTimeline, (timeline) => timeline.ranges.length > 1);
+    expect(ranges.map(({ to }) => to)).toEqual([newest, newest + 2]);
+    expect(gaps).toEqual([{ begins: expect.any(String) as string, ends: ranges[1]!.begins }]);
+    expect(await searchKeys()).toEqual(DELETED.toReversed());
+  });
+});
