@@ -10,6 +10,7 @@ const MARKUP = `<img src="x" onerror="document.title='harmed'">`;
 const NAME = `${MARKUP}'"&amp;${RTL_OVERRIDE}%2F/..?#`;
 const OBJECT = `/registry/configmaps/default/${MARKUP}'"${RTL_OVERRIDE}`;
 const LARGE = '/registry/configmaps/default/large';
+const LONG_KEY = `/registry/configmaps/long/${'k'.repeat(20_000)}`;
 const MEGABYTE = 1_000_000;
 /** This many unscheduled backups make the store suspend retention. */
 const SUSPICIOUS_BACKUPS = 7;
@@ -50,6 +51,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     );
     for (let backups = 1; backups < SUSPICIOUS_BACKUPS; backups++) await backupThroughApi(api, NAME);
     await put(OBJECT, objectWith(`after ${NAME}`));
+    await put(LONG_KEY, 'value');
     ({ snapshot } = await backupThroughApi(api, NAME));
   });
 
@@ -97,6 +99,19 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     await page.getByRole('button', { name: 'Restore earlier state' }).click();
     await check('the restore dialog', page.getByRole('dialog').getByText('before <img'));
     expect(problems).toEqual([]);
+  });
+
+  it('are shortened if a key has 20 kB, with advice instead of a failed request', async () => {
+    const page = await fixture.open('readerKey');
+    const cluster = encodeURIComponent(NAME);
+    const shortened = /k… \(20,0\d\d characters\)/;
+    await goTo(page, `snapshots/${snapshot}/keys?cluster=${cluster}&prefix=/registry/configmaps/long/`);
+    await page.getByRole('treeitem').getByText(shortened).click();
+    await page.getByText('This key is too long').waitFor();
+    await goTo(page, `snapshots/${snapshot}/diff?cluster=${cluster}`);
+    await page.getByRole('button', { name: 'configmaps in long' }).click();
+    await page.getByRole('button', { name: shortened }).click();
+    await page.getByText('This key is too long').waitFor();
   });
 
   it('do not prevent pausing and resuming a schedule, or resuming retention', async () => {

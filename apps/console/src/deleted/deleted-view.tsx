@@ -12,8 +12,8 @@ import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/res
 import { NEWEST_WRITE, comparePath, useAccess } from '../snapshot/restore-point.ts';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
-import { formatCount } from '../ui/format.ts';
-import { escapeHidden, toKey, formatKey, formatResource } from '../ui/printable.ts';
+import { formatCount, pluralize } from '../ui/format.ts';
+import { canBeInManifest, escapeHidden, toKey, formatKey, formatResource } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { formatTime, parseTime } from '../ui/time.ts';
 
@@ -107,8 +107,8 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
   const [opened, setOpened] = useState<DeletedObject>();
   const [isRestoringAll, setRestoringAll] = useState(false);
   const [shown, setShown] = useState(PAGE_SIZE);
-  // A manifest cannot be requested for a binary key.
-  const restorable = items.filter(({ key }) => key !== undefined);
+  const restorable = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
+  const unrestorable = items.length - restorable.length;
   const toSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
     Array.from(
       Map.groupBy(objects, ({ snapshot }) => snapshot),
@@ -139,6 +139,8 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
           <Text size="sm" c="dimmed" role="status">
             {truncated &&
               `Only the newest ${formatCount(items.length)} deletions are listed. Narrow the search to see others. `}
+            {unrestorable > 0 &&
+              `This leaves out ${pluralize(unrestorable, 'binary or very long key')}, which only the command line can restore. `}
             {coverage}
           </Text>
         </Group>
@@ -162,7 +164,7 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
                     <input
                       type="checkbox"
                       aria-label={`Select ${kind} ${name}`}
-                      disabled={key.base64}
+                      disabled={!canBeInManifest(key)}
                       checked={selected.has(object)}
                       onChange={() => toggle(object)}
                     />

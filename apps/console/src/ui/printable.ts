@@ -21,6 +21,18 @@ export function toKey(text: string | undefined, base64: string | undefined): Key
   return text === undefined ? { text: base64!, base64: true } : { text, base64: false };
 }
 
+/** The API refuses longer keys in a request. */
+const MAX_KEY_LENGTH = 1000;
+
+export function isTooLong({ text }: Key): boolean {
+  return text.length > MAX_KEY_LENGTH;
+}
+
+/** The API builds no manifest for a binary key or a very long one. Kubernetes writes neither. */
+export function canBeInManifest(key: Key): boolean {
+  return !key.base64 && !isTooLong(key);
+}
+
 const MAX_KEY_CHARACTERS = 300;
 
 /** Formats a key on one line. Binary bytes are written as `\xff`, as in the CLI, and a very long key is shortened. */

@@ -3,10 +3,11 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { formatCount } from '../../ui/format.ts';
-import { formatKey } from '../../ui/printable.ts';
+import { canBeInManifest, formatKey, isTooLong } from '../../ui/printable.ts';
 import { QueryResult } from '../../ui/query-result.tsx';
 import { Status, type Tone } from '../../ui/status.tsx';
 import { formatValue } from '../keys/format-value.ts';
+import { KeyTooLong } from '../keys/key-too-long.tsx';
 import { RestoreDialog } from '../restore-dialog.tsx';
 import { snapshotPath } from '../restore-point.ts';
 import { TextDiff } from '../text-diff.tsx';
@@ -157,7 +158,8 @@ function ObjectChange({ change, isSelected, onToggle, comparison }: ObjectChange
           <Status tone={tone}>{title}</Status>
         </Text>
       </Group>
-      {isOpen && <ObjectDiff change={change} comparison={comparison} />}
+      {isOpen &&
+        (isTooLong(change.key) ? <KeyTooLong /> : <ObjectDiff change={change} comparison={comparison} />)}
     </div>
   );
 }
@@ -211,7 +213,7 @@ function formatOptionalValue(value: Parameters<typeof formatValue>[0] | null | u
   return value === undefined || value === null ? '' : formatValue(value);
 }
 
-/** A change can be undone if the key existed before. A manifest cannot be requested for a binary key. */
+/** A change can be undone if the key existed before. */
 function isRestorable({ change, key }: Change): boolean {
-  return change !== 'added' && !key.base64;
+  return change !== 'added' && canBeInManifest(key);
 }

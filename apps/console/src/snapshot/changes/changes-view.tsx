@@ -7,6 +7,7 @@ import { api, queries } from '../../api/client.ts';
 import { useFilters } from '../../ui/filters.tsx';
 import { formatCount } from '../../ui/format.ts';
 import { navigate } from '../../ui/hash-location.ts';
+import { canBeInManifest } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';
 import { CliCommands } from '../cli-commands.tsx';
 import { PointPicker, PointSummary } from '../point-picker.tsx';
@@ -161,7 +162,7 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
       <CliCommands point={to} names={['diff']} query={{ before: from.id, beforeRevision: from.atRevision }} />
     );
   const deleted = groups.flatMap(({ changes: inGroup }) =>
-    inGroup.flatMap(({ change, key }) => (change === 'removed' && !key.base64 ? [key.text] : [])),
+    inGroup.flatMap(({ change, key }) => (change === 'removed' && canBeInManifest(key) ? [key.text] : [])),
   );
   return (
     <QueryResult query={changes}>

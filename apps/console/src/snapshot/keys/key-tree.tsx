@@ -4,7 +4,7 @@ import { Link } from 'wouter';
 import { clusterPath } from '../../ui/cluster-link.tsx';
 import { describeError, ErrorAlert } from '../../ui/error-alert.tsx';
 import { formatBytes, pluralize } from '../../ui/format.ts';
-import { type Key } from '../../ui/printable.ts';
+import { canBeInManifest, type Key } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';
 import { type RestorePoint } from '../restore-point.ts';
 import { type TreeLine } from './tree-nodes.ts';
@@ -126,7 +126,7 @@ function Line({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: 
         tabIndex={-1}
         aria-label={`Select ${node.label as string}`}
         checked={isSelected || isCovered}
-        disabled={key.base64 || (isCovered && !isSelected)}
+        disabled={!canBeInManifest(key) || (isCovered && !isSelected)}
         onClick={(event) => event.stopPropagation()}
         onChange={(event) => onToggle(event.currentTarget.checked)}
       />

@@ -3,8 +3,9 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { ErrorAlert } from '../../ui/error-alert.tsx';
 import { formatBytes, formatCount } from '../../ui/format.ts';
-import { type Key, formatKey } from '../../ui/printable.ts';
+import { type Key, formatKey, isTooLong } from '../../ui/printable.ts';
 import { QueryResult } from '../../ui/query-result.tsx';
+import { KeyTooLong } from './key-too-long.tsx';
 import { RestoreDialog } from '../restore-dialog.tsx';
 import { type RestorePoint, useAccess } from '../restore-point.ts';
 import { TextDiff } from '../text-diff.tsx';
@@ -25,9 +26,6 @@ interface ObjectViewProps {
   readonly onClose: () => void;
 }
 
-/** The API takes a key in the URL, and refuses longer ones. */
-const MAX_KEY_LENGTH = 1000;
-
 /** A panel with one key's value and version history. Any version can be restored from it. */
 export function ObjectView({ onClose, ...props }: ObjectViewProps) {
   return (
@@ -40,13 +38,7 @@ export function ObjectView({ onClose, ...props }: ObjectViewProps) {
           Close
         </Button>
       </Group>
-      {props.objectKey.text.length > MAX_KEY_LENGTH ? (
-        <Text size="sm">
-          This key is too long to open in the console. Read it with <code>etcd-kloset get</code>.
-        </Text>
-      ) : (
-        <Versions {...props} />
-      )}
+      {isTooLong(props.objectKey) ? <KeyTooLong /> : <Versions {...props} />}
     </Stack>
   );
 }
