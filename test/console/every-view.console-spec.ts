@@ -15,6 +15,7 @@ const VIEWS = [
   'stores',
   'stores/main',
   'events',
+  'notifications',
 ];
 
 await describeConsole('every page of the console', (fixture) => {
@@ -93,6 +94,16 @@ await describeConsole('every page of the console', (fixture) => {
     await page.getByRole('button', { name: 'viewer', exact: true }).click();
     await page.getByRole('menuitemradio', { name: 'This browser’s zone' }).click();
     await page.getByText(/^Next: .*:47 UTC\+05:30$/).waitFor();
+  });
+
+  it('computes ages from the current time, also after a page that shows none', async () => {
+    const page = await fixture.open('adminKey');
+    await page.clock.install();
+    await goTo(page, 'add-cluster');
+    await page.clock.setSystemTime(Date.now() + 400 * 86_400_000);
+    await page.getByRole('link', { name: 'Clusters' }).click();
+    const age = await page.getByRole('row').filter({ hasText: 'tools' }).locator('time').first().innerText();
+    expect(age).toMatch(/^40\d d ago$/);
   });
 
   it('shows a cluster from the configuration file read-only, with its source', async () => {

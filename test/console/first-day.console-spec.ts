@@ -4,17 +4,21 @@ import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { bodyOf } from '@etcd-kloset/client';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
 import { type Page } from 'playwright-core';
+import { clientOf } from '../e2e/support/services/api-calls.ts';
 import { findAccessibilityProblems, goTo } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
+import { waitUntil } from './support/wait-until.ts';
 
 await describeWith(requirePrograms(), 'the first day with the console', (programs) => {
   let etcd: EtcdCluster;
   const received: string[] = [];
+  let status = 200;
   const receiver = createServer((request, response) => {
-    void text(request).then((body) => response.end(String(received.push(body))));
+    void text(request).then((body) => response.writeHead(status).end(String(received.push(body))));
   });
   const install = useEmptyInstall(programs, async (folder) => {
     await once(receiver.listen(0, '127.0.0.1'), 'listening');
@@ -22,7 +26,11 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await writeFile(urlFile, `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/hook`, {
       mode: 0o600,
     });
-    return { webhooks: [{ name: 'on-call', format: 'slack', urlFile, allowPrivate: true }] };
+    return {
+      webhooks: [
+        { name: 'on-call', format: 'slack', urlFile, allowPrivate: true, events: ['cluster.changed'] },
+      ],
+    };
   });
   beforeAll(async () => {
     etcd = await EtcdCluster.start({ tls: 'mutual' });
@@ -104,6 +112,22 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await page.getByText('Test delivered').waitFor();
     expect(received.slice(before)).toContainEqual(expect.stringMatching(/test/i));
     expect(await findAccessibilityProblems(page)).toEqual([]);
+  });
+
+  it('shows a notification that the receiver refused, and sends it again', async () => {
+    const page = await install.open();
+    status = 400;
+    const api = clientOf({ apiUrl: install.services.address, apiKey: install.services.adminKey });
+    await bodyOf(
+      api.POST('/v1/clusters/{cluster}/schedule/pause', { params: { path: { cluster: 'prod' } } }),
+    );
+    await waitUntil(async () => (await bodyOf(api.GET('/v1/webhooks/dead-letters'))).items.length > 0);
+    status = 200;
+    const before = received.length;
+    await page.getByRole('link', { name: 'Notifications', exact: true }).click();
+    await page.getByRole('button', { name: 'Retry' }).click();
+    await page.getByText('None. A notification appears here').waitFor();
+    await waitUntil(() => Promise.resolve(received.length > before));
   });
 
   it('removes the cluster and keeps its snapshots', async () => {
