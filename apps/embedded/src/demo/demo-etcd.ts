@@ -93,15 +93,13 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
 }
 
 /**
- * Writes batches of changes in order.
+ * Writes batches of changes in order, and compacts the history from before them, as an API server would.
  *
- * @param compact whether to compact the history from before these changes
  * @returns the revision after each batch
  */
 export async function writeChanges(
   endpoint: string,
   batches: readonly (readonly Change[])[],
-  compact: boolean,
 ): Promise<number[]> {
   // Imported on demand, because it loads slowly and only the demo needs it.
   const { Etcd3 } = (await import('etcd3')).default;
@@ -123,7 +121,7 @@ export async function writeChanges(
       }
       revisions.push(revision);
     }
-    if (compact && before > 1) await etcd.kv.compact({ revision: before });
+    if (before > 1) await etcd.kv.compact({ revision: before });
     return revisions;
   } finally {
     etcd.close();

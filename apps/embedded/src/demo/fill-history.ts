@@ -1,4 +1,5 @@
-import { cp, utimes } from 'node:fs/promises';
+import { cp, mkdtemp, rm, utimes } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { clusterByName, openStore, ownerRing, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
@@ -68,7 +69,7 @@ export async function fillHistory(
           if (!hasChangeLog || hoursAgo === CHANGE_LOG_HOURS) {
             kubernetes.advanceTo(now());
             for (const { apply } of incidentsAt(cluster, hoursAgo)) apply(kubernetes);
-            await writeChanges(endpoint, [kubernetes.takeChanges()], true);
+            await writeChanges(endpoint, [kubernetes.takeChanges()]);
           }
           const store = await openStore(backdateStorage(storage, folder, now));
           const connection = { endpoints: [endpoint] };
@@ -90,11 +91,14 @@ export async function fillHistory(
           }
           if (hoursAgo !== Math.max(DRILL_HOURS, lastBackup)) continue;
           const { probe } = cluster;
+          // Concurrent drills in one folder would warn about each other's files.
+          const temporaryFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-demo-'));
           await drillSnapshot(clusterByName(store, ring, name), id, {
             tools,
             now,
+            temporaryFolder,
             ...(probe !== undefined && { probe: { command: probe } }),
-          });
+          }).finally(() => rm(temporaryFolder, { recursive: true, force: true }));
         }
         note(`${name}: ${hours.length} backups`);
       });

@@ -36,7 +36,7 @@ export async function simulateChangeLog({
     if (time >= deletion.at) kubernetes.deleteNamespace(deletion.namespace);
     return kubernetes.takeChanges();
   });
-  const revisions = await writeChanges(endpoint, batches, false);
+  const revisions = await writeChanges(endpoint, batches);
   const client = await connectEtcd({ endpoints: [endpoint] });
   try {
     const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };
