@@ -114,6 +114,21 @@ await describeConsole('every page of the console', (fixture) => {
     expect(await page.getByRole('textbox').count()).toBe(0);
   });
 
+  it('marks the demo’s mass deletion on the timeline', async () => {
+    const page = await fixture.open('viewerKey');
+    await goTo(page, 'clusters/shop-us?range=7d');
+    await page.getByText(/^Deletions per /).waitFor();
+    expect(await page.locator('[data-mass-deletion]').count()).toBe(1);
+  });
+
+  it('shows the retention rules of a store, and does not propose a replication target for a new cluster', async () => {
+    const page = await fixture.open('adminKey');
+    await goTo(page, 'stores/main');
+    await page.getByText('Keep 12 hourly, 10 daily, 8 weekly').waitFor();
+    await goTo(page, 'add-cluster');
+    expect(await page.getByRole('combobox', { name: 'Store', exact: true }).inputValue()).toBe('main');
+  });
+
   it('previews the next prune of a store, including the clusters that are replicated to it', async () => {
     const page = await fixture.open('viewerKey');
     // The demo has already been pruned, so the responses are changed to have expired snapshots.

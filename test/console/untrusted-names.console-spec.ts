@@ -119,7 +119,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     await goTo(page, `clusters/${encodeURIComponent(NAME)}`);
     await page.getByRole('button', { name: 'Pause schedule' }).click();
     await page.getByText('Schedule paused').waitFor();
-    await page.getByRole('button', { name: 'Resume schedule' }).click();
+    await page.getByRole('button', { name: 'Resume', exact: true }).click();
     await page.getByText('Schedule paused').waitFor({ state: 'detached' });
     const accept = page.getByRole('button', { name: 'Accept snapshots and resume' });
     await accept.click();

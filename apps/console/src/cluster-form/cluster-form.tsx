@@ -24,6 +24,7 @@ import { ErrorAlert, describeError } from '../ui/error-alert.tsx';
 import { TONE_COLORS } from '../ui/status.tsx';
 import { formatTimeList } from '../ui/time.ts';
 import {
+  chooseDefaultStore,
   type Credential,
   type FormValues,
   type FormErrors,
@@ -53,7 +54,9 @@ const PEM_FIELDS = [
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   // Saving is conditional on the version that the user started from, so later polls must not replace it.
   const [cluster] = useState(props.cluster);
-  const [values, setValues] = useState(() => initialValues(cluster?.store ?? stores[0]!.name, cluster));
+  const [values, setValues] = useState(() =>
+    initialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
+  );
   const [errors, setErrors] = useState<FormErrors>({});
   const showApiErrors = (error: unknown): void =>
     setErrors(toFormErrors((error instanceof ApiProblem && error.problem?.errors) || []));

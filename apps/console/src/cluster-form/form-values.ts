@@ -1,6 +1,7 @@
 import { type components } from '@etcd-kloset/client';
 import { type Cluster } from '../api/clusters.ts';
 import { type Store } from '../api/stores.ts';
+import { formatLabels } from '../ui/cluster-labels.ts';
 import { parseDuration, formatExactDuration } from '../ui/time.ts';
 
 type Definition = components['schemas']['NewCluster'];
@@ -42,14 +43,14 @@ export function initialValues(store: string, cluster: Cluster | undefined): Form
     timeZone: cluster?.schedule?.timeZone ?? 'UTC',
     rpo: format(cluster?.objectiveSeconds),
     interval: format(cluster?.followSeconds),
-    labels: formatLabels(cluster?.labels ?? {}),
+    labels: formatLabels(cluster?.labels ?? {}, '\n'),
   };
 }
 
-export function formatLabels(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map((pair) => pair.join('='))
-    .join('\n');
+/** Prefers a store that is not a replication target, because a target may be an archive that takes only copies. */
+export function chooseDefaultStore(stores: readonly Store[]): string {
+  const targets = new Set(stores.flatMap(({ copies = [] }) => copies.map(({ store }) => store)));
+  return (stores.find(({ name }) => !targets.has(name)) ?? stores[0]!).name;
 }
 
 export function parseLabels(text: string): Record<string, string> {
@@ -142,5 +143,5 @@ export function applyPolicy(policies: readonly RetentionPolicy[], chosen: number
   const labels = parseLabels(text);
   const current = policies[findPolicy(policies, labels)]?.labels ?? {};
   const others = Object.entries(labels).filter(([name]) => !(name in current));
-  return formatLabels({ ...Object.fromEntries(others), ...policies[chosen]?.labels });
+  return formatLabels({ ...Object.fromEntries(others), ...policies[chosen]?.labels }, '\n');
 }

@@ -18,7 +18,7 @@ export function PemField({ label, example, value, error, isStored, onChange, onR
     <Stack gap={6}>
       <Textarea
         label={label}
-        placeholder={isStored ? 'Stored. Leave empty to keep it.' : `Paste PEM text, such as ${example}`}
+        placeholder={isStored ? 'Stored. Leave empty to keep it.' : `Paste the contents of ${example}`}
         rows={4}
         spellCheck={false}
         autoComplete="off"

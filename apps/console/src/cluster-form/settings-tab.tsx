@@ -9,6 +9,7 @@ import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { retentionQuery } from '../cluster/cluster-queries.ts';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
+import { formatLabels } from '../ui/cluster-labels.ts';
 import { clusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -19,7 +20,6 @@ import { QueryResult } from '../ui/query-result.tsx';
 import { formatTime } from '../ui/time.ts';
 import { useAction } from '../ui/use-action.ts';
 import { ClusterForm } from './cluster-form.tsx';
-import { formatLabels } from './form-values.ts';
 
 /** A form for clusters that were added through the API. Others are shown read-only, with their source. */
 export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) {
@@ -97,7 +97,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
         {followSeconds === undefined ? 'off' : `every ${formatDuration(followSeconds)}`}
       </Fact>
       <Fact name="Retention">{retention === undefined ? '…' : formatRetentionRules(retention.rules)}</Fact>
-      <Fact name="Labels">{escapeHidden(formatLabels(labels).replaceAll('\n', ', ')) || 'none'}</Fact>
+      <Fact name="Labels">{escapeHidden(formatLabels(labels)) || 'none'}</Fact>
     </dl>
   );
 }

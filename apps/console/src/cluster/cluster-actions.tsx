@@ -1,7 +1,7 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { Group, Button } from '@mantine/core';
 import { Link } from 'wouter';
-import { useBackUp } from '../ui/actions.ts';
+import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { type Cluster, findSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
@@ -24,15 +24,7 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
     () => 'The connection test is complete.',
   );
   const isPaused = schedule?.paused === true;
-  const pause = useAction(
-    () =>
-      bodyOf(
-        isPaused
-          ? api.POST('/v1/clusters/{cluster}/schedule/resume', request)
-          : api.POST('/v1/clusters/{cluster}/schedule/pause', request),
-      ),
-    ({ paused }) => (paused ? 'Scheduled backups are paused.' : 'Scheduled backups are resumed.'),
-  );
+  const pause = useSetSchedulePaused(name);
   return (
     <Group gap="xs">
       {canOperate && (
@@ -44,7 +36,7 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
             Test connection
           </Button>
           {schedule !== undefined && findSource(cluster) === 'api' && (
-            <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate()}>
+            <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(!isPaused)}>
               {isPaused ? 'Resume schedule' : 'Pause schedule'}
             </Button>
           )}

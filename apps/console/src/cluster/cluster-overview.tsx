@@ -51,8 +51,8 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const hasSnapshots = snapshots.data !== undefined && snapshots.data.length > 0;
   return (
     <Stack gap="lg">
-      <Stack gap="xs">
-        {health.status !== 'unhealthy' && <Text size="sm">{health.summary}</Text>}
+      <Stack gap="xs" className="hidden-if-empty">
+        {health.status === 'unscheduled' && <Text size="sm">{health.summary}</Text>}
         <HealthFindings cluster={cluster} />
         {retention.data?.stopped !== undefined && (
           <SuspendedRetention

@@ -173,7 +173,12 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
                     <button type="button" className="link" onClick={() => setOpened(object)}>
                       {name}
                     </button>{' '}
-                    <span className="dim small">{kind}</span>
+                    <span className="dim small">
+                      {kind}
+                      {object.namespace !== undefined && (
+                        <span className="mantine-hidden-from-sm"> in {escapeHidden(object.namespace)}</span>
+                      )}
+                    </span>
                   </td>
                   <td className="long mantine-visible-from-sm">{escapeHidden(object.namespace ?? '')}</td>
                   <td>

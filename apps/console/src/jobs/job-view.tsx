@@ -28,6 +28,14 @@ const STATES: Record<Job['state'], readonly [Tone, string]> = {
   cancelled: ['none', 'cancelled'],
 };
 
+const TRIGGERS: Record<Job['trigger'], string> = {
+  api: 'an API call',
+  queue: 'a queue request',
+  schedule: 'the schedule',
+  'catch-up': 'the schedule, after a missed run',
+  retry: 'a retry',
+};
+
 /** One backup job: its attempts, stages and result. */
 export default function JobView({ id }: { readonly id: string }) {
   usePageTitle('Backup job');
@@ -86,7 +94,7 @@ function JobDetails({ job }: { readonly job: Job }) {
         <Fact name="Requested">
           {formatTime(requestedAt)}
           <div className="dim">
-            by {[job.requestedBy ?? job.trigger, ...(job.alsoRequestedBy ?? [])].join(', ')}
+            by {[job.requestedBy ?? TRIGGERS[job.trigger], ...(job.alsoRequestedBy ?? [])].join(', ')}
           </div>
         </Fact>
         <Fact name="Started">{startedAt === undefined ? 'not yet' : formatTime(startedAt)}</Fact>
@@ -104,8 +112,10 @@ function JobDetails({ job }: { readonly job: Job }) {
           )}
         </Fact>
       </dl>
-      <Title order={2}>Stages</Title>
-      <Stages job={job} />
+      <section>
+        <Title order={2}>Stages</Title>
+        <Stages job={job} />
+      </section>
     </Stack>
   );
 }
@@ -121,8 +131,8 @@ function Stages({ job: { state, progress, startedAt } }: { readonly job: Job }) 
           <Status tone={index < current ? 'good' : index === current ? STATES[state][0] : 'none'}>
             {label}
           </Status>{' '}
-          <span className="dim">
-            {index < current ? 'done' : index === current ? STATES[state][1] : 'not reached'}
+          <span className="dim small">
+            ({index < current ? 'done' : index === current ? STATES[state][1] : 'not reached'})
           </span>
         </li>
       ))}

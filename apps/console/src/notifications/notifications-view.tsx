@@ -3,6 +3,7 @@ import { Group, Button, Card, Stack, Text, Title } from '@mantine/core';
 import { useQuery, useMutation } from '@tanstack/react-query';
 import { channelsQuery } from '../api/notification-channels.ts';
 import { api } from '../api/client.ts';
+import { formatLabels } from '../ui/cluster-labels.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
@@ -64,13 +65,7 @@ function Channel({ channel }: { readonly channel: Webhook }) {
         <dl className="facts">
           <Fact name="Destination">{server === undefined ? format : `${format}, ${server}`}</Fact>
           <Fact name="Events">{events?.join(', ') ?? 'the default events for this channel type'}</Fact>
-          <Fact name="Clusters">
-            {clusters === undefined
-              ? 'all'
-              : Object.entries(clusters)
-                  .map((pair) => pair.join('='))
-                  .join(', ')}
-          </Fact>
+          <Fact name="Clusters">{clusters === undefined ? 'all' : formatLabels(clusters)}</Fact>
           <Fact name="Last delivery">
             {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}
           </Fact>

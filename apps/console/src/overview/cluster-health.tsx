@@ -1,7 +1,7 @@
 import { Button } from '@mantine/core';
 import { Link } from 'wouter';
-import { useBackUp } from '../ui/actions.ts';
-import { type Cluster } from '../api/clusters.ts';
+import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
+import { type Cluster, findSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { MassDeletionFinding } from '../deleted/mass-deletion-finding.tsx';
 import { clusterPath } from '../ui/cluster-link.tsx';
@@ -70,7 +70,9 @@ const TITLES: Record<Code, string> = {
   'schedule.paused': 'Schedule paused',
 };
 
-function Remedy({ cluster: { name, store, status }, code }: ClusterProps & { readonly code: Code }) {
+function Remedy({ cluster, code }: ClusterProps & { readonly code: Code }) {
+  const { name, store, status } = cluster;
+  const setPaused = useSetSchedulePaused(name);
   const canOperate = useHasRole('operator');
   const backUp = useBackUp(name);
   const link = (href: string, label: string) => (
@@ -80,7 +82,21 @@ function Remedy({ cluster: { name, store, status }, code }: ClusterProps & { rea
   );
   if (code.startsWith('drill.')) return link(clusterPath(name, 'drills'), 'View drill');
   if (code === 'store.unavailable') return link(`/stores/${store}`, 'View store');
-  if (code === 'schedule.paused') return link(clusterPath(name, 'settings'), 'View settings');
+  if (code === 'schedule.paused') {
+    // The settings say where a cluster is defined, if it cannot be changed here.
+    if (!canOperate || findSource(cluster) !== 'api')
+      return link(clusterPath(name, 'settings'), 'View settings');
+    return (
+      <Button
+        size="compact-sm"
+        variant="default"
+        loading={setPaused.isPending}
+        onClick={() => setPaused.mutate(false)}
+      >
+        Resume
+      </Button>
+    );
+  }
   // A backup does not help with these.
   if (code === 'name.ambiguous' || code === 'change-log.lagging') return undefined;
   return (

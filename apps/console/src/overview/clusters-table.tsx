@@ -20,7 +20,7 @@ export function ClustersTable({ groups }: ClustersTableProps) {
           <th>Cluster</th>
           <th>Status</th>
           <th>Last verified backup</th>
-          <th>Backups, last 24 h</th>
+          <th>Snapshots, last 24 h</th>
           <th>Last drill</th>
           <th>Next backup</th>
         </tr>
@@ -75,6 +75,8 @@ function ClusterRows({ cluster }: { readonly cluster: Cluster }) {
         <td className="dim">
           {running !== undefined ? (
             <Status tone="busy">{running.state === 'running' ? 'running' : 'queued'}</Status>
+          ) : cluster.schedule?.paused === true ? (
+            'paused'
           ) : nextRun === undefined ? (
             'not scheduled'
           ) : (
@@ -105,7 +107,7 @@ const HOUR_COLORS = {
 /** One bar per hour, oldest first. A path per colour keeps the page small with hundreds of clusters. */
 function RecentBackups({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
   const successful = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
-  const label = `${successful} of the last ${hours.length} hours have a successful backup`;
+  const label = `${successful} of the last ${hours.length} hours have a stored snapshot`;
   if (hours.length === 0) return <span className="dim">unknown</span>;
   return (
     <svg className="recent-backups" viewBox={`0 0 ${6 * hours.length} 16`} role="img">

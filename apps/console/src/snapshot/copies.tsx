@@ -58,8 +58,7 @@ function CopyLine({ record, copy }: { readonly record: SnapshotRecord; readonly 
             <Status tone={tone}>{title}</Status>{' '}
             {at !== undefined && (
               <Text span inherit c="dimmed">
-                {state === 'copied' ? '' : 'since '}
-                <RelativeTime time={at} />
+                (<RelativeTime time={at} />)
               </Text>
             )}
           </Text>

@@ -94,7 +94,7 @@ export function PointSummary({ point }: { readonly point: ResolvedPoint }) {
       <span className="nowrap">{formatTime(time)}</span>{' '}
       <span className="dim">
         (<RelativeTime time={time} />
-        ), revision {formatCount(revision)}
+        ), <span className="nowrap">revision {formatCount(revision)}</span>
       </span>{' '}
       <Status tone={verified ? 'good' : 'none'}>{verified ? 'verified' : 'unverified'}</Status>
     </Text>

@@ -100,7 +100,7 @@ const REASONS: Record<Reason, { readonly tone: Tone; readonly one: string; reado
   secret: {
     tone: 'warning',
     one: 'Secret',
-    advice: 'Workloads may not start without them. Turn on “Include Secrets” to add them.',
+    advice: 'Turn on “Include Secrets” to add them.',
   },
   'not-an-object': {
     tone: 'warning',
@@ -138,7 +138,7 @@ function ManifestContents({ manifest, file }: { readonly manifest: Manifest; rea
               key={reason}
               tone={tone}
               title={`${pluralize(entries.length, one)} left out`}
-              message={countByKind(entries)}
+              message={reason === 'secret' ? 'Workloads may not start without them.' : countByKind(entries)}
               advice={advice}
             >
               <EntryList label={`Omitted ${one}s`} entries={entries} />

@@ -5,6 +5,8 @@ import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { useIsLimited, useHasRole } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
+import { formatRetentionRules } from '../snapshot/retention-text.ts';
+import { formatLabels } from '../ui/cluster-labels.ts';
 import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
@@ -68,8 +70,9 @@ function StoreSections({ store, all }: { readonly store: Store; readonly all: re
 
 function StoreFacts({ store }: { readonly store: Store }) {
   const { name, kind, state, sizes, snapshots, clusters, lock, checkedAt, ownerKey } = store;
+  const { retention, retentionFor } = store;
   return (
-    <dl className="facts">
+    <dl className="facts tiles">
       <Fact name="State">
         {state === 'reachable' ? (
           <Status tone="good">available</Status>
@@ -99,6 +102,14 @@ function StoreFacts({ store }: { readonly store: Store }) {
           {formatCount(snapshots)}
         </Link>{' '}
         <span className="dim">of {pluralize(clusters, 'cluster')}</span>
+      </Fact>
+      <Fact name="Retention">
+        {formatRetentionRules(retention)}
+        {retentionFor.map(({ labels, rules }) => (
+          <div key={JSON.stringify(labels)} className="dim small">
+            {formatLabels(labels)}: {formatRetentionRules(rules)}
+          </div>
+        ))}
       </Fact>
       <Fact name="Backend">{kind}</Fact>
       <Fact name="Object lock">

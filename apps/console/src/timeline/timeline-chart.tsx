@@ -21,6 +21,8 @@ interface TimelineChartProps {
 /** The top and the height of each lane, in pixels. A lane's label is just above it. */
 const LANES = { writes: [18, 34], deletions: [74, 40], points: [138, 12] } as const;
 const HEIGHT = 174;
+/** The height of the two activity lanes. They are cut off when there is nothing to show in them. */
+const ACTIVITY_HEIGHT = 120;
 /** A click this close to a snapshot or to a mass deletion selects that, not the time under the pointer. */
 const SNAP_PIXELS = 6;
 const KEYBOARD_STEPS = 100;
@@ -34,6 +36,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const scale = createTimeScale(since, until, Math.max(width, 1));
   const visible = snapshots.filter(({ time }) => Date.parse(time) >= since);
   const selected = selectedTime === undefined ? until : Date.parse(selectedTime);
+  const hasActivity = activity.length > 0;
+  const cutOff = hasActivity ? 0 : ACTIVITY_HEIGHT;
+  const lanes = hasActivity ? Object.values(LANES) : [LANES.points];
+  const chartTop = lanes[0]![0];
   const selectTime = (time: number): void =>
     onSelect(
       time >= until
@@ -46,7 +52,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     const distance = (time: string): number => Math.abs(scale.toX(time) - x);
     const deletion = massDeletions.find(({ since: time }) => distance(time) <= SNAP_PIXELS);
     const [nearest] = visible.toSorted((a, b) => distance(a.time) - distance(b.time));
-    const isOnPoints = event.clientY - top > LANES.points[0] - 2 * SNAP_PIXELS;
+    const isOnPoints = event.clientY - top + cutOff > LANES.points[0] - 2 * SNAP_PIXELS;
     if (isOnPoints && nearest !== undefined && distance(nearest.time) <= SNAP_PIXELS)
       onSelect({ snapshot: nearest.id });
     else if (deletion !== undefined) onSelect({ snapshot: 'latest', revision: deletion.revisionBefore });
@@ -82,10 +88,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const peakWrites = Math.max(0, ...activity.map(({ writes }) => writes));
   const peakDeletions = Math.max(0, ...activity.map(({ deletions }) => deletions));
   const per = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
-  const laneLabel = (name: string, peak: number): string =>
-    activity.length === 0
-      ? `${name}: no change log in this period`
-      : `${name} per ${per} (peak ${formatCount(peak)})`;
+  const laneLabel = (name: string, peak: number): string => `${name} per ${per} (peak ${formatCount(peak)})`;
   const hoverTime = hoverX === undefined ? undefined : scale.toTime(hoverX);
   const hovered = activity.find(
     ({ time }) =>
@@ -110,77 +113,81 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         onPointerMove={(event) => setHoverX(event.clientX - event.currentTarget.getBoundingClientRect().left)}
         onPointerLeave={() => setHoverX(undefined)}
       >
-        <svg width="100%" height={HEIGHT} aria-hidden>
-          {chooseTicks(since, until, Math.max(2, width / 90), zoneOffset(until)).map((tick) => (
-            <g key={tick}>
-              <path className="grid" d={`M${scale.toX(tick)} ${LANES.writes[0]}V${HEIGHT - 18}`} />
-              <text
-                x={Math.min(width - 18, Math.max(18, scale.toX(tick)))}
-                y={HEIGHT - 4}
-                textAnchor="middle"
-              >
-                {formatAxisTime(tick)}
-              </text>
-            </g>
-          ))}
-          {Object.values(LANES).map(([top, height]) => (
-            <rect key={top} className="lane" y={top} width="100%" height={height} />
-          ))}
-          <path className="writes" d={bars('writes', ({ writes }) => writes, peakWrites)} />
-          <path className="routine" d={bars('deletions', ({ deletions }) => deletions, peakDeletions)} />
-          <path
-            className="deletions"
-            d={bars(
-              'deletions',
-              ({ deletions, routineDeletions }) => deletions - routineDeletions,
-              peakDeletions,
-            )}
-          />
-          {ranges.map(({ begins, ends, verifiedUntil }, index) => (
-            <g key={index}>
-              <rect className="covered" {...span(begins, ends)} />
-              {verifiedUntil !== undefined && <rect className="verified" {...span(begins, verifiedUntil)} />}
-            </g>
-          ))}
-          {gaps.map(({ begins, ends }) => (
-            <rect key={begins} className="gap" {...span(begins, ends)} />
-          ))}
-          {visible.map(({ id, store, time, proof }) => (
-            <circle
-              key={id + store}
-              className="snapshot"
-              cx={scale.toX(time)}
-              cy={LANES.points[0] + 6}
-              r={4}
-              fill={TONE_COLORS[PROOFS[proof].tone]}
-            />
-          ))}
-          {rollbacks.map(({ time }) => (
+        <svg width="100%" height={HEIGHT - cutOff} aria-hidden>
+          <g transform={`translate(0 ${-cutOff})`}>
+            {chooseTicks(since, until, Math.max(2, width / 90), zoneOffset(until)).map((tick) => (
+              <g key={tick}>
+                <path className="grid" d={`M${scale.toX(tick)} ${chartTop}V${HEIGHT - 18}`} />
+                <text
+                  x={Math.min(width - 18, Math.max(18, scale.toX(tick)))}
+                  y={HEIGHT - 4}
+                  textAnchor="middle"
+                >
+                  {formatAxisTime(tick)}
+                </text>
+              </g>
+            ))}
+            {lanes.map(([top, height]) => (
+              <rect key={top} className="lane" y={top} width="100%" height={height} />
+            ))}
+            <path className="writes" d={bars('writes', ({ writes }) => writes, peakWrites)} />
+            <path className="routine" d={bars('deletions', ({ deletions }) => deletions, peakDeletions)} />
             <path
-              key={time}
-              className="rollback"
-              d={`M${scale.toX(time)} ${LANES.writes[0]}V${HEIGHT - 18}`}
-            />
-          ))}
-          {massDeletions.map(({ since: time }) => (
-            <path
-              key={time}
               className="deletions"
-              data-mass-deletion
-              d={`M${scale.toX(time) - 5} ${LANES.deletions[0] - 9}h10l-5 8z`}
+              d={bars(
+                'deletions',
+                ({ deletions, routineDeletions }) => deletions - routineDeletions,
+                peakDeletions,
+              )}
             />
-          ))}
-          <text y={LANES.writes[0] - 5}>{laneLabel('Writes', peakWrites)}</text>
-          <text y={LANES.deletions[0] - 5}>{laneLabel('Deletions', peakDeletions)}</text>
-          <text y={LANES.points[0] - 6}>Restore points</text>
-          {hoverX !== undefined && <path className="hover" d={`M${hoverX} 0V${HEIGHT - 18}`} />}
-          {selected >= since && (
-            <path className="cursor" d={`M${scale.toX(selected)} ${LANES.writes[0] - 4}V${HEIGHT - 18}`} />
-          )}
+            {ranges.map(({ begins, ends, verifiedUntil }, index) => (
+              <g key={index}>
+                <rect className="covered" {...span(begins, ends)} />
+                {verifiedUntil !== undefined && (
+                  <rect className="verified" {...span(begins, verifiedUntil)} />
+                )}
+              </g>
+            ))}
+            {gaps.map(({ begins, ends }) => (
+              <rect key={begins} className="gap" {...span(begins, ends)} />
+            ))}
+            {visible.map(({ id, store, time, proof }) => (
+              <circle
+                key={id + store}
+                className="snapshot"
+                cx={scale.toX(time)}
+                cy={LANES.points[0] + 6}
+                r={4}
+                fill={TONE_COLORS[PROOFS[proof].tone]}
+              />
+            ))}
+            {rollbacks.map(({ time }) => (
+              <path key={time} className="rollback" d={`M${scale.toX(time)} ${chartTop}V${HEIGHT - 18}`} />
+            ))}
+            {massDeletions.map(({ since: time }) => (
+              <path
+                key={time}
+                className="deletions"
+                data-mass-deletion
+                d={`M${scale.toX(time) - 5} ${LANES.deletions[0] - 9}h10l-5 8z`}
+              />
+            ))}
+            {hasActivity && (
+              <>
+                <text y={LANES.writes[0] - 5}>{laneLabel('Writes', peakWrites)}</text>
+                <text y={LANES.deletions[0] - 5}>{laneLabel('Deletions', peakDeletions)}</text>
+              </>
+            )}
+            <text y={LANES.points[0] - 6}>Restore points</text>
+            {hoverX !== undefined && <path className="hover" d={`M${hoverX} ${cutOff}V${HEIGHT - 18}`} />}
+            {selected >= since && (
+              <path className="cursor" d={`M${scale.toX(selected)} ${chartTop - 4}V${HEIGHT - 18}`} />
+            )}
+          </g>
         </svg>
       </div>
       <div className="legend">
-        {LEGEND.map(([name, label]) => (
+        {[...LEGEND, ...(hasActivity ? ACTIVITY_LEGEND : [])].map(([name, label]) => (
           <span key={name}>
             <i className={name} /> {label}
           </span>
@@ -201,6 +208,9 @@ const LEGEND = [
   ['covered', 'Not verified yet'],
   ['gap', 'Gap'],
   ['rollback', 'Rollback'],
+] as const;
+
+const ACTIVITY_LEGEND = [
   ['routine', 'Routine deletions'],
   ['deletions', 'Other deletions'],
 ] as const;

@@ -1,5 +1,5 @@
 import { bodyOf } from '@etcd-kloset/client';
-import { Group, Button, Card, SegmentedControl, Stack, Title } from '@mantine/core';
+import { Group, Button, Card, SegmentedControl, Stack, Text, Title } from '@mantine/core';
 import { useQuery, keepPreviousData } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
@@ -75,6 +75,13 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
             />
           )}
         </QueryResult>
+        {timeline.data?.activity.length === 0 && (
+          <Text size="sm" c="dimmed">
+            {cluster.followSeconds === undefined
+              ? 'Turn on continuous backup to see writes and deletions here, and to restore to any point in time.'
+              : 'The change log has no writes in this period.'}
+          </Text>
+        )}
         <Group justify="space-between" align="end" gap="sm">
           <PointPicker label="Restore point" cluster={name} store={store} value={choice} onChange={select} />
           {found !== undefined && (

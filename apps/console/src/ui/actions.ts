@@ -9,6 +9,19 @@ export function useBackUp(cluster: string) {
   );
 }
 
+export function useSetSchedulePaused(cluster: string) {
+  const request = { params: { path: { cluster } } };
+  return useAction(
+    (isPaused: boolean) =>
+      bodyOf(
+        isPaused
+          ? api.POST('/v1/clusters/{cluster}/schedule/pause', request)
+          : api.POST('/v1/clusters/{cluster}/schedule/resume', request),
+      ),
+    ({ paused }) => (paused ? 'Scheduled backups are paused.' : 'Scheduled backups are resumed.'),
+  );
+}
+
 /** Starts a drill (test restore) of the latest snapshot. `store` defaults to the cluster's own store. */
 export function useDrill(cluster: string, store?: string) {
   return useAction(

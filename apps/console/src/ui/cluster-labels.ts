@@ -6,3 +6,10 @@ export function summarizeLabels({ labels }: Cluster): string {
   const own = Object.entries(labels).filter(([name]) => !name.startsWith('etcd-kloset.io/'));
   return escapeHidden(own.map(([, value]) => value).join(' · '));
 }
+
+/** `team=shop, stage=test`. */
+export function formatLabels(labels: Readonly<Record<string, string>>, separator = ', '): string {
+  return Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .join(separator);
+}

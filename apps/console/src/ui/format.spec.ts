@@ -1,4 +1,4 @@
-import { formatBytes, formatRelativeTime, formatDuration, pluralize } from './format.ts';
+import { asSentence, formatBytes, formatRelativeTime, formatDuration, pluralize } from './format.ts';
 
 describe('formatting', () => {
   it('chooses a suitable unit for bytes', () => {
@@ -42,4 +42,9 @@ describe('formatting', () => {
       '1,234,567 keys',
     ]);
   });
+});
+
+it('asSentence completes a message, and keeps the case of a name', () => {
+  expect(asSentence('the probe ended with exit code 1')).toBe('The probe ended with exit code 1.');
+  expect(asSentence('archive lacks 2 snapshots.')).toBe('archive lacks 2 snapshots.');
 });

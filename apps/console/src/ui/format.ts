@@ -48,9 +48,13 @@ export function formatRelativeTime(time: string, now = Date.now()): string {
   return seconds < 0 ? `${formatDuration(-seconds)} ago` : `in ${formatDuration(seconds)}`;
 }
 
-/** Adds the full stop that messages from the libraries and the operating system often lack. */
+/** Other first words may be names, such as etcd or that of a store, and keep their case. */
+const SENTENCE_START = /^(?=(the|an?|no|there|this|revision|snapshot) )./;
+
+/** Adds the capital letter and the full stop that messages from the libraries and the operating system often lack. */
 export function asSentence(message: string): string {
-  return /[.!?…]$/.test(message) ? message : `${message}.`;
+  const text = message.replace(SENTENCE_START, (letter) => letter.toUpperCase());
+  return /[.!?…]$/.test(text) ? text : `${text}.`;
 }
 
 /** Compares names in natural order, so that `prod-9` comes before `prod-10`. */

@@ -132,9 +132,8 @@ export function Plot({
           {at === undefined ? summary : `${formatBytes(values[hovered!]!)} at ${formatTime(1000 * at)}`}
         </Text>
         {failures.length > 0 && (
-          <Text span inherit c={TONE_COLORS.error}>
-            {' '}
-            ▎ failures
+          <Text span inherit c={TONE_COLORS.error} ml="md">
+            ▎failures
           </Text>
         )}
       </Text>
