@@ -1,7 +1,7 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
-import { replayChangeLog, verifyChangeLog, verifyRestorePoint } from '@etcd-kloset/change-log';
+import { replayChangeLog, verifyChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
 import { putSegment, readSegmentsAfter, type RecordedHash } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
@@ -75,7 +75,7 @@ describe("verifying the change log against etcd's hashes", () => {
   async function verifyAt(revision: number): Promise<Verification> {
     const segments = await readSegments();
     const { state } = await replayChangeLog(snapshot, revision, { segments });
-    return verifyRestorePoint(state, segments);
+    return verifyReplayAgainstRecordedHashes(state, segments);
   }
 
   it('verifies the restore points up to the last hash, and no later one', async () => {
@@ -126,7 +126,10 @@ describe("verifying the change log against etcd's hashes", () => {
         await writeFile(file, bytes);
       }
       const { state } = await replayChangeLog(snapshot, 35, { segments });
-      expect(await verifyRestorePoint(state, segments)).toEqual({ status: 'unverified', verifiedUpTo: BASE });
+      expect(await verifyReplayAgainstRecordedHashes(state, segments)).toEqual({
+        status: 'unverified',
+        verifiedUpTo: BASE,
+      });
       expect(await verifyChangeLog(snapshot, segments, {})).toMatchObject({ status: 'unverified' });
     },
   );

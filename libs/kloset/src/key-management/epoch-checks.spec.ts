@@ -1,6 +1,6 @@
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
-import { ensureConfig } from '../cluster/cluster-config.ts';
+import { ensureClusterConfigObject } from '../cluster/cluster-config.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { COMMIT_GRACE_MS } from '../keys/late-writes-with-retired-keys.ts';
 import { recheckEpochBeforeCommit } from './epoch-checks.ts';
@@ -16,7 +16,7 @@ describe('a long backup', () => {
   beforeEach(async () => {
     test = await makeTestStore();
     cluster = clusterByName(test.store, createCredentialRing(issueWriterCredential(test.bundle)), 'prod');
-    await ensureConfig(cluster, 'prod', [], new Date());
+    await ensureClusterConfigObject(cluster, 'prod', [], new Date());
     warnings = [];
   });
   afterEach(() => test.remove());
