@@ -12,7 +12,7 @@ export { type FollowOptions } from './follow-options.ts';
 export { collectLeaseTtls } from './lease-ttls.ts';
 export { SharedMemoryBudget } from './memory-budget.ts';
 export { replayChangeLog } from './replay.ts';
-export { withSegmentChunks } from './segment-storage.ts';
+export { withSegmentChunks } from './serve-chunks-from-segments.ts';
 export { type StoredUntil } from './stored-until-tracker.ts';
 export { verifyChangeLog, verifyReplayAgainstRecordedHashes } from './verify.ts';
 export { convertWatchEventsToRows } from './watch-events-to-rows.ts';

@@ -24,7 +24,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
-import { withSegmentChunks } from './segment-storage.ts';
+import { withSegmentChunks } from './serve-chunks-from-segments.ts';
 
 /** A state that was built by replaying the change log on a snapshot. */
 export interface ReplayedState {

@@ -13,7 +13,7 @@ import {
   type RestoreRun,
   type RestoreStatus,
 } from '../resources/restore-run.ts';
-import { isAdmissionPolicyEnforced } from './admission-check.ts';
+import { isAdmissionPolicyEnforced } from './admission-policy-check.ts';
 import { advanceRestore, beginStep } from './run-current-step.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
