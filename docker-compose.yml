@@ -41,7 +41,8 @@ x-service: &service
     test: [CMD, node, /opt/etcd-kloset/healthcheck.mjs]
     interval: 10s
     timeout: 5s
-    start_period: 30s
+    # On a busy machine the services need more than a minute to start. The first successful check ends this period.
+    start_period: 5m
   # Longer than limits.drain plus the time to shut down.
   stop_grace_period: 60s
   configs: [{ source: etcd-kloset, target: /etc/etcd-kloset/etcd-kloset.yaml }]
