@@ -180,10 +180,9 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
       const source = isFirst ? 'latest' : '--recovery-plan etcd-recovery-plan.txt';
       last = await host.sh(`. operator.env; /share/etcd-kloset-*/etcd-kloset recover ${source} --yes --json`);
     }
-    expect(listStatuses(JSON.parse(last) as RecoverAnswer)).toMatchObject({
-      etcd: 'passed',
-      nodes: 'passed',
-    });
+    const { checks } = JSON.parse(last) as RecoverAnswer;
+    for (const name of ['etcd', 'nodes'])
+      expect(checks).toContainEqual(expect.objectContaining({ name, status: 'passed' }));
     expect(await readMarker(cluster)).toBe('backed up');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);
 
