@@ -121,7 +121,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     const page = await install.open();
     await goTo(page, 'clusters/payments.prod');
     await page.getByRole('link', { name: 'Restore cluster…' }).click();
-    expect(await page.getByText('kind: RestoreRun').innerText()).toContain(
+    expect(await page.locator('pre', { hasText: 'kind: RestoreRun' }).innerText()).toContain(
       `snapshot: "${declared.snapshot}"`,
     );
     expect(await page.getByRole('main').innerText()).not.toContain('You need the store’s');
