@@ -1,21 +1,22 @@
 # Replaces the demo in docker-compose.yml by your own etcd and your own S3 bucket. The settings are in .env: see own-cluster.env.
 
 x-settings: &settings
-  ETCD_KLOSET_CONFIG: /etc/etcd-kloset/config/etcd-kloset.yaml
+  ETCD_KLOSET_CONFIG: /etc/etcd-kloset/${CONFIG_FOLDER:+config/}etcd-kloset.yaml
   ETCD_ENDPOINT: ${ETCD_ENDPOINT:?}
   STORE: ${STORE:?}
   SCHEDULE: ${SCHEDULE:?}
   RPO: ${RPO:?}
 
 # The settings are not named AWS_*, because Compose would prefer the credentials of the user's shell to those in .env.
+# AWS_* is only a fallback for a .env that lacks these settings.
 x-s3-credentials: &s3-credentials
-  AWS_ACCESS_KEY_ID: ${S3_ACCESS_KEY_ID:-}
-  AWS_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY:-}
+  AWS_ACCESS_KEY_ID: ${S3_ACCESS_KEY_ID-${AWS_ACCESS_KEY_ID:-}}
+  AWS_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY-${AWS_SECRET_ACCESS_KEY:-}}
 
 # The folder is mounted, because a container would not see a single mounted file that an editor replaces.
 x-config: &config
   type: bind
-  source: ${CONFIG_FOLDER:?}
+  source: ${CONFIG_FOLDER:-./docker/compose/own-cluster}
   target: /etc/etcd-kloset/config
   read_only: true
 
@@ -87,3 +88,7 @@ services:
 volumes:
   certificates:
   webhooks:
+
+# For a .env that has CONFIG_FILE instead of CONFIG_FOLDER.
+configs:
+  etcd-kloset: { file: '${CONFIG_FILE:-./docker/compose/own-cluster/etcd-kloset.yaml}' }

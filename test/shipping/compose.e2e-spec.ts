@@ -1,4 +1,6 @@
-import { describeWith, provideTool, run } from '@etcd-kloset/testing';
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describeWith, provideTool, run, temporaryFolder } from '@etcd-kloset/testing';
 import { lastArgument, lineage } from './support/dockerfile.ts';
 import { inRepository, text } from './support/repository.ts';
 
@@ -52,6 +54,8 @@ async function readCompose(options = ['--profile', '*']): Promise<Compose> {
   const { stdout } = await run(programs['docker-compose']!, args, { cwd: inRepository() });
   return JSON.parse(stdout) as Compose;
 }
+
+const folder = temporaryFolder();
 
 await describeWith(readCompose(), 'docker-compose.yml', ({ services, configs, networks }) => {
   const all = Object.entries(services).map(([name, service]) => ({ name, service }));
@@ -146,6 +150,22 @@ await describeWith(readCompose(), 'docker-compose.yml', ({ services, configs, ne
       expect(variables.includes('AWS_SECRET_ACCESS_KEY')).toBe(name !== 'chunk-worker');
     }
     expect(own['store-init']!.environment!['STORE']).toMatch(/^s3:/);
+  });
+
+  it('still reads a .env that has CONFIG_FILE and AWS_SECRET_ACCESS_KEY', async () => {
+    const file = path.join(folder, 'earlier.env');
+    const earlier = text('docker/compose/own-cluster.env')
+      .replace(/^CONFIG_FOLDER=.*/m, 'CONFIG_FILE=./docker/compose/own-cluster-config.yaml')
+      .replace('S3_SECRET_ACCESS_KEY=', 'AWS_SECRET_ACCESS_KEY=secret');
+    writeFileSync(file, earlier);
+    const own = await readCompose(['--env-file', file]);
+    expect(own.services['api']!.environment).toMatchObject({
+      ETCD_KLOSET_CONFIG: '/etc/etcd-kloset/etcd-kloset.yaml',
+      AWS_SECRET_ACCESS_KEY: process.env['AWS_SECRET_ACCESS_KEY'] ?? 'secret',
+    });
+    expect(readFileSync(own.configs['etcd-kloset']!.file, 'utf8')).toBe(
+      text('docker/compose/own-cluster/etcd-kloset.yaml'),
+    );
   });
 
   it.each(SERVICES)(

@@ -1,0 +1,1 @@
+own-cluster/etcd-kloset.yaml
