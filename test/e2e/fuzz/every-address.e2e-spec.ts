@@ -159,8 +159,9 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
         const operation = document.paths[path]?.[method];
         if (operation === undefined) return;
         const role = requiredRole(path, method);
+        // A ticket's download is refused without a ticket, whatever the API key.
         const may =
-          role === 'public' ||
+          (role === 'public' && path !== '/v1/ticket/download') ||
           (who !== 'nobody' && hasRole({ name: who, role: who, clusters: undefined }, role as Role));
         const { status } = await ask(method, path, who);
         const where = `${method} ${path}`;
