@@ -112,7 +112,8 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     expect((await recover('--time', 'now', ...ALL, '--dry-run')).stderr).toMatch(
       /--time is ignored: the interrupted recovery keeps its restore point, revision \d+/,
     );
-    expect(await recover('latest', ...ALL, '--yes', '--undo')).toMatchObject({ code: 0 });
+    const undo = await recover('latest', ...ALL, '--yes', '--undo');
+    expect(undo.code === 0 ? 'undone' : undo.stderr).toBe('undone');
     expect(await hosts[2].get(KEY)).toBe('written since');
   });
 

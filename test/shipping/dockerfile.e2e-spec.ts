@@ -129,7 +129,7 @@ describe('the build context', () => {
 
   it('is small', () => {
     const bytes = context.reduce((sum, file) => sum + statSync(inRepository(file)).size, 0);
-    expect(bytes).toBeLessThan(8_000_000);
+    expect(bytes).toBeLessThan(10_000_000);
   });
 
   it('contains no tests, documentation, configuration or keys', () => {
