@@ -25,7 +25,8 @@ export async function downloadWithTicket(
 ): Promise<string> {
   const file = path.join(source.scratchFolder, 'snapshot.db');
   const client = createClient({ url: source.apiUrl });
-  for (let failures = 0; ; await sleep(RETRY_DELAY_MS, undefined, { signal })) {
+  for (let attempt = 0, failures = 0; ; attempt++) {
+    if (attempt > 0) await sleep(RETRY_DELAY_MS, undefined, { signal });
     try {
       const header = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
       const body = await bodyOf(

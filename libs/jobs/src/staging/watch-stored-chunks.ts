@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Redis } from 'ioredis';
 import { type ReportedChunk } from '../backup/chunk-job.ts';
 import { disconnect, type RedisHandle } from '../redis/connect-redis.ts';
-import { keys } from '../redis/key-names.ts';
 
 export interface NumberedChunk extends ReportedChunk {
   readonly sequence: number;

@@ -1,5 +1,5 @@
 import { createNeededObjectIndex, type NeededObjectIndex } from '../check/needed-objects.ts';
-import { KlosetStoreError } from '../errors.ts';
+import { type KlosetStoreError } from '../errors.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';

@@ -11,7 +11,7 @@ import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';
 
 const POLL_MS = 2000;
 const TIMEOUT_MS = 300_000;
-/** Without Kubernetes and backup units only etcd is checked, and it has already been waited for. */
+/** Without Kubernetes and backup units only etcd is checked, and the caller has usually waited for it. */
 const ETCD_ONLY_TIMEOUT_MS = 0;
 
 export interface CheckedHost {
@@ -29,12 +29,14 @@ export interface CheckRequest {
   readonly cluster: Cluster | undefined;
   /** Starts the hosts' backup services as soon as etcd is healthy. */
   readonly startsBackup: boolean;
+  /** Set if the caller has not waited until every member serves. */
+  readonly isEtcdStarting?: boolean;
   readonly timeoutMs: number | undefined;
 }
 
 /** Repeats the checks until none fails or the time is up, and returns their last results. */
 export async function runChecks(
-  { hosts, leftBehind, cluster, startsBackup, timeoutMs }: CheckRequest,
+  { hosts, leftBehind, cluster, startsBackup, isEtcdStarting = false, timeoutMs }: CheckRequest,
   { report, signal }: Pick<RecoveryContext, 'report' | 'signal'>,
 ): Promise<Check[]> {
   const [firstApiHost, ...apiHosts] = await findApiHosts(hosts);
@@ -42,7 +44,8 @@ export async function runChecks(
   const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], names);
   const units = await listBackupServiceUnits(hosts);
   const isEtcdOnly = kubernetes === undefined && units.length === 0;
-  const until = Date.now() + (timeoutMs ?? (isEtcdOnly ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
+  const until =
+    Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcd: EtcdCheck | undefined;
   let waitedFor = '';
   for (;;) {

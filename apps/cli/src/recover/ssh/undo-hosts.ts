@@ -125,6 +125,8 @@ export async function undoHosts(
         leftBehind: [],
         clusterName: last.choices.cluster,
         startsBackup: true,
+        // Without a bump the old cluster may never serve, so it is not waited for.
+        isEtcdStarting: undo.undoPlan !== undefined,
       })
     : [];
   await updateJournals(invocation, participants, () => ({ state: 'undone' }));
