@@ -166,7 +166,7 @@ export default tseslint.config(
         { allowNumber: true, allowBoolean: true, allowNever: true, allow: [{ name: ['URL'], from: 'lib' }] },
       ],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
-      // The engine handles bytes by index in hot loops; a checked index there is noise, not safety.
+      // The engine indexes byte arrays in hot loops whose bounds are already checked.
       '@typescript-eslint/no-non-null-assertion': 'off',
       '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
       '@typescript-eslint/no-unnecessary-condition': [
@@ -211,7 +211,7 @@ export default tseslint.config(
     rules: { 'no-console': 'off' },
   },
   {
-    // Examples read as another team would write them: by the package's name, printing what they see.
+    // Examples are written like a user's program: they import the published packages and print their results.
     files: ['libs/*/examples/**/*.ts'],
     rules: { 'no-console': 'off', '@nx/enforce-module-boundaries': 'off' },
   },

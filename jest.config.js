@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 
-/** Node runs the files as they are: see tools/native-jest/runner.ts. */
+/** Node runs the TypeScript files without a transform. See tools/native-jest/runner.ts. */
 const common = {
   runner: '<rootDir>/tools/native-jest/runner.ts',
   extensionsToTreatAsEsm: ['.ts'],
@@ -8,7 +8,7 @@ const common = {
   modulePathIgnorePatterns: ['<rootDir>/.*/dist/', '<rootDir>/.cache/'],
 };
 
-/** Specs with properties that hold for all that fast-check makes up, and those that try more in a campaign. */
+/** The test files with property tests, and those that run more cases when `randomTimes` is set. */
 const RANDOM = globSync('{{apps,libs}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}', {
   cwd: import.meta.dirname,
 }).filter((file) =>
@@ -18,10 +18,10 @@ const RANDOM = globSync('{{apps,libs}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}
 export default {
   reporters: ['default', '<rootDir>/tools/native-jest/progress.ts'],
   coverageProvider: 'v8',
-  // Twice the processors of the smallest machine: many tests wait for real servers.
+  // Many tests wait for real servers, so two cores can serve more than two workers.
   maxWorkers: 5,
   testSequencer: '<rootDir>/tools/test-run/longest-first.mjs',
-  // A guard against hanging, not a measure: real servers on a busy machine take their time.
+  // This limit only ends tests that hang. Real servers are slow on a busy machine.
   testTimeout: 300_000,
   projects: [
     { ...common, displayName: 'unit', testMatch: ['<rootDir>/{apps,libs,tools}/**/*.spec.ts'] },
@@ -31,13 +31,13 @@ export default {
       testMatch: ['<rootDir>/{apps,libs}/**/*.int-spec.ts'],
     },
     { ...common, displayName: 'e2e', testMatch: ['<rootDir>/test/{e2e,shipping}/**/*.e2e-spec.ts'] },
-    // Longer campaigns, run by name: npm run test:compat, test:chaos, test:fuzz, test:image, test:console, test:cluster.
+    // The remaining projects are too slow for `npm test`. Each runs with `npm run test:NAME`.
     {
       ...common,
       displayName: 'compat',
       testMatch: [
         '<rootDir>/{apps,libs,test}/**/*.compat-spec.ts',
-        // What `npm test` runs against one release of etcd (see `testedEtcdVersions`).
+        // `npm test` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
         '<rootDir>/libs/{backup,drill,inspect,pipeline}/src/**/{v2-data,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
       ],
       globals: { isCompat: true },
@@ -47,7 +47,7 @@ export default {
       displayName: 'chaos',
       testMatch: [
         '<rootDir>/{libs,test}/**/*.chaos-spec.ts',
-        // What `npm test` cuts off between two steps is killed here (see `cutOffAt`).
+        // `npm test` interrupts a recovery between two steps. Here, it is killed (see `runUntilOutput`).
         '<rootDir>/test/e2e/{recover,recover-one-host}.e2e-spec.ts',
       ],
       globals: { mostMinutes: 300 },
@@ -56,7 +56,7 @@ export default {
       ...common,
       displayName: 'fuzz',
       testMatch: ['<rootDir>/test/fuzz/**/*.fuzz-spec.ts', ...RANDOM.map((file) => `<rootDir>/${file}`)],
-      // As many runs as `npm test` makes, how many times?
+      // Each property test runs this many times as many cases as in `npm test`.
       globals: { randomTimes: 30 },
     },
     { ...common, displayName: 'console', testMatch: ['<rootDir>/test/console/**/*.console-spec.ts'] },
