@@ -1,10 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
+import { type NewestWrite } from '@etcd-kloset/catalog';
 import { bytesField, narrowToPrefix, formatKey, latin1 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
 import {
   deriveSnapshotAtRevision,
   type AttachedFile,
-  checkDataDirOptions,
   chunksOfSnapshot,
   type DataDirPlan,
   findRevisionToExceed,
@@ -32,7 +32,6 @@ import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
-import { UsageError } from '../usage-error.ts';
 import {
   nextStepsForFile,
   commandsWithoutEtcdutl,
@@ -40,11 +39,9 @@ import {
   stepsBeforeStart,
   nextSteps,
   buildOtherMemberCommands,
-  pickBumpOptions,
   formatRestoredRevision,
 } from './restore-advice.ts';
-import { flagName } from '../options/option.ts';
-import { type NewestWrite } from '@etcd-kloset/catalog';
+import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
 
 type RestoreInvocation = Invocation<typeof restoreOptions> & {
   /** Set once the store has been asked: see `findRevisionToExceed`. */
@@ -122,63 +119,6 @@ function replaceReferenceWithId(words: readonly string[], reference: string, id:
   return words.filter((word) => word === reference).length === 1
     ? words.map((word) => (word === reference ? id : word))
     : words;
-}
-
-function requireValidDestinationOptions({
-  options,
-  sourceOf,
-  arguments: [, below],
-}: RestoreInvocation): void {
-  if (options.output === '-') {
-    throw new UsageError(
-      '--output - is not standard output: the snapshot is verified while it is written, so a pipe could receive corrupt data.',
-      'Give a file; it appears only after it has been verified. Use ./- for a file named -.',
-    );
-  }
-  if (options.output !== undefined && options.dataDir !== undefined) {
-    throw new UsageError('--output and --data-dir exclude each other.', 'Give one of them.');
-  }
-  const isNowhere = [options.output, options.dataDir, options.attachments].every(
-    (each) => each === undefined,
-  );
-  if (isNowhere && options.thawPlan !== true) {
-    throw new UsageError(
-      'The restore target is missing.',
-      'Give --output FILE, --data-dir DIR or --attachments DIR.',
-    );
-  }
-  if (
-    (options.revision !== undefined || options.time !== undefined || below !== undefined) &&
-    options.output === undefined &&
-    options.dataDir === undefined &&
-    options.thawPlan !== true
-  ) {
-    throw new UsageError(
-      `${below === undefined ? '--revision and --time select' : 'PREFIX selects'} keys, and ${below === undefined ? 'have' : 'has'} no effect on attached files.`,
-      'Give --output FILE or --data-dir DIR as well.',
-    );
-  }
-  if (options.dataDir !== undefined) {
-    checkDataDirOptions(options);
-    return;
-  }
-  // The bump options also apply to a snapshot file.
-  if (options.output !== undefined) checkDataDirOptions(pickBumpOptions({ options, sourceOf }));
-  const onlyWithDataDir = [
-    'walDir',
-    'name',
-    'initialCluster',
-    'initialClusterToken',
-    'initialAdvertisePeerUrls',
-    ...(options.output === undefined ? (['bumpRevision', 'markCompacted'] as const) : []),
-  ] as const;
-  const stray = onlyWithDataDir.find((name) => sourceOf(name) === 'command line');
-  if (stray !== undefined) {
-    throw new UsageError(
-      `${flagName(stray)} applies only to a data directory.`,
-      'Give --data-dir DIR as well.',
-    );
-  }
 }
 
 /** Returns a retrieval request for the chunks that this restore reads. */

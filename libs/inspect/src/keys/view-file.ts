@@ -1,48 +1,13 @@
-import { type FileHandle, open, stat } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  type BoltBucket,
-  BoltError,
-  BoltFile,
-  fileSource,
-  LeafPage,
-  META_AREA_BYTES,
-  readMeta,
-} from '@etcd-kloset/bbolt';
-import { encodeRowsPayload, type IndexedChunk, iterateRowsByKey } from '@etcd-kloset/kloset';
-import {
-  emptyFields,
-  findUserKey,
-  isRevisionKey,
-  parseCanonicalKeyValue,
-  readMainRevision,
-  readSubRevision,
-  TOMBSTONE_KEY_SIZE,
-} from '@etcd-kloset/mvcc';
-import {
-  badFileError,
-  createEventLoopYielder,
-  readCompactRevision,
-  truncatedFileError,
-  corruptFileError,
-  KubernetesRows,
-  PipelineError,
-} from '@etcd-kloset/pipeline';
-import { toKeyBounds, type KeyEntry, type KeyView, latin1, type ValueCallback } from './key-view.ts';
+import { iterateRowsByKey } from '@etcd-kloset/kloset';
+import { badFileError, PipelineError } from '@etcd-kloset/pipeline';
+import { DatabaseFile, type FileIndex, type ViewFileOptions } from './database-file.ts';
+import { toKeyBounds, type KeyView, latin1 } from './key-view.ts';
 import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
-import { verifyTrailingChecksum } from './trailing-checksum.ts';
-import { type ViewOptions } from './view-snapshot.ts';
-
-interface ViewFileOptions extends ViewOptions {
-  /** Called if the file does not match its trailing checksum. */
-  readonly warn?: ((sentence: string) => void) | undefined;
-  /** Also calls `warn` if the file has no checksum. */
-  readonly needsChecksum?: boolean;
-}
 
 /** The scan is retried because a running etcd may overwrite a page while it is being read. */
 const TRIES = 3;
-const BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
  * Opens a view of a file from `etcdctl snapshot save`, or of a member's database. It does not write to the
@@ -79,7 +44,7 @@ async function openDatabaseView(file: string, title: string, options: ViewFileOp
   });
   try {
     for (let left = TRIES; ; left--) {
-      const database = new Database(handle, file, (await handle.stat()).size);
+      const database = new DatabaseFile(handle, file, (await handle.stat()).size);
       try {
         return await createRowsView(database, await database.buildKeyIndex(options), title, options);
       } catch (error) {
@@ -93,7 +58,7 @@ async function openDatabaseView(file: string, title: string, options: ViewFileOp
 }
 
 async function createRowsView(
-  database: Database,
+  database: DatabaseFile,
   { chunks, source, lastRevision, compactRevision, kubernetes }: FileIndex,
   title: string,
   options: ViewFileOptions,
@@ -125,257 +90,6 @@ async function createRowsView(
   };
 }
 
-interface FileIndex {
-  readonly chunks: readonly IndexedChunk[];
-  /** Uniquely identifies this file at this transaction. */
-  readonly source: string;
-  readonly lastRevision: number;
-  readonly compactRevision: number;
-  readonly kubernetes: readonly string[];
-}
-
-/** A leaf page of the bucket `key`, with the revision of its first row. */
-interface Leaf {
-  readonly main: number;
-  readonly sub: number;
-  readonly position: number;
-  readonly bytes: number;
-  /** The page id, or 0 for an inline bucket. */
-  readonly id: number;
-}
-
-/** A bbolt file. Reads fail with `look.in-use` if the file changes after it was indexed. */
-class Database {
-  readonly #handle: FileHandle;
-  readonly #file: string;
-  readonly #size: number;
-  readonly #leaves: Leaf[] = [];
-  /** The transaction id at the time of indexing. */
-  #transaction: bigint | undefined;
-
-  constructor(handle: FileHandle, file: string, size: number) {
-    this.#handle = handle;
-    this.#file = file;
-    this.#size = size;
-  }
-
-  /** Scans all rows once to build the key index. */
-  buildKeyIndex({ signal }: ViewOptions): Promise<FileIndex> {
-    return this.#readConsistently(async () => {
-      const { ino, dev } = await this.#handle.stat({ bigint: true });
-      const database = BoltFile.open(fileSource(this.#handle.fd, this.#size));
-      this.#transaction = database.meta.txid;
-      let rows: RowsIndex | undefined;
-      let compactRevision = 0;
-      for (const bucket of database.buckets()) {
-        const name = latin1(bucket.name);
-        if (name === 'key') rows = await this.#indexRows(bucket, signal);
-        if (name !== 'meta') continue;
-        const meta = Array.from(bucket.rows(), ({ key, value }) => ({
-          key: new Uint8Array(key),
-          value: new Uint8Array(value),
-        }));
-        compactRevision = readCompactRevision({ rows: meta });
-      }
-      if (rows === undefined) throw badFileError(`${this.#file} is a bbolt database, but not one of etcd`);
-      return {
-        ...rows,
-        source: `${dev}:${ino}:${this.#transaction}`,
-        // An etcd that was never written to is at revision 1.
-        lastRevision: Math.max(1, rows.lastRevision, compactRevision),
-        compactRevision,
-      };
-    });
-  }
-
-  async #indexRows(bucket: BoltBucket, signal: AbortSignal | undefined): Promise<RowsIndex> {
-    const batch = new RowBatch();
-    const classes = new KubernetesRows();
-    const seen = new Set<number>();
-    const at = { keyStart: 0, keyEnd: 0 };
-    const yieldIfDue = createEventLoopYielder(signal);
-    let lastRevision = 0;
-    for (const { id, position, page } of bucket.leaves()) {
-      if (page!.count === 0) continue;
-      const { bytes, count } = page!;
-      const first = page!.keyStart(0);
-      this.#leaves.push({
-        id,
-        position,
-        bytes: bytes.length,
-        main: readMainRevision(bytes, first),
-        sub: readSubRevision(bytes, first),
-      });
-      for (let i = 0; i < count; i++) {
-        const [start, valueStart, end] = [page!.keyStart(i), page!.keyEnd(i), page!.valueEnd(i)];
-        if (!isRevisionKey(bytes, start, valueStart))
-          throw this.undecodableError('it has a row whose key is not an etcd revision');
-        lastRevision = readMainRevision(bytes, start);
-        if (findUserKey(bytes, valueStart, end, at))
-          seen.add(classes.classify(bytes, at.keyStart, at.keyEnd, valueStart, end));
-        batch.add(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
-      }
-      batch.copy(bytes.subarray(first, page!.valueEnd(count - 1)));
-      const pause = yieldIfDue();
-      if (pause !== undefined) await pause;
-    }
-    const prefixes = [...seen].flatMap((number) => classes.classes[number]!.prefix ?? []);
-    return { chunks: batch.finish(), lastRevision, kubernetes: [...new Set(prefixes)].sort() };
-  }
-
-  /** Reads the values of the entries in file order. */
-  read(entries: readonly KeyEntry[], take: ValueCallback, signal: AbortSignal | undefined): Promise<void> {
-    const wanted = entries
-      .map((entry, at) => ({ entry: asRowEntry(entry), at }))
-      .sort((a, b) => a.entry.modRevision - b.entry.modRevision || a.entry.sub - b.entry.sub);
-    return this.#readConsistently(async () => {
-      const source = fileSource(this.#handle.fd, this.#size);
-      const fields = emptyFields();
-      for (const { entry, at } of wanted) {
-        signal?.throwIfAborted();
-        const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
-        const page = LeafPage.parse(source.read(position, bytes), id === 0 ? undefined : id);
-        const row = page.value(findRowIndex(page, entry));
-        parseCanonicalKeyValue(row, 0, row.length, fields);
-        await take(at, new Uint8Array(row.subarray(fields.valueStart, fields.valueEnd)));
-      }
-    });
-  }
-
-  /**
-   * Warns if the file ends with a SHA-256, as those of `etcdctl snapshot save` do, that does not match its
-   * content.
-   */
-  async warnOnBadChecksum({ needsChecksum, warn, signal }: ViewFileOptions): Promise<void> {
-    const state = await verifyTrailingChecksum(this.#handle, this.#size, signal);
-    if (state === 'absent' && needsChecksum === true) warn?.(`${this.#file} ends before its checksum`);
-    if (state === 'wrong')
-      warn?.(
-        `${this.#file} is corrupt: its content does not match its trailing SHA-256. The output may be wrong`,
-      );
-  }
-
-  undecodableError(why: string): PipelineError {
-    return new PipelineError('look.opaque', `cannot read the keys of ${this.#file}: ${why}`, {
-      advice: 'Start an etcd on it and query that instead.',
-      context: { file: this.#file },
-    });
-  }
-
-  close(): Promise<void> {
-    return this.#handle.close();
-  }
-
-  /**
-   * Runs `read`, and fails if a transaction was committed in the meantime. bbolt never overwrites pages of
-   * the newest transaction but may reuse those of older ones, so the result is valid only if the transaction
-   * id is unchanged.
-   */
-  async #readConsistently<T>(read: () => Promise<T>): Promise<T> {
-    let failure: { readonly error: unknown } | undefined;
-    const result = await read().catch((error: unknown) => void (failure = { error }));
-    if (this.#transaction !== undefined && (await this.#newestTransaction()) !== this.#transaction) {
-      throw new PipelineError('look.in-use', `etcd is writing to ${this.#file} while it is being read`, {
-        advice: 'Query the cluster itself with `live`, or use a snapshot of it.',
-        context: { file: this.#file },
-      });
-    }
-    if (failure !== undefined)
-      throw failure.error instanceof BoltError
-        ? translateBoltError(this.#file, failure.error)
-        : failure.error;
-    return result as T;
-  }
-
-  async #newestTransaction(): Promise<bigint | undefined> {
-    const head = Buffer.alloc(Math.min(META_AREA_BYTES, this.#size));
-    await this.#handle.read(head, 0, head.length, 0);
-    try {
-      return readMeta(head).txid;
-    } catch {
-      return undefined;
-    }
-  }
-}
-
-type RowsIndex = Pick<FileIndex, 'chunks' | 'lastRevision' | 'kubernetes'>;
-
-/** Encodes rows, in file order, as index sections that each cover a few MiB of rows. Values are discarded. */
-class RowBatch {
-  readonly #chunks: IndexedChunk[] = [];
-  #bytes = Buffer.allocUnsafe(BATCH_BYTES);
-  #filled = 0;
-  #lengths: number[] = [];
-  #tombstones: number[] = [];
-  #values = Buffer.allocUnsafe(0);
-
-  add(length: number, isTombstone: boolean): void {
-    this.#lengths.push(length);
-    this.#tombstones.push(isTombstone ? 1 : 0);
-  }
-
-  /** Appends the bytes of all rows that were added since the last call. */
-  copy(rows: Uint8Array): void {
-    const needed = this.#filled + rows.length;
-    if (needed > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(needed * 2);
-      this.#bytes.copy(larger, 0, 0, this.#filled);
-      this.#bytes = larger;
-    }
-    this.#bytes.set(rows, this.#filled);
-    this.#filled = needed;
-    if (needed >= BATCH_BYTES) this.#flush();
-  }
-
-  finish(): readonly IndexedChunk[] {
-    if (this.#filled > 0) this.#flush();
-    return this.#chunks;
-  }
-
-  #flush(): void {
-    const { index } = encodeRowsPayload(
-      {
-        bytes: this.#bytes.subarray(0, this.#filled),
-        lengths: Uint32Array.from(this.#lengths),
-        tombstones: Uint8Array.from(this.#tombstones),
-      },
-      (bytes) => {
-        if (this.#values.length < bytes) this.#values = Buffer.allocUnsafe(bytes);
-        return this.#values;
-      },
-    );
-    this.#chunks.push({ index, live: undefined });
-    this.#filled = 0;
-    this.#lengths = [];
-    this.#tombstones = [];
-  }
-}
-
-/** Finds the leaf that contains a row: the last leaf whose first row does not sort after it. */
-function findLeafIndex(leaves: readonly Leaf[], { modRevision, sub }: RowEntry): number {
-  let [low, high] = [0, leaves.length - 1];
-  while (low < high) {
-    const middle = Math.ceil((low + high) / 2);
-    const leaf = leaves[middle]!;
-    if (leaf.main < modRevision || (leaf.main === modRevision && leaf.sub <= sub)) low = middle;
-    else high = middle - 1;
-  }
-  return low;
-}
-
-function findRowIndex(page: LeafPage, { modRevision, sub }: RowEntry): number {
-  for (let i = 0; i < page.count; i++) {
-    const at = page.keyStart(i);
-    if (readMainRevision(page.bytes, at) === modRevision && readSubRevision(page.bytes, at) === sub) return i;
-  }
-  throw new TypeError(`there is no row of revision ${modRevision}: the entry belongs to another view`);
-}
-
-function asRowEntry(entry: KeyEntry): RowEntry {
-  if (entry instanceof RowEntry) return entry;
-  throw new TypeError(`the key ${entry.latin1} belongs to another view`);
-}
-
 function requireRevisionInRange(
   title: string,
   wanted: number,
@@ -391,12 +105,4 @@ function requireRevisionInRange(
       : `revision ${wanted} was compacted before ${title} was written`,
     { advice: `It has revisions ${compactRevision} to ${revision}.`, context: { revision: wanted } },
   );
-}
-
-function translateBoltError(file: string, error: BoltError): PipelineError {
-  if (error.code === 'bbolt.not-bbolt')
-    return badFileError(`${file} is not an etcd database; if it is compressed, decompress it first`, error);
-  return error.code === 'bbolt.truncated'
-    ? truncatedFileError(file, error.message, error)
-    : corruptFileError(file, error.message, error);
 }

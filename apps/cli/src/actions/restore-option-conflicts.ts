@@ -1,0 +1,64 @@
+import { checkDataDirOptions } from '@etcd-kloset/restore';
+import { type Invocation } from '../commands/command.ts';
+import { type restoreOptions } from '../commands/restore.ts';
+import { flagName } from '../options/option.ts';
+import { UsageError } from '../usage-error.ts';
+import { pickBumpOptions } from './restore-advice.ts';
+
+/** Refuses a `restore` that has no destination, or has options that do not apply to its destination. */
+export function requireValidDestinationOptions({
+  options,
+  sourceOf,
+  arguments: [, below],
+}: Invocation<typeof restoreOptions>): void {
+  if (options.output === '-') {
+    throw new UsageError(
+      '--output - is not standard output: the snapshot is verified while it is written, so a pipe could receive corrupt data.',
+      'Give a file; it appears only after it has been verified. Use ./- for a file named -.',
+    );
+  }
+  if (options.output !== undefined && options.dataDir !== undefined) {
+    throw new UsageError('--output and --data-dir exclude each other.', 'Give one of them.');
+  }
+  const isNowhere = [options.output, options.dataDir, options.attachments].every(
+    (each) => each === undefined,
+  );
+  if (isNowhere && options.thawPlan !== true) {
+    throw new UsageError(
+      'The restore target is missing.',
+      'Give --output FILE, --data-dir DIR or --attachments DIR.',
+    );
+  }
+  if (
+    (options.revision !== undefined || options.time !== undefined || below !== undefined) &&
+    options.output === undefined &&
+    options.dataDir === undefined &&
+    options.thawPlan !== true
+  ) {
+    throw new UsageError(
+      `${below === undefined ? '--revision and --time select' : 'PREFIX selects'} keys, and ${below === undefined ? 'have' : 'has'} no effect on attached files.`,
+      'Give --output FILE or --data-dir DIR as well.',
+    );
+  }
+  if (options.dataDir !== undefined) {
+    checkDataDirOptions(options);
+    return;
+  }
+  // The bump options also apply to a snapshot file.
+  if (options.output !== undefined) checkDataDirOptions(pickBumpOptions({ options, sourceOf }));
+  const onlyWithDataDir = [
+    'walDir',
+    'name',
+    'initialCluster',
+    'initialClusterToken',
+    'initialAdvertisePeerUrls',
+    ...(options.output === undefined ? (['bumpRevision', 'markCompacted'] as const) : []),
+  ] as const;
+  const stray = onlyWithDataDir.find((name) => sourceOf(name) === 'command line');
+  if (stray !== undefined) {
+    throw new UsageError(
+      `${flagName(stray)} applies only to a data directory.`,
+      'Give --data-dir DIR as well.',
+    );
+  }
+}
