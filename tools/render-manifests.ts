@@ -176,11 +176,11 @@ async function renderConfiguration(file: string, examples: readonly string[]): P
   for (const each of more) mergeInto(own!, each);
   const text = parseDocument('{}');
   text.contents = own! as never;
-  const made = text.toString({ lineWidth: 0 });
+  const rendered = text.toString({ lineWidth: 0 });
   const folder = path.relative(path.dirname(path.join(ROOT, 'k8s', file)), ROOT);
   // The example's instructions create the Secret for cluster definitions, so the example enables that
   // section.
-  const whole = file.startsWith('example/') ? uncommentDefinitions(made) : made;
+  const whole = file.startsWith('example/') ? uncommentDefinitions(rendered) : rendered;
   return `# yaml-language-server: $schema=${folder}/docs/etcd-kloset.schema.json\n${whole}`;
 }
 
@@ -192,8 +192,8 @@ function uncommentDefinitions(configuration: string): string {
 
 function mergeInto(target: YAMLMap, more: YAMLMap): void {
   for (const { key, value } of more.items) {
-    const there = target.get(key, true);
-    if (isMap(there) && isMap(value) && there.items.length > 0) mergeInto(there, value);
+    const existing = target.get(key, true);
+    if (isMap(existing) && isMap(value) && existing.items.length > 0) mergeInto(existing, value);
     else target.set(key, value);
   }
 }

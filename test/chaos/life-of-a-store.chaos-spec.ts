@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkStore, listClusterIds, listCluster, readPlainRecord, type Store } from '@etcd-kloset/kloset';
+import { checkStore, listClusterIds, listClusterObjects, readPlainRecord, type Store } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import {
   describeWith,
@@ -134,7 +134,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
       const store: Store = { storage, id: '', created: '' };
       for (const id of await listClusterIds(store)) {
         const cluster = { store, id };
-        const listing = await listCluster(cluster);
+        const listing = await listClusterObjects(cluster);
         for (const snapshot of listing.snapshots.filter((each) => acknowledged[at as 0 | 1].has(each))) {
           const { needs } = await readPlainRecord(cluster, snapshot);
           const missing = needs.filter(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeError } from '@etcd-kloset/errors';
 import {
-  listCluster,
+  listClusterObjects,
   applyReplacementsToNeeds,
   readUnverifiedReplacements,
   type Store,
@@ -87,7 +87,7 @@ class Life {
         this.#pass(49);
       }
       const cluster = this.#two.cluster(this.#two.sides[at].store);
-      const { chunks, tables, snapshots } = await listCluster(cluster);
+      const { chunks, tables, snapshots } = await listClusterObjects(cluster);
       const standIns = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {

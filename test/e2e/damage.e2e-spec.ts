@@ -6,7 +6,7 @@ import {
   clusterConfigObjectName,
   createCredentialRing,
   issueWriterCredential,
-  listCluster,
+  listClusterObjects,
   noteName,
   parseObjectName,
   putDamageNote,
@@ -274,7 +274,7 @@ describe('a damaged store', () => {
   async function forget(id: string): Promise<void> {
     await at.storage.delete(snapshotName(alpha(), id));
     for await (const { name } of at.storage.list('')) if (!objects.has(name)) await at.storage.delete(name);
-    expect((await listCluster({ store: at.store, id: alpha() })).snapshots).toEqual([a1.id, a2.id]);
+    expect((await listClusterObjects({ store: at.store, id: alpha() })).snapshots).toEqual([a1.id, a2.id]);
   }
 });
 

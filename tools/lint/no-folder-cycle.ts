@@ -20,13 +20,13 @@ const IMPORT = /^(?:import|export)\s[^;]*?from\s+'(\.[^']+)'/gm;
  * straight up or down.
  */
 function toFolderImport(file: string, specifier: string): FolderImport | undefined {
-  const here = file.split(path.sep);
-  const there = path.resolve(path.dirname(file), specifier).split(path.sep);
+  const importing = file.split(path.sep);
+  const imported = path.resolve(path.dirname(file), specifier).split(path.sep);
   let at = 0;
-  while (here[at] === there[at]) at++;
+  while (importing[at] === imported[at]) at++;
   // The last path element is the file name.
-  if (at >= here.length - 1 || at >= there.length - 1) return undefined;
-  return { within: here.slice(0, at).join(path.sep), from: here[at]!, to: there[at]! };
+  if (at >= importing.length - 1 || at >= imported.length - 1) return undefined;
+  return { within: importing.slice(0, at).join(path.sep), from: importing[at]!, to: imported[at]! };
 }
 
 const graphCache = new Map<string, ImportGraph>();

@@ -11,7 +11,7 @@ import {
   clusterById,
   isObjectError,
   findLatestIntact,
-  listCluster,
+  listClusterObjects,
   readSummary,
 } from '@etcd-kloset/kloset';
 import type { Boot } from '@etcd-kloset/platform';
@@ -32,11 +32,11 @@ export async function drillCluster(
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(name, 'decrypt');
   const cluster = clusterById(store, ring, folder);
-  const id = moment?.snapshot ?? (await findLatestIntact(cluster, await listCluster(cluster, signal)))?.id;
+  const id = moment?.snapshot ?? (await findLatestIntact(cluster, await listClusterObjects(cluster, signal)))?.id;
   if (id === undefined) return undefined;
-  const said = await readClusterName(cluster, id);
+  const recordedName = await readClusterName(cluster, id);
   const of = {
-    cluster: said !== undefined && ring.clusterIdOf(said) === folder ? said : jobName,
+    cluster: recordedName !== undefined && ring.clusterIdOf(recordedName) === folder ? recordedName : jobName,
     store: name,
     ...moment,
   };

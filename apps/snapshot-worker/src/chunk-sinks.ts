@@ -110,10 +110,10 @@ export function createInProcessSink(
   return {
     async put(job) {
       progress.cut();
-      const sunk = await sink.put(job);
+      const accepted = await sink.put(job);
       // The caller gets any failure through the same promise.
-      sunk.stored.then(progress.stored, () => undefined);
-      return sunk;
+      accepted.stored.then(progress.stored, () => undefined);
+      return accepted;
     },
     drain: () => sink.drain(),
   };

@@ -23,7 +23,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
   const chunks = { cut: 0, stored: 0 };
   let now: BackupProgress = { stage: 'connect', streamBytes: 0, chunks, storedBytes: 0 };
   let reported: BackupProgress | undefined;
-  let telling = Promise.resolve();
+  let publishing = Promise.resolve();
 
   const publishIfChanged = async (): Promise<void> => {
     if (now === reported) return;
@@ -31,7 +31,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     await publishProgress(run, { ...now, chunks: { ...chunks } });
   };
   const timer = setInterval(() => {
-    telling = telling.then(publishIfChanged);
+    publishing = publishing.then(publishIfChanged);
   }, REPORT_INTERVAL_MS);
   const updateProgress = (change: Partial<BackupProgress>): void => {
     now = { ...now, ...change };
@@ -55,7 +55,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     stage: (stage) => updateProgress({ stage }),
     end: async () => {
       clearInterval(timer);
-      await telling.then(publishIfChanged);
+      await publishing.then(publishIfChanged);
     },
   };
 }

@@ -3,7 +3,7 @@ import {
   KlosetStoreError,
   acceptSnapshotAnomalies,
   clusterById,
-  listCluster,
+  listClusterObjects,
   pinSnapshot,
   planForget,
   readSummary,
@@ -42,7 +42,7 @@ export async function executeOrder(
       now,
     );
   }
-  const arrived = (await listCluster(cluster, signal)).arrivals.get(snapshot);
+  const arrived = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
   if (arrived === undefined) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
       advice: 'Get the retention preview again, and accept its newest snapshot.',

@@ -204,8 +204,8 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
   const facts = { ...buildSourceFacts(options), ...changes.facts, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
-  const made = await storeChangesAndDraftRecord({ ...recorded, cluster, read: parent, sink, facts }, changes);
-  return { ...made, cluster, sink };
+  const drafted = await storeChangesAndDraftRecord({ ...recorded, cluster, read: parent, sink, facts }, changes);
+  return { ...drafted, cluster, sink };
 }
 
 /** Drafts a full snapshot from a member's snapshot stream. */
@@ -236,7 +236,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   await opening.isSane;
   const cluster = await opening.cluster;
   const sink = makeSink(threads, cluster);
-  const made = await makeDraft({
+  const drafted = await makeDraft({
     ...{ ...recorded, cluster, intake, sink, parent, spoolFolder },
     isBasis: options.fullEveryMs !== undefined,
     isNewCluster: options.isNewCluster,
@@ -260,7 +260,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     opaqueVerdict: (reason, hashes) =>
       unprovenVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
   });
-  return { ...made, cluster, sink };
+  return { ...drafted, cluster, sink };
 }
 
 function buildSourceFacts({ cluster, labels = {} }: BackupOptions) {

@@ -5,7 +5,7 @@ import {
   checkStore,
   clusterByName,
   applyForgetPlan,
-  listCluster,
+  listClusterObjects,
   listSnapshots,
   newTimestampedId,
   planForget,
@@ -174,7 +174,7 @@ describe('a year of hourly backups, with forget and prune every day', () => {
         await applyForgetPlan(plan, clock.now);
         const { clusters } = await prune(test.cluster.store, test.ring, { now: () => clock.now });
         expect(clusters[0]).toMatchObject({ stopped: undefined, warnings: [] });
-        const { chunks, tables, bytes, snapshots } = await listCluster(test.cluster);
+        const { chunks, tables, bytes, snapshots } = await listClusterObjects(test.cluster);
         const isMonth = hour % (30 * 24) === 23 || hour > HOURS - 24;
         days.push({
           day: (hour + 1) / 24,

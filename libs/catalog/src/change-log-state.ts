@@ -29,7 +29,7 @@ export interface ChangeLogState extends NewestWrite {
  *
  * @throws StorageError; the signal's reason
  */
-export async function findNewerChanges(
+export async function findNewestWriteAfterSnapshot(
   { cluster, summary }: { readonly cluster: Cluster; readonly summary: SnapshotSummary },
   signal?: AbortSignal,
 ): Promise<NewestWrite | undefined> {

@@ -3,7 +3,7 @@ import { readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
   ignoreObjectError,
-  listCluster,
+  listClusterObjects,
   type Marker,
   readTimelines,
   resolveSnapshot,
@@ -27,7 +27,7 @@ export async function verifyAllChangeLogs(
   { intact }: Pick<SnapshotCatalog, 'intact'>,
   signal?: AbortSignal,
 ): Promise<readonly ChangeLogReport[]> {
-  const { markers } = await listCluster(cluster, signal);
+  const { markers } = await listClusterObjects(cluster, signal);
   const reports: ChangeLogReport[] = [];
   for (const { snapshots, segments } of await readTimelines(cluster, intact, signal)) {
     if (!segments.some(({ hashes }) => hashes !== undefined)) continue;

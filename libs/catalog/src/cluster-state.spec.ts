@@ -12,7 +12,7 @@ import {
   changeLogObjectName,
   type SegmentDescription,
   issueWriterCredential,
-  listCluster,
+  listClusterObjects,
   newTimestampedId,
   ownerRing,
   putSegment,
@@ -134,7 +134,7 @@ describe('the state of a cluster', () => {
       lastDrill: undefined,
       lastCheck: undefined,
       changeLog: undefined,
-      bytes: (await listCluster(cluster)).bytes,
+      bytes: (await listClusterObjects(cluster)).bytes,
     });
     expect(await state(2)).toMatchObject({ state: 'too-old' });
   });

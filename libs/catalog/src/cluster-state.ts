@@ -3,7 +3,7 @@ import {
   type Cluster,
   type ClusterListing,
   type KeyRing,
-  listCluster,
+  listClusterObjects,
   listClusters,
   listClustersWithChangeLog,
   type Marker,
@@ -147,7 +147,7 @@ function toHealthEvidence({
 async function readStoredEvidence(cluster: Cluster, hasChangeLog: boolean): Promise<StoredEvidence> {
   const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   const complete = await findNewestRestorable(cluster, listing, counting);
   const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
   const newest = intact.at(-1);
@@ -177,7 +177,7 @@ export interface CatalogFindings {
 
 /** @throws StorageError */
 export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   const latest = await findLatestIntact(cluster, listing);
   const found = { latest: latest?.id, forgotten: [...(await readForgottenIds(cluster, listing))] };
   const summary =

@@ -6,7 +6,7 @@ export {
   type RestorePoints,
 } from './restore-point-catalog.ts';
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
-export { findNewerChanges, type NewestWrite } from './change-log-state.ts';
+export { findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
 export {
   type CatalogFindings,
   type ClusterState,

@@ -26,7 +26,7 @@ import {
   readSnapshotCatalog,
   type RevisionLocation,
 } from './restore-point-catalog.ts';
-import { findNewerChanges, readChangeLogState } from './change-log-state.ts';
+import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
 import { readLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
 import { chooseBaseSnapshot, listRestoreRanges, rangeEndTime } from './restore-ranges.ts';
 import { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
@@ -221,7 +221,7 @@ async function describeLastRestorePointBefore(
   time: Date,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const newer = await findNewerChanges({ cluster, summary: previous }, signal);
+  const newer = await findNewestWriteAfterSnapshot({ cluster, summary: previous }, signal);
   if (newer === undefined || newer.time > time)
     return `The last snapshot before that time is ${previous.id} of ${previous.time}: name it instead, without a time.`;
   return (

@@ -10,7 +10,7 @@ import {
   type Cluster,
   findLatestIntact,
   isBackdatedId,
-  listCluster,
+  listClusterObjects,
   listSnapshots,
   readTimelines,
   type SnapshotSummary,
@@ -46,7 +46,7 @@ export interface RestorePointCatalog extends SnapshotCatalog {
 
 /** @throws StorageError */
 export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCatalog> {
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   const { snapshots, unreadable } = await listSnapshots([cluster], 'kept', listing);
   const counting = snapshots.filter(({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id));
   const latest = await findLatestIntact(cluster, listing);
@@ -77,7 +77,7 @@ export async function readRestorePoints(
   const timelines = await readTimelines(cluster, catalog.intact, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const reports = hasChangeLog
-    ? await readChangeLogReports(cluster, (await listCluster(cluster, signal)).markers.report)
+    ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
     : [];
   const ranges = timelines.flatMap(listRestoreRanges).map((range): RestorePoints => {
     const verified = [

@@ -201,15 +201,15 @@ class ReplayedChunks {
 
   /** Builds a table for the segments that have none yet. It must be called after the last segment. */
   buildTable(): void {
-    const untabled = this.#untabled.splice(0);
-    if (untabled.length === 0) return;
+    const withoutTable = this.#untabled.splice(0);
+    if (withoutTable.length === 0) return;
     const { digest, size, parts } = encryptTable(
       this.#cluster,
-      untabled.map(({ section }) => section),
+      withoutTable.map(({ section }) => section),
     );
     this.tables.push({ digest, size });
     this.#tables.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
-    for (const { chunk } of untabled) this.chunks.push({ ...chunk, table: digest });
+    for (const { chunk } of withoutTable) this.chunks.push({ ...chunk, table: digest });
   }
 
   /** Returns the cluster's storage, extended by these chunks and tables. */

@@ -2,7 +2,7 @@ import {
   type Cluster,
   findLatestIntact,
   hashOfRow,
-  listCluster,
+  listClusterObjects,
   planReplay,
   resolveSnapshot,
   readRowChecksums,
@@ -32,7 +32,7 @@ export async function findResumePoint(
   warn: (sentence: string) => void,
 ): Promise<ResumePoint | undefined> {
   const begun = new Date();
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
   const latest = await findLatestIntact(cluster, listing);
   const snapshot =

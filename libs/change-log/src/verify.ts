@@ -193,9 +193,9 @@ async function readRowChecksumsAndKeys(
     held,
   );
   const hasher = createKeyHasher();
-  const breathe = createEventLoopYielder(signal);
+  const yieldIfDue = createEventLoopYielder(signal);
   for await (const block of iterateLiveRows(rowChunks, createTableLoader(cluster, tables))) {
-    await breathe();
+    await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       const [chunk, row] = [block.chunk[i]!, block.index[i]!];
       const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));

@@ -8,7 +8,7 @@ import {
   type Cluster,
   isObjectError,
   KlosetStoreError,
-  listCluster,
+  listClusterObjects,
   putReport,
   resolveSnapshot,
   type SnapshotSummary,
@@ -109,7 +109,7 @@ export async function drillSnapshot(
   const { record = true, now = () => new Date(), signal } = options;
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
-  const { markers } = await listCluster(cluster, signal);
+  const { markers } = await listClusterObjects(cluster, signal);
   const last = await readNewestReports(
     cluster,
     markers.report,
@@ -205,7 +205,7 @@ async function runStages(
     return result;
   };
   const begun = performance.now();
-  const { markers } = await listCluster(cluster, signal);
+  const { markers } = await listClusterObjects(cluster, signal);
   const taken = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
   found.summary = taken.summary;
   const { revision = taken.summary.revision } = options;

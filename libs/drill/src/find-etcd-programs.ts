@@ -65,14 +65,14 @@ async function findEtcd(
   if (path === undefined) {
     throw noEtcdError(given === undefined ? 'there is no etcd on PATH' : `there is no program ${given}`);
   }
-  let said: string;
+  let versionOutput: string;
   try {
-    said = (await runTool(path, ['--version'], signal)).stdout;
+    versionOutput = (await runTool(path, ['--version'], signal)).stdout;
   } catch (error) {
     if (!(error instanceof PipelineError)) throw error;
     throw noEtcdError(`${path} does not identify itself as etcd`, error);
   }
-  const version = /^etcd Version: (\S+)$/m.exec(said)?.[1];
+  const version = /^etcd Version: (\S+)$/m.exec(versionOutput)?.[1];
   if (version !== undefined && parseMinorVersion(version) !== undefined) return { path, version };
   throw noEtcdError(`${path} does not identify itself as etcd`);
 }

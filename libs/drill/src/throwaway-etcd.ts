@@ -67,7 +67,7 @@ export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<Thr
     } catch (error) {
       await stopEtcd(running);
       options.signal?.throwIfAborted();
-      if (left === 0 || !running.said().includes('address already in use')) throw error;
+      if (left === 0 || !running.readStderr().includes('address already in use')) throw error;
     }
   }
 }
@@ -78,7 +78,7 @@ interface Running {
   readonly ended: Promise<unknown>;
   /** How the process ended, or undefined while it runs. */
   readonly end: () => string | undefined;
-  readonly said: () => string;
+  readonly readStderr: () => string;
 }
 
 function spawnEtcd(
@@ -99,10 +99,10 @@ function spawnEtcd(
     ],
     { stdio: ['ignore', 'ignore', 'pipe'], env: withoutEtcdVariables(process.env) },
   );
-  let said = '';
+  let stderrText = '';
   let end: string | undefined;
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    said = (said + text).slice(-20_000);
+    stderrText = (stderrText + text).slice(-20_000);
   });
   const { pid } = child;
   if (pid !== undefined) place.watch(pid);
@@ -117,14 +117,14 @@ function spawnEtcd(
       recordExit(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
     );
   });
-  return { child, endpoint, ended, end: () => end, said: () => said };
+  return { child, endpoint, ended, end: () => end, readStderr: () => stderrText };
 }
 
-function exitError({ end, said }: Running, { program }: ThrowawayOptions): PipelineError | undefined {
+function exitError({ end, readStderr }: Running, { program }: ThrowawayOptions): PipelineError | undefined {
   const how = end();
   return how === undefined
     ? undefined
-    : etcdFailedError(`${program} ${how} on the restored data`, extractLastError(said()));
+    : etcdFailedError(`${program} ${how} on the restored data`, extractLastError(readStderr()));
 }
 
 async function waitUntilServing(running: Running, options: ThrowawayOptions): Promise<EtcdReader> {
@@ -187,8 +187,8 @@ async function findFreePort(): Promise<number> {
  * Extracts the last error from etcd's log. Log lines are JSON with `msg` and often `error`; a panic is plain
  * text.
  */
-function extractLastError(said: string): string {
-  const lines = said.split('\n').filter((line) => line.trim() !== '');
+function extractLastError(stderrText: string): string {
+  const lines = stderrText.split('\n').filter((line) => line.trim() !== '');
   const line =
     lines.findLast((each) => /"level":"(fatal|panic|error)"|^panic: /.test(each)) ?? lines.at(-1) ?? '';
   const readLogField = (name: string): string | undefined =>

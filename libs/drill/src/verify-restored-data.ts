@@ -99,10 +99,10 @@ async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): 
   for (const { member, memberId, revision, compactRevision, hash, equal } of summary.hashKV) {
     const [ours] = await rows.hashes(revision, [compactRevision]);
     if ((ours === hash) === equal) continue;
-    const said = equal ? 'the same data' : 'different data';
+    const verdict = equal ? 'the same data' : 'different data';
     throw inconsistentSnapshotError(
       summary,
-      `its record says that member ${member || memberId} had ${said}, but its rows show otherwise`,
+      `its record says that member ${member || memberId} had ${verdict}, but its rows show otherwise`,
     );
   }
   if (summary.proof !== 'proven') return;

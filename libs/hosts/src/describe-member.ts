@@ -153,10 +153,10 @@ async function readDataOwner(files: HostFiles, dataDir: string): Promise<HostMem
 /** Returns the first certificate whose files all exist. */
 async function findUsableTls(files: HostFiles, offered: readonly HostTls[]): Promise<HostTls | undefined> {
   for (const tls of offered) {
-    const there = await Promise.all(
+    const fileExists = await Promise.all(
       [tls.caFile, tls.certFile, tls.keyFile].map((file) => existsOnHost(files, file)),
     );
-    if (there.every(Boolean)) return tls;
+    if (fileExists.every(Boolean)) return tls;
   }
   return undefined;
 }

@@ -19,7 +19,7 @@ export {
   type Snapshots,
 } from './keys/key-history.ts';
 export {
-  bytesField,
+  toTextOrBase64Field,
   keyDocument,
   parseKey,
   formatKey,

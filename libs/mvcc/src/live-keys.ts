@@ -78,19 +78,19 @@ export class LiveKeys {
    * Compares with a set that has the same seed. Two versions of a key count as equal if they have the same
    * group.
    */
-  compare(there: LiveKeys): KeyDifferences {
+  compare(actual: LiveKeys): KeyDifferences {
     const isAlive = (state: number): boolean => (state & (OCCUPIED | TOMBSTONE)) === OCCUPIED;
     let [onlyHere, changed, inBoth] = [0, 0, 0];
     for (const [slot, state] of this.#state.entries()) {
       if (!isAlive(state)) continue;
-      const other = there.#state[there.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
+      const other = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
       if (!isAlive(other)) onlyHere++;
       else {
         inBoth++;
         if (other !== state) changed++;
       }
     }
-    const aliveThere = there.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
+    const aliveThere = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
     return { onlyHere, onlyThere: aliveThere - inBoth, changed };
   }
 

@@ -1,4 +1,4 @@
-import { listCluster } from '@etcd-kloset/kloset';
+import { listClusterObjects } from '@etcd-kloset/kloset';
 import { type RequestOptions, type Storage } from '@etcd-kloset/storage';
 import {
   abortableCluster,
@@ -107,7 +107,7 @@ describe('abortableStore', () => {
       storage.folders('clusters/'),
       storage.delete(NAME),
       storage.now(),
-      listCluster(abortableCluster(test.cluster, AbortSignal.abort(reason))),
+      listClusterObjects(abortableCluster(test.cluster, AbortSignal.abort(reason))),
     ];
     for (const request of await Promise.allSettled(requests))
       expect(request).toEqual({ status: 'rejected', reason });

@@ -83,8 +83,8 @@ export async function copyChangeLog(
       ({ id, modified }) => +modified > since.modified && +timeOfId(id) >= since.id,
     );
     if (wanted.length === 0) return done;
-    const there = await listSegmentObjects(target);
-    const names = new Set(there.map(({ id }) => id));
+    const targetSegments = await listSegmentObjects(target);
+    const names = new Set(targetSegments.map(({ id }) => id));
     const lacking = wanted.filter(({ id }) => !names.has(id));
     await forEachConcurrently(
       lacking.filter(({ id }) => isJoinedId(id)),
@@ -93,7 +93,7 @@ export async function copyChangeLog(
     );
     const single = lacking.filter(({ id }) => !isJoinedId(id));
     const known = new Set([
-      ...(await listMergedSegmentIds(target, there, single)),
+      ...(await listMergedSegmentIds(target, targetSegments, single)),
       ...(await listMergedSegmentIds(source, carried, single)),
     ]);
     await forEachConcurrently(

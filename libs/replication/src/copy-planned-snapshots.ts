@@ -65,7 +65,7 @@ export async function copyPlannedSnapshots(
     }
     const lossMarkers = await readLossMarkers(source, cluster);
     // List the target again, because the plan may be hours old.
-    let look = await listTargetObjects(target, cluster, lossMarkers, waiting);
+    let targetListing = await listTargetObjects(target, cluster, lossMarkers, waiting);
     for (const snapshot of missing) {
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
@@ -76,18 +76,18 @@ export async function copyPlannedSnapshots(
           place,
           record.needs,
           lossMarkers,
-          look,
+          targetListing,
           waiting,
         );
-        look = spared;
-        const { needed: needs, there, since } = spared;
+        targetListing = spared;
+        const { needed: needs, targetObjects, since } = spared;
         const lost = await copyRequiredObjects(
           source,
           target,
           place,
           needs,
           lossMarkers,
-          there,
+          targetObjects,
           reportCopiedBytes,
         );
         await copyRecord(target, cluster, snapshot, record, recorded.has(snapshot));

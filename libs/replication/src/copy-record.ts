@@ -99,17 +99,17 @@ function conflictingRecordError(name: string, to: Store): PipelineError {
  * Copies the cluster configurations, which hold the cluster's name, that the target lacks. A corrupt one is
  * skipped, because the next backup wrote a new one. A number that exists in the target is left unchanged.
  *
- * @param there the configuration numbers in the target
+ * @param targetNames the configuration numbers in the target
  */
 export async function copyClusterConfigObjects(
   from: Store,
   to: Store,
   cluster: string,
-  there: readonly string[],
+  targetNames: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   for (const number of await listClusterConfigNumbers({ store: from, id: cluster })) {
-    if (there.includes(number)) continue;
+    if (targetNames.includes(number)) continue;
     const name = clusterConfigObjectName(cluster, Number(number));
     try {
       const bytes = await readObject(from, name, MAX_CONFIG_BYTES, (read) => {

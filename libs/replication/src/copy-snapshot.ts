@@ -90,20 +90,20 @@ async function copyObjectsAndRecord(
   const lossMarkers = await readLossMarkers(from, cluster);
   const target = { store: to, id: cluster };
   const waiting = { signal, onWait: warn };
-  const look = await listTargetObjects(to, cluster, lossMarkers, waiting);
-  const { since, there, needed } = await protectRequiredObjects(
+  const targetListing = await listTargetObjects(to, cluster, lossMarkers, waiting);
+  const { since, targetObjects, needed } = await protectRequiredObjects(
     from,
     to,
     place,
     record.needs,
     lossMarkers,
-    look,
+    targetListing,
     waiting,
   );
-  const { listing } = there;
+  const { listing } = targetObjects;
   const isThere = listing.snapshots.includes(snapshot);
   const { needs } = needed;
-  const missing = needs.filter((need) => !there.has(need));
+  const missing = needs.filter((need) => !targetObjects.has(need));
   const recordBytes = isThere ? 0 : record.bytes.length;
   const expectedBytes = missing.reduce((sum, { size }) => sum + size, recordBytes);
   const done = { objects: 0, bytes: 0 };
@@ -113,7 +113,7 @@ async function copyObjectsAndRecord(
     progress?.({ ...done, expectedBytes });
   };
   if (missing.length > 0) await renewRootCopyIfDue(target, listing);
-  const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, there, reportCopiedBytes);
+  const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, targetObjects, reportCopiedBytes);
   await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
   await copyRecord(to, cluster, snapshot, record, isThere);
   if (!isThere) reportCopiedBytes(recordBytes);

@@ -49,14 +49,14 @@ export async function copyKeyFiles(
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
     const shouldCopy = (name: string): boolean => which === 'all' || epochOfKeyFile(name) !== undefined;
-    const there = (await keyFileNames(target.storage)).filter(shouldCopy);
+    const targetNames = (await keyFileNames(target.storage)).filter(shouldCopy);
     const ours = (await keyFileNames(source.storage)).filter(shouldCopy);
     const carried: string[] = [];
     const damaged: string[] = [];
-    const markers = [...ours, ...there];
+    const markers = [...ours, ...targetNames];
     const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
     const wanted = [...ours.filter(isRemovalMarker), ...withoutRemovedKeyFiles(ours, markers)];
-    for (const name of wanted.filter((each) => !there.includes(each))) {
+    for (const name of wanted.filter((each) => !targetNames.includes(each))) {
       try {
         await target.storage.put(KEYS_PREFIX + name, await readKeyFile(source, name));
         if (isRemovalMarker(name)) continue;
@@ -69,7 +69,7 @@ export async function copyKeyFiles(
     }
     return {
       carried,
-      onlyThere: there.filter((each) => !isRemovalMarker(each) && !ours.includes(each)),
+      onlyThere: targetNames.filter((each) => !isRemovalMarker(each) && !ours.includes(each)),
       damaged,
     };
   } catch (error) {

@@ -2,7 +2,7 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import {
   type ClusterListing,
   KlosetStoreError,
-  listCluster,
+  listClusterObjects,
   type NeededObject,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -58,7 +58,7 @@ export async function planCopy(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const listing = await listCluster({ store: target, id: cluster });
+    const listing = await listClusterObjects({ store: target, id: cluster });
     return await planCopyFromListing(source, target, cluster, snapshots, listing);
   } catch (error) {
     throw preferAbortReason(error, signal);
@@ -74,7 +74,7 @@ async function planCopyFromListing(
 ): Promise<CopyPlan> {
   const recorded = new Set(listing.snapshots);
   const lossMarkers = await readLossMarkers(from, cluster);
-  const there = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
+  const targetObjects = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
   /** Each object is copied once, however many snapshots need it. */
   const toCopy = new Map<string, NeededObject>();
   const missing: string[] = [];
@@ -90,9 +90,9 @@ async function planCopyFromListing(
       { cluster, snapshot },
       record.needs,
       lossMarkers,
-      there,
+      targetObjects,
     );
-    const needs = all.filter((need) => !there.has(need));
+    const needs = all.filter((need) => !targetObjects.has(need));
     if (needs.length === 0 && recorded.has(snapshot)) {
       present.push(snapshot);
       return;

@@ -41,12 +41,12 @@ export async function reencryptChangeLog(
   if (since === undefined) return done;
   const [source, target] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   try {
-    const there = new Set((await listSegments(target)).map(({ id }) => id));
+    const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     await forEachConcurrently(
       readSegmentHeaders(source, new Date(since.id), signal),
       LIMITS,
       async (head) => {
-        if (+head.arrived <= since.modified || there.has(head.id)) return;
+        if (+head.arrived <= since.modified || targetIds.has(head.id)) return;
         const chunk = await ignoreObjectError(readSegmentRows(source, head, signal), signal);
         if (chunk === undefined) {
           warn?.(`part of the change log was not copied: ${head.id} is corrupt`);

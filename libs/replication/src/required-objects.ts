@@ -74,15 +74,15 @@ export async function findRequiredObjects(
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
   needs: readonly NeededObject[],
   lossMarkers: LossMarkers,
-  there: TargetObjects,
+  targetObjects: TargetObjects,
 ): Promise<RequiredObjects> {
-  await there.look(needs);
-  const { markers, snapshots } = there.listing;
+  await targetObjects.look(needs);
+  const { markers, snapshots } = targetObjects.listing;
   const isIncomplete = lossMarkers.incomplete.has(snapshot);
   const lost = new Set(lossMarkers.replaced);
   const isDoubtful =
     isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => lost.has(digest));
-  const absent = needs.filter((need) => !there.has(need));
+  const absent = needs.filter((need) => !targetObjects.has(need));
   if (absent.length === 0) return { needs, replaced: [], isDispensable: () => false, isDoubtful };
 
   const source = { store: from, id: cluster };
@@ -111,7 +111,7 @@ export async function findRequiredObjects(
         )
       : new Set();
   const wanted = needs.filter(
-    (need) => there.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)),
+    (need) => targetObjects.has(need) || !(hasEquivalentReplacement(need) || gone.has(need.digest)),
   );
   return {
     ...applyReplacementsToNeeds(wanted, replacements),
@@ -123,7 +123,7 @@ export async function findRequiredObjects(
 
 /** The target's objects, from a listing that is coordinated with its prunes. */
 interface TargetListing extends Awaited<ReturnType<typeof listReusableObjects>> {
-  readonly there: TargetObjects;
+  readonly targetObjects: TargetObjects;
 }
 
 export async function listTargetObjects(
@@ -133,7 +133,7 @@ export async function listTargetObjects(
   options: PruneWaitOptions,
 ): Promise<TargetListing> {
   const seen = await listReusableObjects({ store: to, id: cluster }, options);
-  return { ...seen, there: createTargetObjectIndex(to, cluster, seen.listing, lossMarkers.replaced) };
+  return { ...seen, targetObjects: createTargetObjectIndex(to, cluster, seen.listing, lossMarkers.replaced) };
 }
 
 /**
@@ -149,12 +149,12 @@ export async function protectRequiredObjects(
   look: TargetListing,
   options: PruneWaitOptions,
 ): Promise<TargetListing & { readonly needed: RequiredObjects }> {
-  const needed = await findRequiredObjects(from, to, place, needs, lossMarkers, look.there);
+  const needed = await findRequiredObjects(from, to, place, needs, lossMarkers, look.targetObjects);
   const target = { store: to, id: place.cluster };
   const seen = await protectFromPrune(target, look, [...needs, ...needed.needs], options);
   if (seen === look) return { ...look, needed };
-  const there = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
-  return { ...seen, there, needed: await findRequiredObjects(from, to, place, needs, lossMarkers, there) };
+  const targetObjects = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
+  return { ...seen, targetObjects, needed: await findRequiredObjects(from, to, place, needs, lossMarkers, targetObjects) };
 }
 
 /** The rows in a replacement chunk. Replacement tables are always complete, so they all compare as equal. */
@@ -173,12 +173,12 @@ export async function copyRequiredObjects(
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
   { needs, replaced, isDispensable, isDoubtful }: RequiredObjects,
   lossMarkers: LossMarkers,
-  there: TargetObjects,
+  targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,
 ): Promise<ReadonlySet<NeededObject>> {
-  const missing = needs.filter((need) => !there.has(need));
-  const lost = await copyObjects(from, to, cluster, missing, there, onCopied, isDispensable);
-  const { markers } = there.listing;
+  const missing = needs.filter((need) => !targetObjects.has(need));
+  const lost = await copyObjects(from, to, cluster, missing, targetObjects, onCopied, isDispensable);
+  const { markers } = targetObjects.listing;
   for (const { digest } of replaced) {
     const name = markerName(cluster, 'replaced', digest);
     // The target's marker names a less complete replacement.

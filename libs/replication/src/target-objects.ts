@@ -108,7 +108,7 @@ export async function copyObjects(
   to: Store,
   cluster: string,
   needs: readonly NeededObject[],
-  there: TargetObjects,
+  targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,
   isDispensable: (need: NeededObject) => boolean,
 ): Promise<ReadonlySet<NeededObject>> {
@@ -124,7 +124,7 @@ export async function copyObjects(
       return;
     }
     if (bytes.length !== need.size) throw wrongSizeError(name, bytes.length, need.size);
-    if (!(await there.deleteIfCorrupt(need))) {
+    if (!(await targetObjects.deleteIfCorrupt(need))) {
       if (!isDispensable(need)) throw corruptTargetError(name, to);
       lost.add(need);
       return;
@@ -132,7 +132,7 @@ export async function copyObjects(
     // Another process may have stored it in the meantime. That is fine: the name is its digest, and the final
     // listing checks its size.
     await putObject(to, name, bytes);
-    there.added(need);
+    targetObjects.added(need);
     onCopied(need.size);
   });
   return lost;

@@ -154,14 +154,14 @@ async function planFileFromRows(
 
 /** Returns an empty bucket for each lost one, because etcd does not start without its buckets. */
 function emptyBuckets({ summary }: OpenedSnapshot, others: readonly PlainBucket[]): PlainBucket[] {
-  const there = new Set(others.map(({ name }) => Buffer.from(name).toString('latin1')));
+  const bucketNames = new Set(others.map(({ name }) => Buffer.from(name).toString('latin1')));
   return summary.buckets
     .map(({ name, sequence }) => ({
       name: Buffer.from(name, 'latin1'),
       sequence: BigInt(sequence),
       rows: [],
     }))
-    .filter(({ name }) => !isKeyBucket(name) && !there.has(name.toString('latin1')));
+    .filter(({ name }) => !isKeyBucket(name) && !bucketNames.has(name.toString('latin1')));
 }
 
 function decodeChunk({ index, values }: OpenedChunk): DecodedRows {

@@ -47,18 +47,18 @@ export async function* streamThroughSpool(
   { folder = tmpdir(), wanted, reserve, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
   const source = parts[Symbol.asyncIterator]();
-  let made = 0;
+  let produced = 0;
   const next: Next = async () => {
     const step = await source.next();
     if (step.done === true) return undefined;
-    made += step.value.length;
+    produced += step.value.length;
     return step.value;
   };
   let spooling: Promise<Spooled> | undefined;
   let free: (() => void) | undefined;
   const startSpooling = (): void => {
     if (spooling !== undefined) return;
-    free = reserve(size - made);
+    free = reserve(size - produced);
     if (free === undefined) return;
     spooling = spoolToFile(folder, next, onSpooled);
     // A failure is thrown later, when the receiver asks for the next part.

@@ -71,16 +71,16 @@ export interface ErrorDescription {
 /**
  * Builds the `StorageError` for a failed operation.
  *
- * @param doing the operation, worded to follow "could not", such as `put kloset.json`
+ * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function operationError(
   { code, says, advice, retryable = false }: ErrorDescription,
-  doing: string,
+  operation: string,
   place: string,
   context: ErrorContext,
   cause: unknown,
 ): StorageError {
-  return new StorageError(code, `Could not ${doing} in ${place}: ${says}.`, {
+  return new StorageError(code, `Could not ${operation} in ${place}: ${says}.`, {
     advice,
     retryable,
     context,

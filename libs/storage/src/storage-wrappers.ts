@@ -85,8 +85,8 @@ function wrapCold(cold: ColdObjects, around: Interceptor): ColdObjects {
     isReadable: (storageClass) => cold.isReadable(storageClass),
     warmth: (name, options = {}) =>
       around('stat', options, (to, request) => to.cold!.warmth(name, { ...options, ...request })),
-    thaw: (name, wish, options = {}) =>
-      around('thaw', options, (to, request) => to.cold!.thaw(name, wish, { ...options, ...request })),
+    thaw: (name, parameters, options = {}) =>
+      around('thaw', options, (to, request) => to.cold!.thaw(name, parameters, { ...options, ...request })),
   };
 }
 

@@ -134,7 +134,7 @@ export interface ColdObjects {
    */
   thaw(
     name: string,
-    wish: ThawParameters,
+    parameters: ThawParameters,
     options?: VersionOptions,
   ): Promise<'asked' | 'under-way' | 'readable'>;
 }

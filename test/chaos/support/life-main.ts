@@ -12,7 +12,7 @@ import {
   checkStore,
   clusterByName,
   applyForgetPlan,
-  listCluster,
+  listClusterObjects,
   openOwnerKeys,
   openStore,
   ownerRing,
@@ -73,7 +73,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
   async copy() {
     const [from, to] = Math.random() < 0.5 ? stores : stores.toReversed();
     const cluster = clusterByName(from, ring, 'prod');
-    const { snapshots } = await listCluster(cluster);
+    const { snapshots } = await listClusterObjects(cluster);
     const snapshot = snapshots[Math.floor(Math.random() * snapshots.length)];
     if (snapshot === undefined) return;
     await copySnapshot(from, to, { cluster: cluster.id, snapshot });

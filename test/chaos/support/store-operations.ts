@@ -4,7 +4,7 @@ import {
   checkStore,
   applyForgetPlan,
   forgetSnapshot,
-  listCluster,
+  listClusterObjects,
   openOwnerKeys,
   ownerRing,
   pinSnapshot,
@@ -60,7 +60,7 @@ export function copyOperation(two: TwoStores, to: Place, only?: string): Operati
     run: async (stores, isAlone, onWait) => {
       const [source, target] = [two.sides[from], two.sides[to]];
       const cluster = two.cluster(source.store);
-      const ids = only === undefined ? (await listCluster(cluster)).snapshots : [only];
+      const ids = only === undefined ? (await listClusterObjects(cluster)).snapshots : [only];
       const plan = await planCopy(stores[from], stores[to], cluster.id, ids);
       await copyKeyFiles(stores[from], stores[to]);
       const warnings: string[] = [];
@@ -81,7 +81,7 @@ export function copyOperation(two: TwoStores, to: Place, only?: string): Operati
       }
       if (!isAlone) return;
       const isSound = await two.createIntactCheck(to);
-      const { chunks, tables } = await listCluster(two.cluster(target.store));
+      const { chunks, tables } = await listClusterObjects(two.cluster(target.store));
       for (const id of [...plan.present, ...copied]) {
         // A copy does not read objects that the target already has with the right size, so they may be
         // corrupt.

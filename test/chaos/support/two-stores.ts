@@ -7,7 +7,7 @@ import {
   type Cluster,
   clusterByName,
   type KeyRing,
-  listCluster,
+  listClusterObjects,
   type NeededObject,
   type DeletionTimings,
   readPlainRecord,
@@ -152,7 +152,7 @@ export class TwoStores {
   async createIntactCheck(at: Place): Promise<(need: NeededObject) => boolean> {
     const { store, damaged } = this.sides[at];
     const { id } = this.cluster(store);
-    const { chunks, tables } = await listCluster({ store, id });
+    const { chunks, tables } = await listClusterObjects({ store, id });
     const rotten = new Set<string>();
     for (const name of damaged) {
       const digest = path.basename(name);
@@ -173,7 +173,7 @@ export class TwoStores {
       const side = this.sides[at];
       const ranOperation = (...whats: readonly Operation['what'][]): boolean =>
         done.some((operation) => operation.at === at && whats.includes(operation.what));
-      const { snapshots, markers } = await listCluster(this.cluster(side.store));
+      const { snapshots, markers } = await listClusterObjects(this.cluster(side.store));
       for (const id of snapshots) {
         if (side.snapshots.has(id)) continue;
         assertInvariant(

@@ -51,7 +51,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
   let large: EtcdCluster;
   let small: EtcdCluster;
   let pair: EtcdCluster;
-  let line: TcpProxy;
+  let proxy: TcpProxy;
   let system: TestSystem;
   const workers: Partial<Record<ServiceProcess['service'], ServiceProcess>> = {};
   const backups: QueuedBackup[] = [];
@@ -64,10 +64,10 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
     ]);
     await fillRandom(await large.client(), TWO_CHUNKS);
     await fillRandom(await small.client(), MIB);
-    line = await TcpProxy.start(Number(new URL(large.endpoints[0]!).port));
+    proxy = await TcpProxy.start(Number(new URL(large.endpoints[0]!).port));
     const definition = ({ endpoints }: EtcdCluster) => ({ store: 'main', endpoints: [...endpoints] });
-    const slow = { store: 'main', endpoints: [`127.0.0.1:${line.port}`], onlyEndpoints: true };
-    const [nobody] = await freePorts(1);
+    const slow = { store: 'main', endpoints: [`127.0.0.1:${proxy.port}`], onlyEndpoints: true };
+    const [closedPort] = await freePorts(1);
     const named = (names: readonly string[], as: typeof slow | ReturnType<typeof definition>) =>
       Object.fromEntries(names.map((name) => [name, as]));
     system = await TestSystem.start({
@@ -78,7 +78,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
           ...named(['swapped', 'cancelled'], definition(large)),
           ...named(['unsigned', 'damaged', 'lost', ...NAMES], definition(small)),
           ...named(HANDED_OVER, slow),
-          away: { store: 'main', endpoints: [`127.0.0.1:${nobody!}`] },
+          away: { store: 'main', endpoints: [`127.0.0.1:${closedPort!}`] },
           followed: { ...definition(small), store: 'other', follow: '1m' },
           pair: { ...definition(pair), requireProof: true },
         },
@@ -90,7 +90,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
   afterAll(async () => {
     await Promise.all(backups.map((backup) => backup.close()));
     await system.stop();
-    await Promise.all([large.stop(), small.stop(), pair.stop(), line.close()]);
+    await Promise.all([large.stop(), small.stop(), pair.stop(), proxy.close()]);
   });
 
   async function run(...names: ServiceName[]): Promise<void> {
@@ -264,12 +264,12 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
     ],
   ] as const)(
     'succeeds although Redis is %s',
-    async (how, befall) => {
+    async (how, injectFault) => {
       // Write new data in each case, so that chunks are in flight during the fault.
       await fillRandom(await small.client(), MIB, how);
       const some = await Promise.all(NAMES.map((name) => add(name)));
       await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
-      await befall();
+      await injectFault();
       for (const backup of some) expect(await backup.result()).toMatchObject({ proof: 'proven' });
       expect(system.services.map(({ hasEnded }) => hasEnded)).toEqual([false, false, false]);
     },
@@ -278,7 +278,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
 
   it('is finished or requeued by workers that shut down, without using up an attempt', async () => {
     // Slow the stream down enough for a replacement worker to start.
-    line.slow({ bytesPerSecond: 3 * MIB });
+    proxy.slow({ bytesPerSecond: 3 * MIB });
     const some = await Promise.all(HANDED_OVER.map((name) => add(name)));
     await some[0]!.waitUntil((job) => job.data.attempt !== undefined);
     const exits: (number | null)[] = [];

@@ -6,7 +6,7 @@ import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { chunksOfRecord, openSnapshot, planThaw, thaw, type AskedThaw } from '@etcd-kloset/restore';
 import {
   chunkName,
-  listCluster,
+  listClusterObjects,
   openOwnerKeys,
   openStore,
   ownerRing,
@@ -314,7 +314,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
       plan.cold.flatMap(({ name, state }) => (state === 'frozen' ? [parseObjectName(name).id] : [])),
     );
     let touched = 0;
-    for (const id of (await listCluster(cluster)).snapshots) {
+    for (const id of (await listClusterObjects(cluster)).snapshots) {
       const needed = chunksOfRecord(await readPlainRecord(cluster, id));
       if ([...needed.keys()].some((digest) => isFrozen.has(digest))) touched++;
     }
@@ -327,7 +327,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
 
   it('does not rewrite a recent cold chunk, even if almost all its rows are obsolete', async () => {
     const { map, cluster } = await newestSnapshot();
-    const { classes: stored } = await listCluster(cluster);
+    const { classes: stored } = await listClusterObjects(cluster);
     const kept = new Set(map.rowChunks.map(({ digest }) => digest));
     // Keep one of the 40 rows of each chunk.
     for (let i = writes.length - 1; i >= 0; i--) if (i % 40 !== 0) writes.splice(i, 1);

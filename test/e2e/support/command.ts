@@ -9,7 +9,7 @@ const built =
 export const PROGRAM = path.join(built, 'etcd-kloset.js');
 
 /** When `tools/jest.ts` builds the CLI, it also builds a variant that can run in the test process. */
-const mayBeHere = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'] !== undefined;
+const canRunInProcess = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'] !== undefined;
 
 export interface CommandResult {
   /** The exit code, or undefined if a signal ended the process. */
@@ -47,40 +47,40 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
  * process.
  */
 export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEnv): Promise<CommandResult> {
-  const here = mayBeHere ? runInProcess(built, args, commandEnvironment(env)) : undefined;
-  if (here === undefined) return startCommand(args, env).result;
-  const { code, ...said } = await here;
-  return { code: code ?? undefined, ...said };
+  const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env)) : undefined;
+  if (inProcess === undefined) return startCommand(args, env).result;
+  const { code, ...output } = await inProcess;
+  return { code: code ?? undefined, ...output };
 }
 
 /**
- * Runs a command and aborts it when it prints `says` to stderr. `npm run test:chaos` kills a real process at
+ * Runs a command and aborts it when it prints `marker` to stderr. `npm run test:chaos` kills a real process at
  * that point.
  *
  * @returns whether the command printed the text and was aborted
  */
 export async function runUntilOutput(
-  says: string,
+  marker: string,
   args: readonly string[],
   env?: NodeJS.ProcessEnv,
 ): Promise<boolean> {
-  const met = { itsEnd: false };
+  const progress = { sawMarker: false };
   const onStderr = (text: string): void => {
-    if (!text.includes(says)) return;
-    met.itsEnd = true;
+    if (!text.includes(marker)) return;
+    progress.sawMarker = true;
     throw new Error('cut off');
   };
-  const here = mayBeHere
+  const inProcess = canRunInProcess
     ? runInProcess(built, args, commandEnvironment(env), undefined, onStderr)
     : undefined;
-  if (here !== undefined) {
-    const { code, stderr } = await here;
-    if (!met.itsEnd && code !== 0) throw new Error(stderr);
-    return met.itsEnd;
+  if (inProcess !== undefined) {
+    const { code, stderr } = await inProcess;
+    if (!progress.sawMarker && code !== 0) throw new Error(stderr);
+    return progress.sawMarker;
   }
   const running = startCommand(args, env);
   running.process.stderr!.on('data', (data: Buffer) => {
-    if (data.toString().includes(says)) running.process.kill('SIGKILL');
+    if (data.toString().includes(marker)) running.process.kill('SIGKILL');
   });
   const { code, stderr } = await running.result;
   if (code !== undefined && code !== 0) throw new Error(stderr);

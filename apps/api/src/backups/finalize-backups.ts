@@ -53,7 +53,7 @@ export function finalizeBackups(
       });
     });
   });
-  const looking = keepRunning(
+  const polling = keepRunning(
     { name: 'finished backups', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
       for (const [store, queue] of queues.backups) {
@@ -65,7 +65,7 @@ export function finalizeBackups(
   );
   return {
     async stop() {
-      await Promise.all([looking.stop(), ...listeners.map((close) => close())]);
+      await Promise.all([polling.stop(), ...listeners.map((close) => close())]);
     },
   };
 }

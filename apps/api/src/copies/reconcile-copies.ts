@@ -52,7 +52,7 @@ export function reconcileCopies(
       // The store is back, so its copies need not wait for their back-off.
       if (isBack.includes(from) || isBack.includes(to)) await queue.promoteJobs();
       const { lagAfter } = config.replication;
-      const look = await queueMissingCopies(
+      const reconciled = await queueMissingCopies(
         redis,
         queue,
         storeIndex,
@@ -61,9 +61,9 @@ export function reconcileCopies(
         signal,
         isWorthCopying,
       );
-      if (look === undefined) continue;
-      looks.set(`${from}/${to}`, look);
-      await emitLagState(redis, look, lagAfter);
+      if (reconciled === undefined) continue;
+      looks.set(`${from}/${to}`, reconciled);
+      await emitLagState(redis, reconciled, lagAfter);
     }
   });
   /** Indexes a finished copy without waiting for the next scan. */

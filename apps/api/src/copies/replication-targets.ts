@@ -77,10 +77,10 @@ export function listMissingCopies(
   storeIndex: Pick<StoreIndexService, 'get'>,
   { from, to }: Replication,
 ): SourceSnapshot[] {
-  const there = storeIndex.get(to)?.contents;
+  const targetContents = storeIndex.get(to)?.contents;
   return [...(storeIndex.get(from)?.contents ?? [])]
     .flatMap(([folder, held]) => {
-      const without = new Set([...(there?.get(folder)?.ids ?? []), ...unreadableIds(held)]);
+      const without = new Set([...(targetContents?.get(folder)?.ids ?? []), ...unreadableIds(held)]);
       return held.ids
         .filter((id) => !without.has(id))
         .map((id) => ({ folder, cluster: held.cluster, snapshot: id, time: timeOfId(id) }));

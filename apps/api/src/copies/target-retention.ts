@@ -13,7 +13,7 @@ export type IsWorthCopying = (
 ) => boolean;
 
 interface Chosen {
-  readonly there: readonly string[] | undefined;
+  readonly inTarget: readonly string[] | undefined;
   readonly rules: RetentionRules;
   readonly kept: ReadonlySet<string>;
 }
@@ -36,12 +36,12 @@ export function createWorthCopyingCheck(
     if (rules === undefined) return true;
     const target = storeIndex.get(to)?.contents.get(folder);
     const before = chosen.get(held.ids)?.get(to);
-    if (before !== undefined && before.there === target?.ids && before.rules === rules) {
+    if (before !== undefined && before.inTarget === target?.ids && before.rules === rules) {
       return before.kept.has(snapshot);
     }
     const kept = chooseRetainedIds(held, target, rules);
     const ofTargets = chosen.get(held.ids) ?? new Map<string, Chosen>();
-    chosen.set(held.ids, ofTargets.set(to, { there: target?.ids, rules, kept }));
+    chosen.set(held.ids, ofTargets.set(to, { inTarget: target?.ids, rules, kept }));
     return kept.has(snapshot);
   };
 }

@@ -132,10 +132,10 @@ export function createEventFilter(
     if (about === undefined || principal.clusters === undefined) return principal.clusters === undefined;
     if (CHANGES.includes(its) || !clusterAccess.knowsLabels(about)) refreshClusterLabels(about);
     // Events that follow a change also wait for the new labels.
-    const learnt = learning.get(about);
-    return learnt === undefined
+    const pendingLookup = learning.get(about);
+    return pendingLookup === undefined
       ? clusterAccess.maySee(principal, about)
-      : learnt.then(() => clusterAccess.maySee(principal, about));
+      : pendingLookup.then(() => clusterAccess.maySee(principal, about));
   };
 }
 
@@ -144,12 +144,12 @@ const HEARTBEAT_MS = 15_000;
 
 /**
  * Sends events as `text/event-stream` (WHATWG HTML, 9.2) until the feed ends or the client disconnects.
- * @param tell removes what this caller may not see
+ * @param transform removes what this caller may not see
  */
 export async function sendEvents(
   response: Response,
   feed: EventFeed,
-  tell: (item: FeedItem) => FeedItem,
+  transform: (item: FeedItem) => FeedItem,
 ): Promise<void> {
   const heartbeat = setInterval(() => {
     // Skip the heartbeat while the client has not read the previous output.
@@ -158,7 +158,7 @@ export async function sendEvents(
   try {
     response.write('retry: 3000\n\n');
     for await (const item of feed.items) {
-      if (!response.write(formatServerSentEvent(tell(item)))) await waitForDrain(response);
+      if (!response.write(formatServerSentEvent(transform(item)))) await waitForDrain(response);
     }
     response.end();
   } finally {

@@ -135,10 +135,10 @@ function toKlosetError(thrown: unknown): KlosetError {
       advice: 'Search the API log for the request id of this problem.',
     });
   }
-  const said = STATUS_CODES[status] ?? 'Bad Request';
+  const statusText = STATUS_CODES[status] ?? 'Bad Request';
   return new ApiError(
     status === 413 ? 'http.too-large' : 'http.malformed',
-    `The request was rejected: ${said}.`,
+    `The request was rejected: ${statusText}.`,
   );
 }
 

@@ -5,7 +5,7 @@ import {
   summarizeTimeline,
   type TargetTime,
 } from '@etcd-kloset/catalog';
-import { bytesField } from '@etcd-kloset/inspect';
+import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { readSummary } from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { PipelineError } from '@etcd-kloset/pipeline';
@@ -113,7 +113,7 @@ export class IncidentsService {
       items: items.map(({ entry, snapshot, deletedRevision, deletedAt, prefixes }) => {
         const { group, resource, namespace, name: objectName } = parseObjectKey(entry.latin1, prefixes) ?? {};
         return {
-          ...{ ...bytesField('key', entry.latin1), group, resource, namespace, name: objectName },
+          ...{ ...toTextOrBase64Field('key', entry.latin1), group, resource, namespace, name: objectName },
           ...{
             snapshot,
             deletedRevision,

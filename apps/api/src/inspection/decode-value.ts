@@ -1,5 +1,5 @@
 import { printable } from '@etcd-kloset/errors';
-import { bytesField, type KeyEntry, formatKey, type KeyView } from '@etcd-kloset/inspect';
+import { toTextOrBase64Field, type KeyEntry, formatKey, type KeyView } from '@etcd-kloset/inspect';
 import {
   decodeObject,
   isSecret,
@@ -40,16 +40,16 @@ export function decodeValue(
   const bytes = tryDecrypt(opener, entry, value);
   if (bytes instanceof KubernetesError)
     return { bytes: value, object: undefined, isSecret: true, remark: bytes.message };
-  const said = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
+  const common = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
   const object = decodeObject(bytes);
-  if (object !== undefined) return { ...said, object, remark: undefined };
+  if (object !== undefined) return { ...common, object, remark: undefined };
   const type = readObjectType(bytes);
   const isNamed = typeof type === 'object';
   const remark = isNamed
     ? `It is a ${type.kind} of ${type.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
   const includesSorted = parseObjectKey(entry.latin1, prefixes) !== undefined;
-  return { ...said, object, remark: isNamed || includesSorted ? remark : undefined };
+  return { ...common, object, remark: isNamed || includesSorted ? remark : undefined };
 }
 
 /**
@@ -104,12 +104,12 @@ export function valueDocument(
   { as, showSecrets }: ShowOptions,
 ): JsonObject {
   const isHidden = hasSecrets && !showSecrets;
-  const said = { masked: isHidden, ...(remark !== undefined && { remark }) };
+  const common = { masked: isHidden, ...(remark !== undefined && { remark }) };
   if (object === undefined || as === 'value')
-    return isHidden ? said : { ...said, ...bytesField('value', bytes) };
+    return isHidden ? common : { ...common, ...toTextOrBase64Field('value', bytes) };
   const shown = isHidden ? maskSecrets(object.object) : object.object;
   return {
-    ...said,
+    ...common,
     ...(as === 'yaml' ? { yaml: toYaml(withoutManagedFields(shown)) } : { object: shown }),
     ...(object.unknownFields.length > 0 && { unknownFields: object.unknownFields }),
   };

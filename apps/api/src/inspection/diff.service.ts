@@ -1,5 +1,5 @@
 import {
-  bytesField,
+  toTextOrBase64Field,
   type Change,
   changesBetween,
   namespaceKeyFilter,
@@ -108,11 +108,11 @@ export class DiffService {
             });
           };
           const inside = place?.namespace ?? null;
-          const said = { change, ...bytesField('key', key), group, resource, namespace: inside, name };
+          const identity = { change, ...toTextOrBase64Field('key', key), group, resource, namespace: inside, name };
           const values: JsonObject = keysOnly
             ? {}
             : { before: toValueDocument(was), after: toValueDocument(after) };
-          return { ...said, ...values, lookAfter: lookAfter ?? null };
+          return { ...identity, ...values, lookAfter: lookAfter ?? null };
         };
         let text = '';
         let changes: Change[] = [];

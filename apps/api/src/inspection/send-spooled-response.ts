@@ -24,20 +24,20 @@ export async function sendSpooledResponse(
   response: Writable,
   make: (write: (part: Uint8Array) => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const made = new PassThrough({ highWaterMark: AHEAD_BYTES });
+  const output = new PassThrough({ highWaterMark: AHEAD_BYTES });
   // The reader gets the error through iteration. This listener covers the case that no reader is left.
-  made.on('error', () => undefined);
+  output.on('error', () => undefined);
   const making = make(async (part) => {
-    if (made.destroyed) throw new Error('The client has disconnected.');
-    if (!made.write(part)) await once(made, 'drain');
+    if (output.destroyed) throw new Error('The client has disconnected.');
+    if (!output.write(part)) await once(output, 'drain');
   }).then(
-    () => void made.end(),
-    (error: unknown) => void made.destroy(error as Error),
+    () => void output.end(),
+    (error: unknown) => void output.destroy(error as Error),
   );
   try {
-    await sendParts(response, spoolIncrementally(made, limits, place));
+    await sendParts(response, spoolIncrementally(output, limits, place));
   } finally {
-    made.destroy(new Error('The client has disconnected.'));
+    output.destroy(new Error('The client has disconnected.'));
     await making;
   }
 }

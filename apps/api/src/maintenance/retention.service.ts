@@ -88,15 +88,15 @@ export class RetentionService {
         reasons: reasons.filter((reason) => planned !== undefined || reason !== 'last'),
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
-    const goes = plan.decisions.filter(({ keep }) => !keep).length;
+    const forgetCount = plan.decisions.filter(({ keep }) => !keep).length;
     const { stopped, current } = plan;
     return {
       ...paginate(newestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,
       store,
       ...(planned === undefined ? {} : { rules: describeRetentionRules(planned.rules) }),
-      stays: plan.decisions.length - goes,
-      goes,
+      stays: plan.decisions.length - forgetCount,
+      goes: forgetCount,
       ...(planned === undefined || stopped === undefined ? {} : { stopped: { ...stopped } }),
       ...(current === undefined ? {} : { newest: current.upTo }),
     };

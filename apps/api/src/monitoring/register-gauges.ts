@@ -205,13 +205,13 @@ function observeMaintenance(
     readonly labels: { cluster: string; store: string };
   }[];
   const collectStoreSamples = async (
-    tell: (its: LastRuns, store: string) => GaugeSamples,
+    toSamples: (its: LastRuns, store: string) => GaugeSamples,
   ): Promise<GaugeSamples> =>
     (
       await Promise.all(
         names.map(async (store) => {
           const its = await runs.readCached(store);
-          return its === undefined ? [] : tell(its, store);
+          return its === undefined ? [] : toSamples(its, store);
         }),
       )
     ).flat();

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { buildInspectCommands } from '@etcd-kloset/inspect';
-import { epochOfKeyFile, keyFileKinds, labelOfKeyFile, readKeyFiles } from '@etcd-kloset/kloset';
+import { epochOfKeyFile, readRecipientKinds, labelOfKeyFile, readKeyFiles } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type OpenedStore, type Principal, hasRole } from '@etcd-kloset/platform';
 import {
   type StoreDescription,
@@ -25,7 +25,7 @@ import {
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
-import { findMissingObjectsWarning, findNewerChanges } from '@etcd-kloset/catalog';
+import { findMissingObjectsWarning, findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 
 /** Builds the command lines that restore a snapshot or inspect it with the CLI. */
 @Injectable()
@@ -45,7 +45,7 @@ export class RecoveryService {
     const summary = await readSummaryWithKeyCheck(point.cluster, id);
     const { cluster } = summary;
     const base = { cluster: point.cluster, summary };
-    const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
+    const newer = (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
     const ambiguity = await findNameAmbiguity(base);
     const missing = await findMissingObjectsWarning(point.cluster, id);
     const { description, view } = await describeStore(opened, caller);
@@ -151,7 +151,7 @@ async function listOwnerKeys(storage: Storage): Promise<NonNullable<RecoveryStor
     return (await readKeyFiles(storage)).flatMap((file) => {
       const name = labelOfKeyFile(file.name);
       if (name === undefined || epochOfKeyFile(file.name) !== undefined) return [];
-      return [{ name, opensWith: keyFileKinds(file).includes('passphrase') ? 'passphrase' : 'identity' }];
+      return [{ name, opensWith: readRecipientKinds(file).includes('passphrase') ? 'passphrase' : 'identity' }];
     });
   } catch (error) {
     if (!isKlosetError(error)) throw error;

@@ -3,7 +3,7 @@ import {
   clusterByName,
   KlosetStoreError,
   findLatestIntact,
-  listCluster,
+  listClusterObjects,
 } from '@etcd-kloset/kloset';
 import { type Boot, type Principal, BOOT } from '@etcd-kloset/platform';
 import { chunksOfSnapshot, chunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
@@ -84,7 +84,7 @@ export class SnapshotFinderService {
     if (this.storeIndex.get(indexed.store)?.error !== undefined) return indexed;
     const { store, ring } = await this.boot.stores.open(indexed.store, 'read');
     const cluster = clusterByName(store, ring, indexed.cluster);
-    const latest = await findLatestIntact(cluster, await listCluster(cluster));
+    const latest = await findLatestIntact(cluster, await listClusterObjects(cluster));
     return latest && { id: latest.id, cluster: indexed.cluster, store: indexed.store };
   }
 }

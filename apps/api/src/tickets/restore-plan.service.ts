@@ -1,4 +1,4 @@
-import { findNewerChanges } from '@etcd-kloset/catalog';
+import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { narrowToPrefix } from '@etcd-kloset/inspect';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import {
@@ -57,7 +57,7 @@ export class RestorePlanService {
 
       const verification = await determineVerificationStatus(whole);
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
-      const newer = (query.revision ?? query.time) === undefined ? await findNewerChanges(base) : undefined;
+      const newer = (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
       const state =
         prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
       return {

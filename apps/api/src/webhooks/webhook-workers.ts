@@ -103,7 +103,7 @@ export function openWebhookWorkers(
     ending.add(ended);
   }
 
-  const looking = keepRunning({ name: 'webhooks', log, everyMs: POLL_INTERVAL_MS }, async (signal) => {
+  const polling = keepRunning({ name: 'webhooks', log, everyMs: POLL_INTERVAL_MS }, async (signal) => {
     const names = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
     const busy = new Set<string>(await unlessAborted(queuesWithWork(redis, names), signal));
     const now = performance.now();
@@ -118,7 +118,7 @@ export function openWebhookWorkers(
     async stop() {
       isStopped = true;
       for (const [queue, worker] of open) stopQueueWorker(queue, worker);
-      await Promise.all([looking.stop(), ...ending]);
+      await Promise.all([polling.stop(), ...ending]);
     },
   };
 }

@@ -184,8 +184,8 @@ async function openKeyIfPossible(
     if (ring !== undefined || options.saveReport !== true) return ring;
   } catch (error) {
     if (!isKlosetError(error) || !ROOT_FILE_ERRORS.has(error.code)) throw error;
-    const said = error.message.replace(/\.$/, '');
-    report.warn(`${said}; checking without a key, and saving no report`);
+    const problem = error.message.replace(/\.$/, '');
+    report.warn(`${problem}; checking without a key, and saving no report`);
     return undefined;
   }
   throw new UsageError(

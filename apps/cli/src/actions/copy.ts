@@ -3,7 +3,7 @@ import {
   listClusterIds,
   resolveClusterFolder,
   type KeyRing,
-  listCluster,
+  listClusterObjects,
   listClusters,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -102,7 +102,7 @@ async function selectSnapshots(
   const isLatestWanted = options.latest !== undefined || references.includes('latest');
   const all: ClusterSnapshots[] = [];
   for (const cluster of folders) {
-    const listing = await listCluster({ store, id: cluster }, signal);
+    const listing = await listClusterObjects({ store, id: cluster }, signal);
     const snapshots = isLatestWanted
       ? await sortLatestLast(store, ring, cluster, listing, report.warn)
       : listing.snapshots;

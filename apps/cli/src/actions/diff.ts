@@ -1,6 +1,6 @@
 import { toJson, type ValueDecryptor } from '@etcd-kloset/kubernetes';
 import {
-  bytesField,
+  toTextOrBase64Field,
   type Change,
   changesBetween,
   type ChangesOptions,
@@ -275,7 +275,7 @@ function changeDocument({ change, key, place, before, after, lookAfter }: Change
   const { group = null, resource = null, namespace = null, name = null } = place ?? {};
   return {
     change,
-    ...bytesField('key', key),
+    ...toTextOrBase64Field('key', key),
     ...{ group, resource, namespace, name },
     before: valueDocument(before, showSecrets),
     after: valueDocument(after, showSecrets),

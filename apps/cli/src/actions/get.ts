@@ -9,7 +9,7 @@ import {
   readObjectType,
 } from '@etcd-kloset/kubernetes';
 import {
-  bytesField,
+  toTextOrBase64Field,
   listChunksForEntries,
   listEntriesForNameLookup,
   keyDocument,
@@ -133,7 +133,7 @@ async function printValues(
 function valueDocument({ entry, value, object }: Found) {
   if (isDeleted(entry)) return keyDocument(entry);
   if (object !== undefined) return { ...keyDocument(entry), object: preserveBigInts(object) };
-  return { ...keyDocument(entry), ...bytesField('value', value) };
+  return { ...keyDocument(entry), ...toTextOrBase64Field('value', value) };
 }
 
 function isDeleted(entry: KeyEntry | KeyVersion): boolean {

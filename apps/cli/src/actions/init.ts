@@ -69,23 +69,23 @@ export const init: Action<typeof initOptions> = async (invocation) => {
       const identityFiles: string[] = [];
       try {
         const bundle = createMasterBundle();
-        const made: CreatedOwner[] = [];
+        const createdOwners: CreatedOwner[] = [];
         for (const owner of owners) {
           signal.throwIfAborted();
-          made.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
+          createdOwners.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
         }
         const store = await createStore(
           storage,
           bundle.store,
-          made.map(({ keyFile }) => keyFile),
+          createdOwners.map(({ keyFile }) => keyFile),
           undefined,
           report.warn,
         );
         await rememberStore(store, invocation.environment);
-        const warning = notPostQuantumWarning(made);
+        const warning = notPostQuantumWarning(createdOwners);
         if (warning !== undefined) report.warn(warning);
         warnIfNoConditionalWrites(storage, report);
-        report.done({ ...newStoreDocument(store, made), locks }, () => formatNewStore(store, made, locks));
+        report.done({ ...newStoreDocument(store, createdOwners), locks }, () => formatNewStore(store, createdOwners, locks));
         return 0;
       } catch (error) {
         if (identityFiles.length > 0) {
@@ -139,18 +139,18 @@ function selectOwnerOptions({
   };
 }
 
-function newStoreDocument({ storage, id, created }: Store, made: readonly CreatedOwner[]) {
+function newStoreDocument({ storage, id, created }: Store, initialized: readonly CreatedOwner[]) {
   return {
     store: storage.url,
     id,
     created,
-    keyFiles: made.map(ownerDocument),
+    keyFiles: initialized.map(ownerDocument),
     server: serverCapabilitiesDocument(storage),
-    postQuantum: made.every(({ postQuantum }) => postQuantum),
+    postQuantum: initialized.every(({ postQuantum }) => postQuantum),
   };
 }
 
-function formatNewStore(store: Store, made: readonly CreatedOwner[], locks: LocksDocument): string {
+function formatNewStore(store: Store, initialized: readonly CreatedOwner[], locks: LocksDocument): string {
   const { storage, id } = store;
   const server = serverCapabilitiesDocument(storage);
   return [
@@ -159,14 +159,14 @@ function formatNewStore(store: Store, made: readonly CreatedOwner[], locks: Lock
       ['id', id],
       ...(server === null ? [] : [['server', formatServerCapabilities(server)] as [string, string]]),
       ...(locks === null ? [] : [['Object Lock', formatLocks(locks)] as [string, string]]),
-      ...made.map(({ label, kind, recipient }): [string, string] => [
+      ...initialized.map(({ label, kind, recipient }): [string, string] => [
         'owner',
         kind === 'passphrase' ? `${label} (a passphrase)` : `${label} (${shortRecipient(recipient!)})`,
       ]),
     ]),
     '',
     'Keep these safe, and separate from the store. Without one of them, no backup can be restored:',
-    ...made.map((owner) => `  ${describeSecret(owner)}`),
+    ...initialized.map((owner) => `  ${describeSecret(owner)}`),
     storeIdAdvice(store),
   ].join('\n');
 }
@@ -212,12 +212,12 @@ async function initWithCopiedKeys(
       await prepareEmptyLocation(storage, report);
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { ...use, isNew: true });
-      const made = await createStoreWithCopiedKeys(storage, from, report.warn);
-      await rememberStore(made.store, environment);
+      const initialized = await createStoreWithCopiedKeys(storage, from, report.warn);
+      await rememberStore(initialized.store, environment);
       warnIfNoConditionalWrites(storage, report);
       // --json: with --copy-keys-from
-      report.done({ ...copiedKeysDocument(made, from.storage.url), locks }, () =>
-        formatCopiedKeysStore(made, like, url, locks),
+      report.done({ ...copiedKeysDocument(initialized, from.storage.url), locks }, () =>
+        formatCopiedKeysStore(initialized, like, url, locks),
       );
       return 0;
     });

@@ -1,6 +1,6 @@
 import {
   type Cluster,
-  listCluster,
+  listClusterObjects,
   listSnapshots,
   resolveSnapshot,
   requireCluster,
@@ -244,7 +244,7 @@ async function readLatestCustomResources({
     (summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows',
   );
   if (newest === undefined) return [];
-  const { markers } = await listCluster(cluster, signal);
+  const { markers } = await listClusterObjects(cluster, signal);
   const view = await viewSnapshot(
     { cluster, ...(await resolveSnapshot({ cluster, id: newest.id, markers }, true)) },
     { signal },

@@ -6,7 +6,7 @@ import {
   epochOfKeyFile,
   type StoredKeyFile,
   type KeyFileKind,
-  keyFileKinds,
+  readRecipientKinds,
   KEYS_PREFIX,
   KlosetStoreError,
   labelOfKeyFile,
@@ -142,10 +142,10 @@ function credentialRow({ file, credential, isGood }: ListedCredential): string[]
   const { role, current, issued } = credential;
   const only =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
-  const made = issued === undefined ? '' : `, created ${formatTime(issued)}`;
+  const creationNote = issued === undefined ? '' : `, created ${formatTime(issued)}`;
   return [
     file,
-    `${describeRole(role)} key${only === undefined ? '' : ` for ${only}`}, epoch ${current}${made}`,
+    `${describeRole(role)} key${only === undefined ? '' : ` for ${only}`}, epoch ${current}${creationNote}`,
     isGood ? 'newest' : 'REPLACED',
   ];
 }
@@ -164,7 +164,7 @@ export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
   }
   try {
     requireKeyFileMatchesDigest(file.name, file.bytes);
-    return { name: file.name, label, kinds: keyFileKinds(file), epoch, damage: undefined };
+    return { name: file.name, label, kinds: readRecipientKinds(file), epoch, damage: undefined };
   } catch (error) {
     return { name: file.name, label, kinds: [], epoch, damage: describeError(error) };
   }
@@ -202,19 +202,19 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
       );
       const bundle = await openOwnerBundle(store, { given: options, sourceOf, environment, report, signal });
       await requireNewestEpoch(store, bundle);
-      const made: CreatedOwner[] = [];
+      const createdOwners: CreatedOwner[] = [];
       for (const owner of owners) {
         const one = await createOwner(bundle, owner, (file) =>
           report.note(`wrote the identity file ${file}`),
         );
         await storage.put(one.keyFile.name, one.keyFile.bytes);
-        made.push(one);
+        createdOwners.push(one);
       }
-      const warning = notPostQuantumWarning(made);
+      const warning = notPostQuantumWarning(createdOwners);
       if (warning !== undefined) report.warn(warning);
-      report.done(made.map(ownerDocument), () =>
+      report.done(createdOwners.map(ownerDocument), () =>
         [
-          ...made.map(({ label, keyFile }) => `added the owner ${label}: ${keyFile.name}`),
+          ...createdOwners.map(({ label, keyFile }) => `added the owner ${label}: ${keyFile.name}`),
           storeIdAdvice(store),
         ].join('\n'),
       );

@@ -282,7 +282,7 @@ export async function chooseSourceForCommand(
   );
   const isSnapshotSaid = !isPointOffered && (reference !== undefined || options.revision !== undefined);
   return chooseRecoverySource({
-    said: options.fromMember === true ? 'member' : isSnapshotSaid ? 'snapshot' : undefined,
+    requested: options.fromMember === true ? 'member' : isSnapshotSaid ? 'snapshot' : undefined,
     situation,
     summary: snapshot?.summary,
     isEarlier: snapshot?.whole !== undefined,
@@ -294,7 +294,7 @@ export async function chooseSourceForCommand(
         : formatRerunCommand(snapshot?.summary.id ?? 'latest'),
     },
     ask: options.yes === true ? undefined : ask,
-    tell: report.explain,
+    explain: report.explain,
   });
 }
 

@@ -206,7 +206,7 @@ async function printDistributionProcedure(
     );
   }
   const { id, cluster } = snapshot.summary;
-  const way = (await buildDistributionProcedure(member!, snapshot.summary, (file) => run.hasFile(file)))!;
+  const procedure = (await buildDistributionProcedure(member!, snapshot.summary, (file) => run.hasFile(file)))!;
   const { data } = await run.inspectMember(member!);
   const highest = Math.max(
     await findRevisionToExceed(snapshot, options, signal),
@@ -223,18 +223,18 @@ async function printDistributionProcedure(
     cluster,
     ...ownerKeyArguments(options),
   ];
-  const receive = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${way.folder}/${way.file}`])}`;
+  const receive = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${procedure.folder}/${procedure.file}`])}`;
   const copy: Handover['commands'][number] = {
     title: 'Copy the snapshot',
     on: 'elsewhere',
     where: 'this machine',
     why: `Write the snapshot file, and copy it to ${name}, where the restore takes place.`,
     command: [
-      shellCommand([...restore, '--bump-revision', String(bumpRevision), '--output', way.file]),
-      `${shellCommand(['ssh', name, receive])} < ${way.file} && rm ${way.file}`,
+      shellCommand([...restore, '--bump-revision', String(bumpRevision), '--output', procedure.file]),
+      `${shellCommand(['ssh', name, receive])} < ${procedure.file} && rm ${procedure.file}`,
     ].join('\n  '),
   };
-  const next = [copy, ...way.commands];
+  const next = [copy, ...procedure.commands];
   // --json: with --ssh, for a distribution with its own restore procedure
   report.answer(
     {
@@ -242,22 +242,22 @@ async function printDistributionProcedure(
       cluster,
       distribution: member!.kind,
       bumpRevision,
-      needs: way.needs,
+      needs: procedure.needs,
       next,
-      withoutBackup: way.withoutBackup,
+      withoutBackup: procedure.withoutBackup,
     },
     () =>
       [
         `${name} runs ${member!.kind}, which restores etcd with its own commands. Nothing has been restored yet.`,
-        ...(way.withoutBackup.length === 0
+        ...(procedure.withoutBackup.length === 0
           ? []
           : [
               "If a member's data is intact, it is newer than any backup. To continue from it:",
-              formatHandoverCommands(way.withoutBackup),
+              formatHandoverCommands(procedure.withoutBackup),
             ]),
-        `To restore snapshot ${id} (${way.source}):`,
+        `To restore snapshot ${id} (${procedure.source}):`,
         formatHandoverCommands(next),
-        ...way.needs.map(({ path, what }) => `${name} also needs ${path}: ${what}.`),
+        ...procedure.needs.map(({ path, what }) => `${name} also needs ${path}: ${what}.`),
       ].join('\n\n'),
   );
   return 0;

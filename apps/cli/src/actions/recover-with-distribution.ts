@@ -127,11 +127,11 @@ async function planHandover(
   bumpRevision: number,
 ): Promise<HandoverPlan> {
   const { files, report, signal } = context;
-  const way = (await buildDistributionProcedure(member, snapshot.summary, (file) =>
+  const procedure = (await buildDistributionProcedure(member, snapshot.summary, (file) =>
     existsOnHost(files, file),
   ))!;
-  const folder = member === 'talos' ? path.resolve(way.folder) : resolveHostPath(files, way.folder).here;
-  const file = path.join(folder, way.file);
+  const folder = member === 'talos' ? path.resolve(procedure.folder) : resolveHostPath(files, procedure.folder).here;
+  const file = path.join(folder, procedure.file);
   const back =
     member === 'talos'
       ? { files: [], lines: [] }
@@ -152,14 +152,14 @@ async function planHandover(
       act: async () => {
         await mkdir(folder, { recursive: true, mode: 0o700 });
         if (member !== 'talos' && member.kind === 'openshift') {
-          await writeStaticPods(context, snapshot, resolveHostPath(files, way.needs[0]!.path).here);
+          await writeStaticPods(context, snapshot, resolveHostPath(files, procedure.needs[0]!.path).here);
         }
         const { size } = await restoreToFile(snapshot, file, { ...report, signal, bumpRevision });
         report.note(`wrote ${formatBytes(size)}`);
       },
     },
   ];
-  return { way, file, lines: back.lines, steps };
+  return { way: procedure, file, lines: back.lines, steps };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { type NewestWrite } from '@etcd-kloset/catalog';
-import { bytesField, narrowToPrefix, formatKey, latin1 } from '@etcd-kloset/inspect';
+import { toTextOrBase64Field, narrowToPrefix, formatKey, latin1 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
 import {
   deriveSnapshotAtRevision,
@@ -362,7 +362,7 @@ async function restoreDataDirectory(
 
 /** Returns the extra `--json` fields of a restore that was limited to a prefix. */
 function prefixDocument({ below }: OpenedSnapshot) {
-  return below === undefined ? {} : { ...bytesField('prefix', below.prefix), keys: below.keys };
+  return below === undefined ? {} : { ...toTextOrBase64Field('prefix', below.prefix), keys: below.keys };
 }
 
 /**

@@ -3,7 +3,7 @@ import {
   clusterByName,
   listClustersWithChangeLog,
   type KeyRing,
-  listCluster,
+  listClusterObjects,
   resolveSnapshot,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -42,7 +42,7 @@ export async function copyWithReencryption(
   let followed = 0;
   for (const { cluster, snapshots } of chosen) {
     const source = clusterById(from, rings.from, cluster);
-    const { markers } = await listCluster(source, signal);
+    const { markers } = await listClusterObjects(source, signal);
     for (const [at, id] of snapshots.entries()) {
       signal.throwIfAborted();
       const common = { snapshot: id, cluster, clusterName: work.names.get(cluster) };
@@ -71,12 +71,12 @@ export async function copyWithReencryption(
         outcomes.push({ ...common, state: 'failed', error });
       }
     }
-    const there = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
-    const name = there.at(-1)?.clusterName;
+    const succeeded = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
+    const name = succeeded.at(-1)?.clusterName;
     if (name === undefined || isFollowed?.has(cluster) !== true) continue;
     const target = clusterByName(to, rings.to, name);
-    const { snapshots: all } = await listCluster(target, signal);
-    const ids = [...all, ...there.map(({ snapshot }) => snapshot)];
+    const { snapshots: all } = await listClusterObjects(target, signal);
+    const ids = [...all, ...succeeded.map(({ snapshot }) => snapshot)];
     followed += (await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn }))
       .objects;
   }
@@ -103,7 +103,7 @@ async function chunksToRead(
   for (const { cluster, snapshots } of chosen) {
     const chunks = new Map<string, number | undefined>();
     const source = clusterById(from, rings.from, cluster);
-    const { markers } = await listCluster(source);
+    const { markers } = await listClusterObjects(source);
     for (const id of snapshots) {
       try {
         const { summary, map } = await resolveSnapshot({ cluster: source, id, markers });
@@ -129,7 +129,7 @@ function createPresenceCheck(
 ): (clusterName: string, snapshot: string) => Promise<boolean> {
   const listed = new Map<string, Promise<ReadonlySet<string>>>();
   const listSnapshotIds = async (name: string): Promise<ReadonlySet<string>> =>
-    new Set((await listCluster(clusterByName(to, ring, name))).snapshots);
+    new Set((await listClusterObjects(clusterByName(to, ring, name))).snapshots);
   return async (clusterName, snapshot) => {
     let snapshots = listed.get(clusterName);
     if (snapshots === undefined) listed.set(clusterName, (snapshots = listSnapshotIds(clusterName)));

@@ -7,7 +7,7 @@ import {
   toYaml,
   withoutNoise,
 } from '@etcd-kloset/kubernetes';
-import { bytesField, type Content, formatKey, type ReadValue } from '@etcd-kloset/inspect';
+import { toTextOrBase64Field, type Content, formatKey, type ReadValue } from '@etcd-kloset/inspect';
 import { structuredPatch } from 'diff';
 import { formatBytes } from './format.ts';
 import { type LineStyler } from './escaping-writer.ts';
@@ -187,7 +187,7 @@ function truncateAround(line: string, change: number): string {
 export function valueDocument(value: ReadValue | undefined, showSecrets: boolean) {
   if (value === undefined) return null;
   const { bytes, content } = value;
-  if (content.is !== 'object') return bytesField('value', bytes);
+  if (content.is !== 'object') return toTextOrBase64Field('value', bytes);
   const { object, unknownFields } = content.object;
   return { object: showSecrets ? object : maskSecrets(object), unknownFields };
 }

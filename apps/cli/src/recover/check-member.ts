@@ -53,8 +53,8 @@ export async function checkMember(context: RecoveryContext, journal: Journal): P
   const { recovered, unknown } = await findRecoveredMembers(context, journal, others);
   const left = others.map(([name]) => name).filter((name) => !recovered.includes(name));
   // A member whose cluster is unknown may already be recovered, unless this host is the first.
-  const there = recovered.length + (madeOn === host.name ? 0 : unknown.length);
-  if (there + 1 < quorum) {
+  const recoveredCount = recovered.length + (madeOn === host.name ? 0 : unknown.length);
+  if (recoveredCount + 1 < quorum) {
     report.note(
       `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${left.join(' and ')} next. ` +
         'The host that completes the quorum compares the data with the snapshot',

@@ -12,14 +12,14 @@ const summary = { id: '7f3a9c', time: '2026-12-20T10:00:00Z', revision: 144_725,
 async function menu(differences: object | undefined, others: readonly string[] = []): Promise<string> {
   const told: string[] = [];
   const asked = chooseRecoverySource({
-    said: undefined,
+    requested: undefined,
     situation: { data, differences, cluster: undefined } as unknown as SourceChoice['situation'],
     summary: summary as unknown as SnapshotSummary,
     isEarlier: false,
     others,
     commands: { member: 'recover --from-member', snapshot: 'recover 7f3a9c' },
     ask: undefined,
-    tell: (text) => told.push(text),
+    explain: (text) => told.push(text),
   });
   await expect(asked).rejects.toMatchObject({ code: 'recover.not-agreed' });
   return told.join('\n');

@@ -128,7 +128,7 @@ export type RecoverySource = 'snapshot' | 'member';
 
 export interface SourceChoice {
   /** The source that the command line chose, with a snapshot or with `--from-member`. */
-  readonly said: RecoverySource | undefined;
+  readonly requested: RecoverySource | undefined;
   readonly situation: MemberInspection;
   readonly summary: SnapshotSummary | undefined;
   /** Whether the restore point is another revision than the snapshot's own. Its time is then unknown. */
@@ -139,7 +139,7 @@ export interface SourceChoice {
   readonly commands: Readonly<Record<RecoverySource, string>>;
   /** Undefined if the recovery is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
-  readonly tell: (text: string) => void;
+  readonly explain: (text: string) => void;
 }
 
 /**
@@ -149,17 +149,17 @@ export interface SourceChoice {
  * @throws CliError `recover.not-agreed`
  */
 export async function chooseRecoverySource(choice: SourceChoice): Promise<RecoverySource> {
-  const { said, situation, summary, ask, tell } = choice;
+  const { requested, situation, summary, ask, explain } = choice;
   const isReadable = typeof situation.data !== 'string';
-  if (said === 'member' && !isReadable) {
+  if (requested === 'member' && !isReadable) {
     throw new CliError('recover.no-member', `cannot recover from this member's data: ${situation.data}`, {
       advice: 'Omit --from-member to recover from a snapshot.',
     });
   }
   if (hasLostData(situation, summary)) return chooseAfterDataLoss(choice, summary!);
   const isServing = situation.cluster?.quorum === true;
-  if (isReadable || said === undefined) tell(formatSources(choice));
-  if (said !== undefined) return said;
+  if (isReadable || requested === undefined) explain(formatSources(choice));
+  if (requested !== undefined) return requested;
   if (!isReadable && !isServing && summary !== undefined) return 'snapshot';
   if (isServing || ask === undefined) {
     throw new CliError(
@@ -184,21 +184,21 @@ export async function chooseRecoverySource(choice: SourceChoice): Promise<Recove
 
 /** The wrong `--cluster` looks the same as lost data, so `--yes` still needs the snapshot to be named. */
 function chooseAfterDataLoss(
-  { said, situation, commands, ask, tell }: SourceChoice,
+  { requested, situation, commands, ask, explain }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
-  tell(
+  explain(
     `\nThis etcd has lost data. It serves at revision ${formatCount(findLiveRevision(situation))}, but snapshot ${id} of ${formatTime(time)} has ` +
       `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.\n`,
   );
-  if (said !== undefined) return said;
+  if (requested !== undefined) return requested;
   if (ask !== undefined) return 'snapshot';
   throw new CliError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
     advice: `Recover from the snapshot: ${commands.snapshot}`,
   });
 }
 
-function formatSources({ said, situation, summary, isEarlier, others, commands }: SourceChoice): string {
+function formatSources({ requested, situation, summary, isEarlier, others, commands }: SourceChoice): string {
   const { data, differences } = situation;
   const ways: string[] = [];
   if (typeof data !== 'string') {
@@ -219,7 +219,7 @@ function formatSources({ said, situation, summary, isEarlier, others, commands }
     );
   }
   const alone =
-    said === undefined && others.length > 0
+    requested === undefined && others.length > 0
       ? [
           `If ${others.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
           '',

@@ -153,12 +153,12 @@ export async function findMember(
   for (const { option, question } of left) {
     known[option] = (await ask?.(question))?.trim() || undefined;
   }
-  const unsaid = left.filter(({ option }) => known[option] === undefined);
-  if (unsaid.length > 0) {
+  const unspecified = left.filter(({ option }) => known[option] === undefined);
+  if (unspecified.length > 0) {
     throw new CliError(
       'recover.no-member',
       `some settings of this host's member cannot be read from ${member.toldBy}`,
-      { advice: `Add ${unsaid.map(({ flag }) => flag).join(' ')}.` },
+      { advice: `Add ${unspecified.map(({ flag }) => flag).join(' ')}.` },
     );
   }
   return {

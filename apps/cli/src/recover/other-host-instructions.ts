@@ -41,9 +41,9 @@ export function listOtherHostNotes(
 ): string[] {
   const lines = [`${title}: a new cluster of ${[...members.keys()].join(', ')}`];
   if (left.length > 0) {
-    const they = left.map(formatMemberName).join(' and ');
+    const leftOutNames = left.map(formatMemberName).join(' and ');
     lines.push(
-      `${they} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
+      `${leftOutNames} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
       `They can join later as new members, without their old data.${
         isFirst ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''

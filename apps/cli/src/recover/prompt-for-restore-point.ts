@@ -1,4 +1,4 @@
-import { findNewerChanges } from '@etcd-kloset/catalog';
+import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
@@ -42,7 +42,7 @@ export async function offerNewestWrite(
   const snapshot = await openSnapshot(store, ring, 'latest', options.cluster).catch((error: unknown) => {
     if (!isKlosetError(error)) throw error;
   });
-  const newer = snapshot === undefined ? undefined : await findNewerChanges(snapshot, signal);
+  const newer = snapshot === undefined ? undefined : await findNewestWriteAfterSnapshot(snapshot, signal);
   if (snapshot === undefined || newer === undefined) return invocation;
   const { id, revision, time } = snapshot.summary;
   report.explain(

@@ -144,11 +144,11 @@ export function recoverySteps(
 }
 
 function describeStopMethod({ manifests, unit }: Journal['host']): string {
-  const ways = [
+  const actions = [
     ...(manifests.length > 0 ? [`move ${manifests.join(', ')} out of the kubelet's folder`] : []),
     ...(unit === undefined ? [] : [`systemctl stop ${unit}`]),
   ];
-  return ways.join('; ');
+  return actions.join('; ');
 }
 
 /** Lists the steps of an undo, which moves the restored data aside and the old data back into place. */

@@ -118,7 +118,7 @@ async function resolveAuth(
   const colon = given.indexOf(':');
   const user = colon < 0 ? given : given.slice(0, colon);
   if (user === '') throw new UsageError('--user has no name.');
-  const ways = [
+  const passwordSources = [
     { from: sourceOf('user'), read: colon < 0 ? undefined : () => given.slice(colon + 1) },
     { from: sourceOf('password'), read: password === undefined ? undefined : () => password },
     {
@@ -126,8 +126,8 @@ async function resolveAuth(
       read: passwordFile === undefined ? undefined : () => readPassword(passwordFile, report),
     },
   ].filter(({ read }) => read !== undefined);
-  const typed = ways.filter(({ from }) => from === 'command line');
-  const [way, ...more] = typed.length > 0 ? typed : ways;
+  const typed = passwordSources.filter(({ from }) => from === 'command line');
+  const [way, ...more] = typed.length > 0 ? typed : passwordSources;
   if (way === undefined) {
     throw new UsageError(
       `There is no password for the user ${JSON.stringify(user)}.`,

@@ -141,7 +141,7 @@ export async function openGivenKeyIfAny(
 /**
  * Decrypts the store's master keys with the owner key.
  *
- * @param onlyLooks see {@link verifyStoreIdentity}
+ * @param isReadOnlyCommand see {@link verifyStoreIdentity}
  * @throws KlosetStoreError `key.*`; CliError `store.changed`
  */
 export async function openOwnerBundle(

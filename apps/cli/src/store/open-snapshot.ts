@@ -5,7 +5,7 @@ import {
   isBackdatedId,
   type KeyRing,
   KlosetStoreError,
-  listCluster,
+  listClusterObjects,
   resolveSnapshot,
   readSummary,
   type SnapshotSummary,
@@ -111,7 +111,7 @@ export async function findNewestSnapshot(
   isTrue: (summary: SnapshotSummary) => boolean,
   before?: string,
 ): Promise<SnapshotSummary | undefined> {
-  const { snapshots } = await listCluster(cluster);
+  const { snapshots } = await listClusterObjects(cluster);
   const older = snapshots
     .filter((each) => (before === undefined || each < before) && !isBackdatedId(each))
     .slice(-MAX_SNAPSHOTS_SEARCHED)
@@ -136,7 +136,7 @@ async function findNewestReadable(
   before: string,
   open: (id: string) => Promise<unknown>,
 ): Promise<string | undefined> {
-  const { snapshots } = await listCluster(cluster);
+  const { snapshots } = await listClusterObjects(cluster);
   for (const id of snapshots.filter((each) => each < before && !isBackdatedId(each)).reverse()) {
     try {
       await open(id);

@@ -1,6 +1,6 @@
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import {
-  findNewerChanges,
+  findNewestWriteAfterSnapshot,
   type NewestWrite,
   resolveRestorePoint as resolveInCatalog,
   type TargetTime,
@@ -73,7 +73,7 @@ export async function warnAboutNewerChanges(
   snapshot: OpenedSnapshot,
   { report, signal }: Context,
 ): Promise<NewestWrite | undefined> {
-  const newer = await findNewerChanges(snapshot, signal);
+  const newer = await findNewestWriteAfterSnapshot(snapshot, signal);
   if (newer !== undefined) {
     report.warn(
       `the change log has newer changes than this snapshot, up to revision ${formatCount(newer.revision)} at ${formatTime(newer.time.toISOString())}: add --time now to include them`,

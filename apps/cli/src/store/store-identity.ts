@@ -40,7 +40,7 @@ export function buildStoreOpeningOptions(
 ): Pick<OpenStoreOptions, 'warn' | 'meant'> {
   return {
     warn: report.warn,
-    meant: async () => (storeId === undefined ? openKnownStores(environment).at(url) : [storeId]),
+    expectedIds: async () => (storeId === undefined ? openKnownStores(environment).at(url) : [storeId]),
   };
 }
 
@@ -161,12 +161,12 @@ export function openKnownStores(environment: Environment): KnownStores {
  * write to a file of root.
  */
 async function createFileWithOwner(file: string, owner: Owner): Promise<void> {
-  const made = await open(file, 'ax', 0o600).catch(() => undefined);
-  if (made === undefined) return;
+  const newFile = await open(file, 'ax', 0o600).catch(() => undefined);
+  if (newFile === undefined) return;
   try {
-    await chownFile(made, owner);
+    await chownFile(newFile, owner);
   } finally {
-    await made.close();
+    await newFile.close();
   }
 }
 

@@ -95,9 +95,9 @@ export async function thawIfNeeded(
     printResult(buildPlanResult(before, { next: buildRerunCommand(invocation, before) }));
     return FROZEN_EXIT;
   }
-  const wish: ThawParameters = { tier: options.thaw, days };
+  const parameters: ThawParameters = { tier: options.thaw, days };
   const worthwhile = wanted.inParts === true ? { ...before, absent: [] } : before;
-  const asked = await thaw(storage, worthwhile, wish, { signal });
+  const asked = await thaw(storage, worthwhile, parameters, { signal });
   if (asked.asked + asked.readable > 0) {
     const stay = storage.cold?.staysThawed === true ? 'permanently' : `for ${plural(days, 'day')}`;
     report.note(`requested retrieval of ${plural(asked.asked, 'chunk')}, ${options.thaw}, ${stay}`);
@@ -111,7 +111,7 @@ export async function thawIfNeeded(
   report.note(
     `waiting for the retrieval of ${plural(after.thawing.objects + after.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
   );
-  await waitUntilThawed(storage, after, wish, { signal, progress: report.progress });
+  await waitUntilThawed(storage, after, parameters, { signal, progress: report.progress });
   return undefined;
 }
 

@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
-  bytesField,
+  toTextOrBase64Field,
   type ClusterView,
   keepsLeaseAttachedSinceBackup,
   type KeyPair,
@@ -233,10 +233,10 @@ export function formatInterruption(
   const written = all.filter((outcome) => outcome === 'written').length;
   const unknown = all.filter((outcome) => outcome === 'not known').length;
   const doubt = unknown === 0 ? '' : `; the outcome for ${plural(unknown, 'key')} is unknown`;
-  const way = written + unknown === 0 ? [] : [`To undo:\n  ${undo}`];
+  const undoHint = written + unknown === 0 ? [] : [`To undo:\n  ${undo}`];
   return [
     `${formatCount(written)} of ${plural(writes.length, 'key')} were written${doubt}. To resume:\n  ${goOn}`,
-    ...way,
+    ...undoHint,
   ].join('\n');
 }
 
@@ -248,18 +248,18 @@ export function buildJsonResult({ then, now, summary, plan }: WriteBackContext, 
     revision: then.revision,
     clusterId: now.clusterId,
     writes: plan.writes.map((pair) => ({
-      ...bytesField('key', pair.latin1),
+      ...toTextOrBase64Field('key', pair.latin1),
       change: classifyChange(pair),
       ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.now!.lease) }),
       outcome: done?.outcomes.get(pair) ?? null,
     })),
     left: plan.left.map(({ latin1, then: before }) => ({
-      ...bytesField('key', latin1),
+      ...toTextOrBase64Field('key', latin1),
       wasThere: before !== undefined,
     })),
-    skippedLeased: plan.skippedLeased.map(({ latin1 }) => bytesField('key', latin1)),
+    skippedLeased: plan.skippedLeased.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
     same: plan.same,
-    changed: plan.changed.map(({ latin1 }) => bytesField('key', latin1)),
+    changed: plan.changed.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
     backup: done?.backup.id ?? null,
     undo: done?.undo ?? null,
   };

@@ -70,12 +70,12 @@ export async function requireSameCluster(
  * if the samples share no key.
  */
 async function compareCreateRevisions(then: KeyView, now: KeyView): Promise<'same' | 'other' | undefined> {
-  const made = new Map(
+  const createRevisions = new Map(
     (await readFirstEntryBatch(then)).map((entry) => [entry.latin1, entry.createRevision]),
   );
-  const both = (await readFirstEntryBatch(now)).filter(({ latin1 }) => made.has(latin1));
+  const both = (await readFirstEntryBatch(now)).filter(({ latin1 }) => createRevisions.has(latin1));
   if (both.length === 0) return undefined;
-  const same = both.filter(({ latin1, createRevision }) => made.get(latin1) === createRevision);
+  const same = both.filter(({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision);
   return same.length * 2 > both.length ? 'same' : 'other';
 }
 

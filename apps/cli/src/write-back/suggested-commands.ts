@@ -122,11 +122,11 @@ export function formatApiServerAdvice(
       ? []
       : ['--revision', String(then.revision)]),
   ];
-  const ways = commands.map(
+  const commandLines = commands.map(
     (command) => `  ${shellCommand([PROGRAM, ...command, ...from])}${isFew ? ' | kubectl apply -f -' : ''}`,
   );
   return [
-    ...(before.length === 0 ? [] : [['To restore them through the API server:', ...ways].join('\n')]),
+    ...(before.length === 0 ? [] : [['To restore them through the API server:', ...commandLines].join('\n')]),
     ...(others === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
     `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_FIRST}.`,
   ].join('\n');

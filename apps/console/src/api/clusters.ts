@@ -15,7 +15,7 @@ export const clustersQuery = queryOptions({
 });
 
 /** Where a cluster is defined. Only a cluster whose source is `api` can be edited in the console. */
-export function findSource({ origin, labels }: Cluster): 'configuration' | 'kubernetes' | 'api' {
+export function getDefinitionSource({ origin, labels }: Cluster): 'configuration' | 'kubernetes' | 'api' {
   if (origin === 'configuration') return origin;
   return labels['etcd-kloset.io/declared-by'] === 'controller' ? 'kubernetes' : 'api';
 }

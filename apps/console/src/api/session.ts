@@ -66,7 +66,7 @@ export function useHasRole(role: Role): boolean {
 }
 
 /** Whether the user is limited to some clusters. The API then refuses requests that concern a whole store. */
-export function useIsLimited(): boolean {
+export function useIsLimitedToClusters(): boolean {
   const { data } = useSession();
   return data !== undefined && 'key' in data && data.key.clusters !== undefined;
 }

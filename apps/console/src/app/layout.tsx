@@ -2,7 +2,7 @@ import { Button, Menu, useMantineColorScheme } from '@mantine/core';
 import { notifications } from '@mantine/notifications';
 import { type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
-import { type Session, signOut, useHasRole, useIsLimited } from '../api/session.ts';
+import { type Session, signOut, useHasRole, useIsLimitedToClusters } from '../api/session.ts';
 import { describeError } from '../ui/error-alert.tsx';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usesUtc, setTimeZone } from '../ui/time.ts';
@@ -23,7 +23,7 @@ interface LayoutProps {
 export function Layout({ user, children }: LayoutProps) {
   const [address] = useLocation();
   const isAdmin = useHasRole('admin');
-  const pages = !useIsLimited() && isAdmin ? [...PAGES, ['/notifications', 'Notifications'] as const] : PAGES;
+  const pages = !useIsLimitedToClusters() && isAdmin ? [...PAGES, ['/notifications', 'Notifications'] as const] : PAGES;
   return (
     <>
       <a className="skip" href="#main" onClick={skipToMain}>

@@ -33,8 +33,8 @@ import {
   validate,
   toDefinition,
   toFormErrors,
-  findPolicy,
-  applyPolicy,
+  findRetentionPolicyIndex,
+  replaceRetentionPolicyLabels,
 } from './form-values.ts';
 import { PemField } from './pem-field.tsx';
 
@@ -227,9 +227,9 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
                 label: formatRetentionRules(rules),
               })),
             ]}
-            value={String(findPolicy(policies, parseLabels(values.labels)))}
+            value={String(findRetentionPolicyIndex(policies, parseLabels(values.labels)))}
             onChange={(event) =>
-              change({ labels: applyPolicy(policies, Number(event.currentTarget.value), values.labels) })
+              change({ labels: replaceRetentionPolicyLabels(policies, Number(event.currentTarget.value), values.labels) })
             }
           />
         </SimpleGrid>

@@ -1,7 +1,7 @@
 import { type Cluster } from '../api/clusters.ts';
 import {
-  applyPolicy,
-  findPolicy,
+  replaceRetentionPolicyLabels,
+  findRetentionPolicyIndex,
   initialValues,
   parseLabels,
   toDefinition,
@@ -58,8 +58,8 @@ describe('the cluster form', () => {
 
   it('switches the retention policy and keeps the other labels', () => {
     const policies = ['short', 'long'].map((retention) => ({ labels: { retention }, rules: {} }));
-    const labels = applyPolicy(policies, 1, 'team=shop\nretention=short');
-    expect(findPolicy(policies, parseLabels(labels))).toBe(1);
-    expect(applyPolicy(policies, -1, labels)).toBe('team=shop');
+    const labels = replaceRetentionPolicyLabels(policies, 1, 'team=shop\nretention=short');
+    expect(findRetentionPolicyIndex(policies, parseLabels(labels))).toBe(1);
+    expect(replaceRetentionPolicyLabels(policies, -1, labels)).toBe('team=shop');
   });
 });

@@ -129,7 +129,7 @@ export function toFormErrors(
 }
 
 /** A store applies the first of its policies whose labels the cluster has. Returns -1 for the store's default rules. */
-export function findPolicy(
+export function findRetentionPolicyIndex(
   policies: readonly RetentionPolicy[],
   labels: Readonly<Record<string, string>>,
 ): number {
@@ -139,9 +139,9 @@ export function findPolicy(
 }
 
 /** Replaces the labels of the current policy with those of the chosen one. */
-export function applyPolicy(policies: readonly RetentionPolicy[], chosen: number, text: string): string {
+export function replaceRetentionPolicyLabels(policies: readonly RetentionPolicy[], chosen: number, text: string): string {
   const labels = parseLabels(text);
-  const current = policies[findPolicy(policies, labels)]?.labels ?? {};
+  const current = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
   const others = Object.entries(labels).filter(([name]) => !(name in current));
   return formatLabels({ ...Object.fromEntries(others), ...policies[chosen]?.labels }, '\n');
 }

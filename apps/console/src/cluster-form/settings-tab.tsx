@@ -4,7 +4,7 @@ import { notifications } from '@mantine/notifications';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
-import { type Cluster, findSource } from '../api/clusters.ts';
+import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { retentionQuery } from '../cluster/cluster-queries.ts';
@@ -15,7 +15,7 @@ import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatDuration } from '../ui/format.ts';
 import { navigate } from '../ui/hash-location.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { formatTime } from '../ui/time.ts';
 import { useAction } from '../ui/use-action.ts';
@@ -25,7 +25,7 @@ import { ClusterForm } from './cluster-form.tsx';
 export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) {
   const stores = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const source = findSource(cluster);
+  const source = getDefinitionSource(cluster);
   if (source !== 'api' || !isAdmin) {
     return (
       <Stack gap="md">
@@ -97,7 +97,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
         {followSeconds === undefined ? 'off' : `every ${formatDuration(followSeconds)}`}
       </Fact>
       <Fact name="Retention">{retention === undefined ? '…' : formatRetentionRules(retention.rules)}</Fact>
-      <Fact name="Labels">{escapeHidden(formatLabels(labels)) || 'none'}</Fact>
+      <Fact name="Labels">{escapeInvisibleCharacters(formatLabels(labels)) || 'none'}</Fact>
     </dl>
   );
 }

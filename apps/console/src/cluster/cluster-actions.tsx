@@ -3,7 +3,7 @@ import { Group, Button } from '@mantine/core';
 import { Link } from 'wouter';
 import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
-import { type Cluster, findSource } from '../api/clusters.ts';
+import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { restorePath } from '../snapshot/restore-point.ts';
 import { useAction } from '../ui/use-action.ts';
@@ -35,7 +35,7 @@ export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
           <Button variant="default" loading={probe.isPending} onClick={() => probe.mutate()}>
             Test connection
           </Button>
-          {schedule !== undefined && findSource(cluster) === 'api' && (
+          {schedule !== undefined && getDefinitionSource(cluster) === 'api' && (
             <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(!isPaused)}>
               {isPaused ? 'Resume schedule' : 'Pause schedule'}
             </Button>

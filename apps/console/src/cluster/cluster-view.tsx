@@ -7,7 +7,7 @@ import { HealthStatus } from '../overview/cluster-health.tsx';
 import { clusterPath } from '../ui/cluster-link.tsx';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
 import { ClusterOverview } from './cluster-overview.tsx';
@@ -48,7 +48,7 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
           <Group justify="space-between" gap="sm">
             <Group gap="sm" align="baseline">
               <Title order={1} className="long">
-                {escapeHidden(name)}
+                {escapeInvisibleCharacters(name)}
               </Title>
               <HealthStatus cluster={cluster} />
               <Text size="sm" c="dimmed" className="long">

@@ -3,9 +3,9 @@ import { useState, useMemo, useCallback, memo } from 'react';
 import { Link } from 'wouter';
 import { usePin, useRetryJob } from '../ui/actions.ts';
 import { useHasRole } from '../api/session.ts';
-import { toChoice, comparePath, restorePath } from '../snapshot/restore-point.ts';
+import { toPointChoice, comparePath, restorePath } from '../snapshot/restore-point.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { Empty } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
@@ -97,7 +97,7 @@ function CompareSelection({ selected }: { readonly selected: readonly Snapshot[]
         <Button
           component={Link}
           size="compact-sm"
-          href={comparePath(after, toChoice(before), toChoice(after))}
+          href={comparePath(after, toPointChoice(before), toPointChoice(after))}
         >
           Compare selected
         </Button>
@@ -150,7 +150,7 @@ const HistoryRow = memo(function HistoryRow({
         )}
       </td>
       <td className="long">
-        <Status tone={tone}>{title}</Status> <span className="dim">{escapeHidden(text ?? '')}</span>
+        <Status tone={tone}>{title}</Status> <span className="dim">{escapeInvisibleCharacters(text ?? '')}</span>
         {count !== undefined && ` (${formatCount(count)} times)`}
       </td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>

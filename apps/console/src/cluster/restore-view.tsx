@@ -21,10 +21,10 @@ import {
   type PointChoice,
   type ResolvedPoint,
   restorePointQuery,
-  readChoice,
+  parsePointChoice,
 } from '../snapshot/restore-point.ts';
 import { clusterPath, ClusterLink } from '../ui/cluster-link.tsx';
-import { Command, Copy } from '../ui/command.tsx';
+import { Command, CopyToClipboardButton } from '../ui/command.tsx';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
@@ -48,7 +48,7 @@ const DISTRIBUTIONS = {
 export default function RestoreView({ cluster }: { readonly cluster: string }) {
   usePageTitle(`Restore ${cluster}`);
   const { get, set } = useFilters();
-  const choice = readChoice(get('recovery') || 'latest', get('time'), get('revision'));
+  const choice = parsePointChoice(get('recovery') || 'latest', get('time'), get('revision'));
   const store = get('store') || undefined;
   const distribution =
     get('distribution') in DISTRIBUTIONS ? (get('distribution') as Distribution) : undefined;
@@ -129,7 +129,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               <Finding key={warning} tone="warning" title="Check this restore point" message={warning} />
             ))}
             <QueryResult query={recovery}>
-              {(commands) => <Procedures recovery={commands} point={found} />}
+              {(commands) => <RecoveryProcedures recovery={commands} point={found} />}
             </QueryResult>
           </>
         )}
@@ -138,13 +138,13 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   );
 }
 
-function Procedures({ recovery, point }: { readonly recovery: Recovery; readonly point: ResolvedPoint }) {
+function RecoveryProcedures({ recovery, point }: { readonly recovery: Recovery; readonly point: ResolvedPoint }) {
   const { ways, remarks, certain, store } = recovery;
   const isNarrow = useMediaQuery('(max-width: 48em)');
   const { get, set } = useFilters();
-  const way = ways.find(({ name }) => name === get('procedure')) ?? ways[0]!;
+  const procedure = ways.find(({ name }) => name === get('procedure')) ?? ways[0]!;
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
-  const usesCli = way.name !== 'restore-run';
+  const usesCli = procedure.name !== 'restore-run';
   return (
     <>
       {usesCli && !certain && (
@@ -169,23 +169,23 @@ function Procedures({ recovery, point }: { readonly recovery: Recovery; readonly
       <SegmentedControl
         aria-label="Procedure"
         orientation={isNarrow ? 'vertical' : 'horizontal'}
-        value={way.name}
+        value={procedure.name}
         onChange={(value) => set({ procedure: value })}
         data={ways.map((each) => ({ value: each.name, label: each.title }))}
         className="procedures"
       />
       <Group justify="space-between" gap="sm" wrap="nowrap" align="start">
         <Text size="sm">
-          <InlineCode text={way.when} />{' '}
+          <InlineCode text={procedure.when} />{' '}
           {usesCli &&
             store.keys !== undefined &&
             store.keys.length > 0 &&
             `You need ${formatOwnerKeys(store.keys)}.`}
         </Text>
-        <Copy text={toScript(point, way.steps)} label="Copy all" />
+        <CopyToClipboardButton text={toScript(point, procedure.steps)} label="Copy all" />
       </Group>
       <ol className="steps">
-        {way.steps.map(({ title, on, hosts, command, next }) => (
+        {procedure.steps.map(({ title, on, hosts, command, next }) => (
           <li key={title + command}>
             <Stack gap={6}>
               <Title order={2}>{title}</Title>

@@ -9,11 +9,11 @@ import { type Cluster } from '../api/clusters.ts';
 import { CliCommands } from '../snapshot/cli-commands.tsx';
 import { ObjectView } from '../snapshot/keys/object-view.tsx';
 import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/restore-dialog.tsx';
-import { NEWEST_WRITE, comparePath, useAccess } from '../snapshot/restore-point.ts';
+import { NEWEST_WRITE, comparePath, useStorePermissions } from '../snapshot/restore-point.ts';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
-import { canBeInManifest, escapeHidden, toKey, formatKey, formatResource } from '../ui/printable.ts';
+import { canBeInManifest, escapeInvisibleCharacters, toKey, formatKey, formatResource } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { formatTime, parseTime } from '../ui/time.ts';
 
@@ -26,7 +26,7 @@ const PAGE_SIZE = 200;
 /** The recycle bin: deleted objects with the time of their deletion and their last state. */
 export default function DeletedView({ cluster }: { readonly cluster: Cluster }) {
   const { name, store } = cluster;
-  const { canBrowse } = useAccess(cluster);
+  const { canBrowse } = useStorePermissions(cluster);
   const { get, set } = useFilters();
   const [search] = useDebouncedValue(get('search').trim(), 300);
   const [since, until] = [get('since') || '24h ago', get('until') || undefined];
@@ -157,7 +157,7 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
             {items.slice(0, shown).map((object) => {
               const key = toKey(object.key, object.keyBase64);
               const name = formatKey(object.name === undefined ? key : toKey(object.name, undefined));
-              const kind = escapeHidden(formatResource(object.resource, object.group));
+              const kind = escapeInvisibleCharacters(formatResource(object.resource, object.group));
               return (
                 <tr key={key.text} data-shown={object === opened || undefined}>
                   <td>
@@ -176,11 +176,11 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
                     <span className="dim small">
                       {kind}
                       {object.namespace !== undefined && (
-                        <span className="mantine-hidden-from-sm"> in {escapeHidden(object.namespace)}</span>
+                        <span className="mantine-hidden-from-sm"> in {escapeInvisibleCharacters(object.namespace)}</span>
                       )}
                     </span>
                   </td>
-                  <td className="long mantine-visible-from-sm">{escapeHidden(object.namespace ?? '')}</td>
+                  <td className="long mantine-visible-from-sm">{escapeInvisibleCharacters(object.namespace ?? '')}</td>
                   <td>
                     {object.timeIsExact ? '' : 'by '}
                     <time dateTime={object.deletedAt}>{formatTime(object.deletedAt)}</time>

@@ -2,7 +2,7 @@ import { type CloudEvent } from '@etcd-kloset/client';
 import { formatDeletedKinds, massDeletionPath } from '../deleted/mass-deletion-finding.tsx';
 import { clusterPath } from '../ui/cluster-link.tsx';
 import { formatBytes, formatCount, pluralize, formatDuration, asSentence } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { type Tone } from '../ui/status.tsx';
 
@@ -183,7 +183,7 @@ export function describeEvent({ type, data }: CloudEvent): {
   return {
     tone: typeof tone === 'string' ? tone : tone(data),
     title,
-    details: details && escapeHidden(details),
+    details: details && escapeInvisibleCharacters(details),
   };
 }
 

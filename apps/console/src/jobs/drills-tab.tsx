@@ -12,7 +12,7 @@ import { Fact } from '../ui/fact.tsx';
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, formatDuration } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
@@ -169,7 +169,7 @@ function DrillReportDetails({
             Output of the probe
           </Title>
           <pre className="text" tabIndex={0} aria-label="Output">
-            {escapeHidden(output)}
+            {escapeInvisibleCharacters(output)}
           </pre>
         </div>
       )}

@@ -9,7 +9,7 @@ import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { formatTime } from '../ui/time.ts';
@@ -34,7 +34,7 @@ export default function NotificationsView() {
           ) : (
             <>
               {all.map((channel) => (
-                <Channel key={channel.name} channel={channel} />
+                <WebhookChannel key={channel.name} channel={channel} />
               ))}
               <DeadLetters />
             </>
@@ -45,7 +45,7 @@ export default function NotificationsView() {
   );
 }
 
-function Channel({ channel }: { readonly channel: Webhook }) {
+function WebhookChannel({ channel }: { readonly channel: Webhook }) {
   const { name, format, server, events, clusters, pending, lastSuccessAt, error } = channel;
   const test = useMutation({
     mutationFn: () =>
@@ -119,7 +119,7 @@ function DeadLetters() {
               <Finding
                 key={id}
                 tone="error"
-                title={`${event.type} for ${escapeHidden(event.subject)}`}
+                title={`${event.type} for ${escapeInvisibleCharacters(event.subject)}`}
                 message={`${webhook} failed ${pluralize(attempts, 'time')}, last at ${formatTime(failedAt)}: ${error.message}`}
                 advice={error.advice}
               >

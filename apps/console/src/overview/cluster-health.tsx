@@ -1,13 +1,13 @@
 import { Button } from '@mantine/core';
 import { Link } from 'wouter';
 import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
-import { type Cluster, findSource } from '../api/clusters.ts';
+import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { MassDeletionFinding } from '../deleted/mass-deletion-finding.tsx';
 import { clusterPath } from '../ui/cluster-link.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatDuration } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
 import { STATES } from './cluster-filters.ts';
@@ -84,7 +84,7 @@ function Remedy({ cluster, code }: ClusterProps & { readonly code: Code }) {
   if (code === 'store.unavailable') return link(`/stores/${store}`, 'View store');
   if (code === 'schedule.paused') {
     // The settings say where a cluster is defined, if it cannot be changed here.
-    if (!canOperate || findSource(cluster) !== 'api')
+    if (!canOperate || getDefinitionSource(cluster) !== 'api')
       return link(clusterPath(name, 'settings'), 'View settings');
     return (
       <Button
@@ -106,7 +106,7 @@ function Remedy({ cluster, code }: ClusterProps & { readonly code: Code }) {
         <Button
           size="compact-sm"
           variant="default"
-          aria-label={`Back up now: ${escapeHidden(name)}`}
+          aria-label={`Back up now: ${escapeInvisibleCharacters(name)}`}
           loading={backUp.isPending}
           onClick={() => backUp.mutate()}
         >

@@ -2,7 +2,7 @@ import { type Cluster } from '../api/clusters.ts';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { formatCount, formatDuration } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { TONE_COLORS, Status } from '../ui/status.tsx';
 import { HealthStatus, HealthFindings, BackupAge, LastDrill } from './cluster-health.tsx';
@@ -30,7 +30,7 @@ export function ClustersTable({ groups }: ClustersTableProps) {
           {groups.length > 1 && (
             <tr>
               <th colSpan={6} scope="rowgroup">
-                {group === '' ? 'Other clusters' : escapeHidden(group)}{' '}
+                {group === '' ? 'Other clusters' : escapeInvisibleCharacters(group)}{' '}
                 <span className="dim">{formatCount(clusters.length)}</span>
               </th>
             </tr>

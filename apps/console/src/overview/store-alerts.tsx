@@ -1,7 +1,7 @@
 import { Button } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useHasRole, useIsLimited } from '../api/session.ts';
+import { useHasRole, useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { listStoreFindings } from '../stores/store-findings.ts';
 import { Finding } from '../ui/finding.tsx';
@@ -11,7 +11,7 @@ import { channelsQuery } from '../api/notification-channels.ts';
 export function StoreAlerts() {
   const { data: stores = [] } = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const { data: channels = [] } = useQuery({ ...channelsQuery, enabled: !useIsLimited() && isAdmin });
+  const { data: channels = [] } = useQuery({ ...channelsQuery, enabled: !useIsLimitedToClusters() && isAdmin });
   const alerts = [
     ...stores.flatMap((store) =>
       listStoreFindings(store, undefined).map((finding) => ({

@@ -4,7 +4,7 @@ import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { Command } from '../ui/command.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
-import { type RestorePoint, useAccess } from './restore-point.ts';
+import { type RestorePoint, useStorePermissions } from './restore-point.ts';
 
 type CommandName = keyof components['schemas']['LookCommands']['commands'];
 type Query = NonNullable<paths['/v1/snapshots/{snapshot}/commands']['get']['parameters']['query']>;
@@ -28,7 +28,7 @@ interface CliCommandsProps {
 /** Shows the equivalent CLI commands when the user or the API is not allowed to decrypt a snapshot. */
 export function CliCommands({ point, names, query }: CliCommandsProps) {
   const { id, cluster, store, atRevision: revision } = point;
-  const { hasOwnerKey } = useAccess(point);
+  const { hasOwnerKey } = useStorePermissions(point);
   const commands = useQuery({
     queryKey: ['snapshot', id, 'commands', store, revision, query],
     queryFn: () =>

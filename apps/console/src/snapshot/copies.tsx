@@ -53,7 +53,7 @@ function CopyLine({ record, copy }: { readonly record: SnapshotRecord; readonly 
           {store}
         </Text>
         <Group gap="sm">
-          {canRetry && <Retry record={record} store={store} />}
+          {canRetry && <RetryCopyButton record={record} store={store} />}
           <Text size="sm" span>
             <Status tone={tone}>{title}</Status>{' '}
             {at !== undefined && (
@@ -78,7 +78,7 @@ function CopyLine({ record, copy }: { readonly record: SnapshotRecord; readonly 
   );
 }
 
-function Retry({ record, store }: { readonly record: SnapshotRecord; readonly store: string }) {
+function RetryCopyButton({ record, store }: { readonly record: SnapshotRecord; readonly store: string }) {
   const { id, cluster } = record;
   const retry = useAction(
     () =>

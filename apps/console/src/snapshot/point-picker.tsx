@@ -20,10 +20,10 @@ interface PointPickerProps {
 /** Chooses a restore point: the newest stored write, a time, a revision or a snapshot. */
 export function PointPicker(props: PointPickerProps) {
   // The key discards a half-typed time when the choice changes from outside.
-  return <Picker key={JSON.stringify(props.value)} {...props} />;
+  return <PointPickerFields key={JSON.stringify(props.value)} {...props} />;
 }
 
-function Picker({ label, cluster, store, value, onChange }: PointPickerProps) {
+function PointPickerFields({ label, cluster, store, value, onChange }: PointPickerProps) {
   const { data: snapshots = [] } = useQuery({
     queryKey: ['snapshots', 'choices', cluster, store],
     queryFn: async () =>

@@ -6,10 +6,10 @@ import { api } from '../api/client.ts';
 import { Command } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
-import { escapeHidden, formatResource } from '../ui/printable.ts';
+import { escapeInvisibleCharacters, formatResource } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { type Tone } from '../ui/status.tsx';
-import { type RestorePoint, useAccess } from './restore-point.ts';
+import { type RestorePoint, useStorePermissions } from './restore-point.ts';
 import { TextViewer, downloadFile } from './text-viewer.tsx';
 
 type Manifest = components['schemas']['RestoreManifest'];
@@ -34,7 +34,7 @@ interface RestoreDialogProps {
 /** Offers objects as a manifest, and lists what the file contains and omits. The console never writes to a cluster. */
 export function RestoreDialog({ sources, withSecrets = false, onClose }: RestoreDialogProps) {
   const { cluster, store } = sources[0]!.point;
-  const { canShowSecrets } = useAccess({ store });
+  const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
   const [all, setAll] = useState(false);
   const body = {
@@ -184,7 +184,7 @@ function EntryList({ label, entries }: { readonly label: string; readonly entrie
     <details>
       <summary>{label}</summary>
       <pre className="text" tabIndex={0} aria-label={label}>
-        {escapeHidden(names.join('\n'))}
+        {escapeInvisibleCharacters(names.join('\n'))}
       </pre>
     </details>
   );

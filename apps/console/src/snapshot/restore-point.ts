@@ -39,11 +39,11 @@ export const restorePointQuery = (cluster: string, store: string | undefined, ch
     gcTime: 0,
   });
 
-export function readChoice(snapshot: string, time: string, revision: string): PointChoice {
+export function parsePointChoice(snapshot: string, time: string, revision: string): PointChoice {
   return { snapshot, time: time || undefined, revision: Number(revision) || undefined };
 }
 
-export function toChoice({ id, atRevision }: Pick<RestorePoint, 'id' | 'atRevision'>): PointChoice {
+export function toPointChoice({ id, atRevision }: Pick<RestorePoint, 'id' | 'atRevision'>): PointChoice {
   return { snapshot: id, revision: atRevision };
 }
 
@@ -91,7 +91,7 @@ export const snapshotQuery = (id: string, query: { readonly cluster?: string; re
   });
 
 /** What the user may read from a store. Besides the role, the API needs the store's owner key to decrypt it. */
-export function useAccess({ store }: Pick<RestorePoint, 'store'>) {
+export function useStorePermissions({ store }: Pick<RestorePoint, 'store'>) {
   const { data } = useSession();
   const session = data !== undefined && 'key' in data ? data : undefined;
   const hasOwnerKey = session?.owner.includes(store) ?? false;

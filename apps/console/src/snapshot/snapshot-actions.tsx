@@ -7,14 +7,14 @@ import { api, API_URL } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
 import { useAction } from '../ui/use-action.ts';
 import { thawQuery } from './cold-storage.tsx';
-import { type RestorePoint, restorePath, type SnapshotRecord, useAccess } from './restore-point.ts';
+import { type RestorePoint, restorePath, type SnapshotRecord, useStorePermissions } from './restore-point.ts';
 import { formatKeepReasons } from './retention-text.ts';
 
 /** The actions that the user's roles allow on a snapshot, and its retention status. */
 export function SnapshotActions({ record }: { readonly record: SnapshotRecord }) {
   const { id, cluster, store } = record;
   const [canPin, canUnpin] = [useHasRole('operator'), useHasRole('admin')];
-  const { canDownload } = useAccess(record);
+  const { canDownload } = useStorePermissions(record);
   const thaw = useQuery({ ...thawQuery(record), enabled: canDownload });
   const retention = useQuery({
     queryKey: ['retention', id, 'retention', store],

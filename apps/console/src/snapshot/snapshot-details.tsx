@@ -3,7 +3,7 @@ import { type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Finding, type FindingProps } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatDuration, pluralize } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { ColdStorageRetrieval } from './cold-storage.tsx';
 import { Copies } from './copies.tsx';
 import { MemberHashComparison } from './proof.tsx';
@@ -69,7 +69,7 @@ function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
       advice: 'You can still restore the whole cluster from it.',
     });
   for (const warning of warnings)
-    findings.push({ tone: 'warning', title: 'Warning', message: escapeHidden(warning) });
+    findings.push({ tone: 'warning', title: 'Warning', message: escapeInvisibleCharacters(warning) });
   return findings;
 }
 
@@ -116,7 +116,7 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
         .join('; '),
     ]);
   const labelled = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-  if (labelled.length > 0) facts.push(['Labels', escapeHidden(labelled.join(', '))]);
+  if (labelled.length > 0) facts.push(['Labels', escapeInvisibleCharacters(labelled.join(', '))]);
   facts.push(['Created by', `${tool.name} ${tool.version}`]);
   return (
     <Stack gap="md">
@@ -142,7 +142,7 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
             <Table.Tbody>
               {attachments.map(({ name, size }) => (
                 <Table.Tr key={name}>
-                  <Table.Td className="long">{escapeHidden(name)}</Table.Td>
+                  <Table.Td className="long">{escapeInvisibleCharacters(name)}</Table.Td>
                   <Table.Td ta="right" className="nowrap">
                     {formatBytes(size)}
                   </Table.Td>

@@ -11,7 +11,7 @@ import { PointPicker, PointSummary } from './point-picker.tsx';
 import {
   type PointChoice,
   restorePointQuery,
-  readChoice,
+  parsePointChoice,
   snapshotPath,
   snapshotQuery,
 } from './restore-point.ts';
@@ -32,7 +32,7 @@ export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) 
   const store = get('store') || undefined;
   // A link may name only the snapshot. Its record then supplies the cluster.
   const record = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
-  const choice = readChoice(snapshot, get('time'), get('revision'));
+  const choice = parsePointChoice(snapshot, get('time'), get('revision'));
   const render = (cluster: string) => (
     <RestorePointPage cluster={cluster} store={store} choice={choice} tab={tab} />
   );

@@ -9,7 +9,7 @@ import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
 import { toKey, formatKey } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { CliCommands } from './cli-commands.tsx';
-import { snapshotPath, type RestorePoint, type SnapshotRecord, useAccess } from './restore-point.ts';
+import { snapshotPath, type RestorePoint, type SnapshotRecord, useStorePermissions } from './restore-point.ts';
 
 interface PrefixUsage {
   readonly prefix: string;
@@ -22,7 +22,7 @@ const SHOWN = 8;
 
 /** The largest key prefixes. For operators the sizes include all versions of a key, for readers only the current one. */
 export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
-  const { hasOwnerKey, canBrowse } = useAccess(record);
+  const { hasOwnerKey, canBrowse } = useStorePermissions(record);
   const canCount = useHasRole('operator') && hasOwnerKey;
   const parts = useQuery({
     queryKey: ['snapshot', record.id, 'usage', record.store, canCount],

@@ -2,7 +2,7 @@ import { Button, Text } from '@mantine/core';
 import { structuredPatch } from 'diff';
 import { useMemo, useState } from 'react';
 import { formatCount } from '../ui/format.ts';
-import { escapeHidden } from '../ui/printable.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
 
 /** Without a timeout, diffing two large and very different texts takes minutes. */
 const DIFF_TIMEOUT_MS = 1000;
@@ -28,7 +28,7 @@ export function TextDiff({ before, after }: { readonly before: string; readonly 
     <pre className="text" tabIndex={0} aria-label="Diff">
       {(isExpanded ? lines : lines.slice(0, SHOWN_LINES)).map((line, at) => (
         <span key={at} className={`line ${KINDS[line[0]!] ?? ''}`}>
-          {line === '@' ? '⋯' : escapeHidden(line)}
+          {line === '@' ? '⋯' : escapeInvisibleCharacters(line)}
           {'\n'}
         </span>
       ))}

@@ -1,8 +1,8 @@
 import { Button, Group, Stack, Text } from '@mantine/core';
 import { useMemo, useState } from 'react';
-import { Copy } from '../ui/command.tsx';
+import { CopyToClipboardButton } from '../ui/command.tsx';
 import { formatBytes } from '../ui/format.ts';
-import { truncateText, escapeHidden } from '../ui/printable.ts';
+import { truncateText, escapeInvisibleCharacters } from '../ui/printable.ts';
 
 interface TextViewerProps {
   readonly text: string;
@@ -20,7 +20,7 @@ export function TextViewer({ text, name, bytes }: TextViewerProps) {
   return (
     <Stack gap="xs">
       <pre className="text" tabIndex={0} aria-label="Text">
-        <HighlightedYaml text={escapeHidden(isCut ? beginning : text)} />
+        <HighlightedYaml text={escapeInvisibleCharacters(isCut ? beginning : text)} />
       </pre>
       <Group gap="xs">
         {isCut && (
@@ -31,7 +31,7 @@ export function TextViewer({ text, name, bytes }: TextViewerProps) {
             </Button>
           </>
         )}
-        <Copy text={text} />
+        <CopyToClipboardButton text={text} />
         {name !== undefined && (
           <Button
             size="xs"

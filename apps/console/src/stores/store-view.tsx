@@ -3,7 +3,7 @@ import { Anchor, Button, Group, Stack, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
-import { useIsLimited, useHasRole } from '../api/session.ts';
+import { useIsLimitedToClusters, useHasRole } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { formatLabels } from '../ui/cluster-labels.ts';
@@ -44,7 +44,7 @@ export default function StoreView({ store: name }: { readonly store: string }) {
 }
 
 function StoreSections({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
-  const isLimited = useIsLimited();
+  const isLimited = useIsLimitedToClusters();
   const maintenance = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimited });
   const findings = [...listStoreFindings(store, maintenance.data), ...listMissingCopies(store.name, all)];
   return (
@@ -63,7 +63,7 @@ function StoreSections({ store, all }: { readonly store: Store; readonly all: re
           <QueryResult query={maintenance}>{(kept) => <MaintenanceSummary kept={kept} />}</QueryResult>
         </>
       )}
-      <Copies store={store} all={all} />
+      <StoreReplication store={store} all={all} />
     </>
   );
 }
@@ -142,7 +142,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
   return (
     <div className="halves">
       <section>
-        <Heading title="Retention and prune" task="prune" store={store} state={prune.state} />
+        <MaintenanceTaskHeading title="Retention and prune" task="prune" store={store} state={prune.state} />
         <Text size="sm">
           {paused
             ? 'Maintenance is paused in the configuration.'
@@ -174,7 +174,7 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
         {!paused && <RetentionPreview store={store} />}
       </section>
       <section>
-        <Heading title="Integrity check" task="check" store={store} state={check.state} />
+        <MaintenanceTaskHeading title="Integrity check" task="check" store={store} state={check.state} />
         <Text size="sm">
           {check.last === undefined ? (
             'No check has run yet.'
@@ -204,7 +204,7 @@ interface HeadingProps {
   readonly state: Maintenance['check']['state'];
 }
 
-function Heading({ title, task, store, state }: HeadingProps) {
+function MaintenanceTaskHeading({ title, task, store, state }: HeadingProps) {
   const canRun = useHasRole('admin');
   const run = useAction(
     () => bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', { params: { path: { store, task } } })),
@@ -226,7 +226,7 @@ function Heading({ title, task, store, state }: HeadingProps) {
   );
 }
 
-function Copies({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
+function StoreReplication({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
   const pairs = all.flatMap(({ name: from, copies = [] }) =>
     copies
       .filter(({ store: to }) => from === store.name || to === store.name)

@@ -1,7 +1,7 @@
 import { Stack, Title } from '@mantine/core';
 import { useQueries, useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useIsLimited } from '../api/session.ts';
+import { useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
 import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
@@ -31,7 +31,7 @@ export default function StoresView() {
 }
 
 function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
-  const isLimited = useIsLimited();
+  const isLimited = useIsLimitedToClusters();
   const kept = useQueries({
     queries: stores.map(({ name }) => ({ ...maintenanceQuery(name), enabled: !isLimited })),
   });

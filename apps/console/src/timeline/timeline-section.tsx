@@ -10,8 +10,8 @@ import {
   type PointChoice,
   NEWEST_WRITE,
   restorePointQuery,
-  readChoice,
-  toChoice,
+  parsePointChoice,
+  toPointChoice,
   snapshotPath,
   comparePath,
   restorePath,
@@ -33,7 +33,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const { name, store } = cluster;
   const { get, set } = useFilters();
   const range = RANGES.includes(get('range')) ? get('range') : '24h';
-  const choice = get('point') === '' ? NEWEST_WRITE : readChoice(get('point'), get('time'), get('revision'));
+  const choice = get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
   const timeline = useQuery({
     queryKey: ['clusters', name, 'timeline', range],
     queryFn: () =>
@@ -92,7 +92,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               <Button
                 component={Link}
                 variant="default"
-                href={comparePath(found, choice.time === 'now' ? undefined : toChoice(found), NEWEST_WRITE)}
+                href={comparePath(found, choice.time === 'now' ? undefined : toPointChoice(found), NEWEST_WRITE)}
               >
                 {choice.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>

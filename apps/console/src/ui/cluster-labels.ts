@@ -1,10 +1,10 @@
 import { type Cluster } from '../api/clusters.ts';
-import { escapeHidden } from './printable.ts';
+import { escapeInvisibleCharacters } from './printable.ts';
 
 /** The values of a cluster's labels on one line, without the labels that the controller adds for itself. */
 export function summarizeLabels({ labels }: Cluster): string {
   const own = Object.entries(labels).filter(([name]) => !name.startsWith('etcd-kloset.io/'));
-  return escapeHidden(own.map(([, value]) => value).join(' · '));
+  return escapeInvisibleCharacters(own.map(([, value]) => value).join(' · '));
 }
 
 /** `team=shop, stage=test`. */

@@ -1,6 +1,6 @@
 import { Link } from 'wouter';
 import { withQuery } from './hash-location.ts';
-import { escapeHidden } from './printable.ts';
+import { escapeInvisibleCharacters } from './printable.ts';
 
 export type ClusterTab = '' | 'deleted' | 'drills' | 'settings';
 
@@ -16,7 +16,7 @@ export function clusterPath(
 export function ClusterLink({ name }: { readonly name: string }) {
   return (
     <Link href={clusterPath(name)} className="link">
-      {escapeHidden(name)}
+      {escapeInvisibleCharacters(name)}
     </Link>
   );
 }

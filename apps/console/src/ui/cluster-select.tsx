@@ -1,7 +1,7 @@
 import { Select } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { clustersQuery } from '../api/clusters.ts';
-import { escapeHidden } from './printable.ts';
+import { escapeInvisibleCharacters } from './printable.ts';
 
 interface ClusterSelectProps {
   readonly value: string;
@@ -16,7 +16,7 @@ export function ClusterSelect({ value, onChange }: ClusterSelectProps) {
     <Select
       label="Cluster"
       placeholder="All"
-      data={[...names].map((name) => ({ value: name, label: escapeHidden(name) }))}
+      data={[...names].map((name) => ({ value: name, label: escapeInvisibleCharacters(name) }))}
       value={value === '' ? null : value}
       onChange={onChange}
       searchable

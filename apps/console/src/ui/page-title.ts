@@ -1,7 +1,7 @@
 import { useDocumentTitle } from '@mantine/hooks';
-import { escapeHidden } from './printable.ts';
+import { escapeInvisibleCharacters } from './printable.ts';
 
 /** Sets the title of the browser tab. */
 export function usePageTitle(title: string): void {
-  useDocumentTitle(`${escapeHidden(title)} · etcd-kloset`);
+  useDocumentTitle(`${escapeInvisibleCharacters(title)} · etcd-kloset`);
 }

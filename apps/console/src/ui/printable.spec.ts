@@ -1,9 +1,9 @@
-import { truncateText, toKey, formatKey, escapeHidden } from './printable.ts';
+import { truncateText, toKey, formatKey, escapeInvisibleCharacters } from './printable.ts';
 
 describe('printable text', () => {
   it('escapes control characters and right-to-left marks, and keeps other Unicode', () => {
-    expect(escapeHidden('a\u202egpj.exe\u0007\n\tb <b>"')).toBe('a\\u{202e}gpj.exe\\u{7}\n\tb <b>"');
-    expect(escapeHidden('Zürich 東京 👍')).toBe('Zürich 東京 👍');
+    expect(escapeInvisibleCharacters('a\u202egpj.exe\u0007\n\tb <b>"')).toBe('a\\u{202e}gpj.exe\\u{7}\n\tb <b>"');
+    expect(escapeInvisibleCharacters('Zürich 東京 👍')).toBe('Zürich 東京 👍');
   });
 
   it('formats a key on one line, also if it is not UTF-8', () => {

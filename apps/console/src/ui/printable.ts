@@ -7,7 +7,7 @@ import { formatCount } from './format.ts';
 const HIDDEN = /[^\P{C}\n\t]|[\u2028\u2029]/gu;
 
 /** Makes invisible characters visible. A right-to-left mark becomes `\u{202e}`. */
-export function escapeHidden(text: string): string {
+export function escapeInvisibleCharacters(text: string): string {
   return text.replace(HIDDEN, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
 }
 
@@ -39,7 +39,7 @@ const MAX_KEY_CHARACTERS = 300;
 export function formatKey({ text, base64 }: Key): string {
   const line = base64
     ? atob(text).replaceAll(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
-    : escapeHidden(text).replaceAll('\n', '\\n').replaceAll('\t', '\\t');
+    : escapeInvisibleCharacters(text).replaceAll('\n', '\\n').replaceAll('\t', '\\t');
   if (line.length <= MAX_KEY_CHARACTERS) return line;
   return `${line.slice(0, MAX_KEY_CHARACTERS).toWellFormed()}… (${formatCount(line.length)} characters)`;
 }

@@ -59,13 +59,13 @@ export async function findTargets(
       continue;
     }
     for (const object of objects) {
-      const made = buildTarget(kind, object, spec);
-      const { namespace, name } = typeof made === 'string' ? object.metadata : made.metadata;
+      const built = buildTarget(kind, object, spec);
+      const { namespace, name } = typeof built === 'string' ? object.metadata : built.metadata;
       const place = [namespace, name].filter(Boolean).join('/');
       if (targets.has(place)) continue;
-      if (typeof made === 'string')
-        skipped.push({ kind, object: `${KINDS[kind].kind} ${place}`, reason: made });
-      else targets.set(place, made);
+      if (typeof built === 'string')
+        skipped.push({ kind, object: `${KINDS[kind].kind} ${place}`, reason: built });
+      else targets.set(place, built);
     }
   }
   return { targets: [...targets.values()], skipped };
@@ -104,14 +104,14 @@ function buildTarget(
   if (found.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;
   const { namespace, name: targetName = name, keys = [], ...where } = found;
-  const made = { ...where, ...spec } as unknown as TargetSpec;
+  const targetSpec = { ...where, ...spec } as unknown as TargetSpec;
   return {
     ...{ apiVersion: `${GROUP}/${VERSION}`, kind: 'BackupTarget' },
     metadata: {
       ...{ name: targetName, namespace, labels: { [FOUND_BY]: foundBy } },
       ownerReferences: [{ apiVersion, kind, name, uid }],
     },
-    spec: { ...made, ...mergeAttachments(made, keys) },
+    spec: { ...targetSpec, ...mergeAttachments(targetSpec, keys) },
   };
 }
 

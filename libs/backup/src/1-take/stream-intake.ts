@@ -100,13 +100,13 @@ export class StreamIntake {
       else if (message.kind === 'revision') onRevision?.(message.revision);
       else if (message.kind === 'scanned') found.resolve(message.result);
     };
-    const tell = threads.startStream(setup, handleThreadMessage, (error) => {
+    const send = threads.startStream(setup, handleThreadMessage, (error) => {
       // The scan thread can fill the folder too, with row metadata that does not fit in memory.
       const failure = isDiskFull(error) ? spoolError(this.#folder, error) : error;
       this.#fail(failure);
       found.reject(failure);
     });
-    return { tell, found: found.promise };
+    return { tell: send, found: found.promise };
   }
 
   /** @throws PipelineError `backup.spool-full`, `backup.spool-failed` */
@@ -156,7 +156,7 @@ export class StreamIntake {
     while (this.#writing > 0 && this.#failure === undefined) await this.#waitForChange();
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
-    for (const tell of this.#threads) tell({ kind: 'end', trailer });
+    for (const send of this.#threads) send({ kind: 'end', trailer });
     const found = Object.assign({}, ...(await this.#done)) as ScanResult;
     this.#returnSlabs();
     return { ...found, spool: this.#spool.descriptor, close: () => this.#spool.close() };
@@ -197,7 +197,7 @@ export class StreamIntake {
           StreamIntake.#running.size > 1,
         ),
       );
-    for (const tell of this.#threads) tell({ kind: 'slab', slab, length });
+    for (const send of this.#threads) send({ kind: 'slab', slab, length });
     void this.#writeSlabToSpool(slab, length, position);
   }
 

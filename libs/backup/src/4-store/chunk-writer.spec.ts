@@ -1,4 +1,4 @@
-import { listCluster, readTable } from '@etcd-kloset/kloset';
+import { listClusterObjects, readTable } from '@etcd-kloset/kloset';
 import {
   CRC,
   FLAG_TOMBSTONE,
@@ -147,7 +147,7 @@ describe('ChunkWriter', () => {
     sink.store(0);
     sink.news[1]!.reject(new Error('never'));
     await turn();
-    expect((await listCluster(test.cluster)).tables.size).toBe(0);
+    expect((await listClusterObjects(test.cluster)).tables.size).toBe(0);
     expect(written.sections.every((section) => section.stored === undefined)).toBe(true);
   });
 
@@ -156,7 +156,7 @@ describe('ChunkWriter', () => {
     await give(FULL);
     for (let sequence = FULL - 1; sequence > 0; sequence--) sink.store(sequence);
     await turn();
-    expect((await listCluster(test.cluster)).tables.size).toBe(0);
+    expect((await listClusterObjects(test.cluster)).tables.size).toBe(0);
     sink.store(0);
     await give(2);
     sink.store(FULL + 1);
@@ -164,7 +164,7 @@ describe('ChunkWriter', () => {
     const written = await writer.finish();
     expect(written.tables.size).toBe(1);
     const [[digest, size]] = [...written.tables] as [[string, number]];
-    expect((await listCluster(test.cluster)).tables).toEqual(new Map([[digest, size]]));
+    expect((await listClusterObjects(test.cluster)).tables).toEqual(new Map([[digest, size]]));
     const names = Array.from({ length: FULL }, (_, i) => sampleStoredChunk(`chunk ${i}`).digest);
     expect((await readTable(test.cluster, digest)).map((section) => section.digest)).toEqual(names);
     expect(written.tabled.map((chunk) => [chunk.digest, chunk.section])).toEqual(

@@ -8,7 +8,7 @@ import {
   detectLateArrival,
   findLatestSnapshot,
   type LatestOfCluster,
-  listCluster,
+  listClusterObjects,
   applyReplacementsToMap,
   type NeededObject,
   applyReplacementsToNeeds,
@@ -65,7 +65,7 @@ export async function readParent(
   madeAt?: Date,
 ): Promise<ReadParent> {
   const begun = new Date();
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
   const damaged = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { ATTACHMENT_BLOCK_SIZE, decodeBlocksPayload, listCluster, readChunk } from '@etcd-kloset/kloset';
+import { ATTACHMENT_BLOCK_SIZE, decodeBlocksPayload, listClusterObjects, readChunk } from '@etcd-kloset/kloset';
 import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/pipeline';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { storeAttachments } from './store-buckets-and-attachments.ts';
@@ -11,7 +11,7 @@ describe('attachments of a snapshot', () => {
   afterEach(() => test.remove());
 
   const asParent = async (changes: Partial<Parent> = {}): Promise<Parent> => {
-    const listing = await listCluster(test.cluster);
+    const listing = await listClusterObjects(test.cluster);
     return {
       listing,
       summary: undefined,
@@ -60,7 +60,7 @@ describe('attachments of a snapshot', () => {
       expect(bytes.equals(files[i]!.bytes)).toBe(true);
       expect(sha256).toBe(hash('sha256', bytes));
     }
-    const listed = (await listCluster(test.cluster)).chunks;
+    const listed = (await listClusterObjects(test.cluster)).chunks;
     expect(sizes).toEqual(listed);
     expect(added).toBe([...listed.values()].reduce((sum, size) => sum + size, 0));
   });
@@ -78,7 +78,7 @@ describe('attachments of a snapshot', () => {
       sizes: first.sizes,
       added: 0,
     });
-    expect((await listCluster(test.cluster)).chunks.size).toBe(1);
+    expect((await listClusterObjects(test.cluster)).chunks.size).toBe(1);
   });
 
   it('record their current path and link target', async () => {

@@ -1,6 +1,6 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { chunkName, listCluster, tableName } from '@etcd-kloset/kloset';
+import { chunkName, listClusterObjects, tableName } from '@etcd-kloset/kloset';
 import { type Storage, StorageError } from '@etcd-kloset/storage';
 import {
   bindStorageMethods,
@@ -63,7 +63,7 @@ describe('stored rows', () => {
     expect(first.stored).toMatchObject({ newRows: 9000, knownRows: 0, rewrittenRows: 0, kept: [] });
     expect(first.map.rowChunks.map(({ rows }) => rows)).toEqual([8192, 808]);
     await expectContent(first, writes);
-    const { chunks, tables, bytes } = await listCluster(test.cluster);
+    const { chunks, tables, bytes } = await listClusterObjects(test.cluster);
     expect(chunks.size).toBe(2);
     expect(first.stored.added).toBe([...chunks.values()].reduce((sum, size) => sum + size, 0));
     expect(bytes).toBe(first.stored.added + [...tables.values()].reduce((sum, size) => sum + size, 0));
@@ -72,10 +72,10 @@ describe('stored rows', () => {
   it('cause no write at all when nothing has changed', async () => {
     const writes = makeWrites(9000);
     const first = await store(writes);
-    const before = await listCluster(test.cluster);
+    const before = await listClusterObjects(test.cluster);
     const second = await store(writes, first);
     expect(second.stored).toMatchObject({ newRows: 0, knownRows: 9000, added: 0, written: [], tabled: [] });
-    expect(await listCluster(test.cluster)).toEqual(before);
+    expect(await listClusterObjects(test.cluster)).toEqual(before);
     expect(second.map).toEqual(first.map);
     await expectContent(second, writes);
   });
@@ -185,7 +185,7 @@ describe('a store that fails while rows are stored', () => {
     };
     await expect(storeWrites(broken, scratch, threads, MANY)).rejects.toThrow('the disk is full');
     expect(puts).toBeLessThan(9);
-    expect((await listCluster(test.cluster)).bytes).toBe(0);
+    expect((await listClusterObjects(test.cluster)).bytes).toBe(0);
   });
 
   it('also fails the backup if a table cannot be written', async () => {
@@ -213,7 +213,7 @@ it('a large backup writes each table as soon as it is full, and never merges it 
     [...stored.tabled, ...stored.written].map(({ digest }) => digest),
   );
   expect(map.rowChunks.reduce((sum, { rows }) => sum + rows, 0)).toBe(MANY.length);
-  const { chunks, bytes } = await listCluster(test.cluster);
+  const { chunks, bytes } = await listClusterObjects(test.cluster);
   for (const { digest, objectSize } of map.rowChunks) expect(chunks.get(digest)).toBe(objectSize);
   const last = map.tables.at(-1)!.size;
   expect(bytes).toBe(stored.added + last);

@@ -2,7 +2,7 @@ import {
   checkStore,
   clusterByName,
   ensureClusterConfigObject,
-  listCluster,
+  listClusterObjects,
   openStore,
   ownerRing,
   addEpoch,
@@ -97,7 +97,7 @@ describe('a committed draft', () => {
       durationMs: now().getTime() - STARTED_AT.getTime(),
     });
     expect(await readSummary(test.cluster, summary.id)).toEqual(summary);
-    const { bytes, configs, snapshots } = await listCluster(test.cluster);
+    const { bytes, configs, snapshots } = await listClusterObjects(test.cluster);
     expect(configs).toEqual(['00000001']);
     expect(snapshots).toEqual([summary.id]);
     // The size includes the record, give or take its own digits, but not the cluster's configuration.
@@ -109,20 +109,20 @@ describe('a committed draft', () => {
   it('can be committed again anywhere, and returns the existing record', async () => {
     const drafted = await draft(makeWrites(2000));
     const summary = await commit(drafted);
-    const before = await listCluster(test.cluster);
+    const before = await listClusterObjects(test.cluster);
     const later = new Date(now().getTime() + 3_600_000);
     const again = await commitDraft(withClock(test.cluster), moved(drafted), () => undefined, {
       now: () => later,
     });
     expect(again).toEqual(summary);
-    expect(await listCluster(test.cluster)).toEqual(before);
+    expect(await listClusterObjects(test.cluster)).toEqual(before);
   });
 
   it('gives one record and the same summary when two workers commit it at once', async () => {
     const drafted = await draft(makeWrites(2000));
     const [one, other] = await Promise.all([commit(drafted), commit(drafted)]);
     expect(one).toEqual(other);
-    expect((await listCluster(test.cluster)).snapshots).toEqual([one.id]);
+    expect((await listClusterObjects(test.cluster)).snapshots).toEqual([one.id]);
     expect(await readSummary(test.cluster, one.id)).toEqual(one);
     await expectIntact();
   });
@@ -143,13 +143,13 @@ describe('a committed draft', () => {
 
   it('reuses the chunks of the previous snapshot', async () => {
     await commit(await draft(makeWrites(3000)));
-    const chunks = (await listCluster(test.cluster)).chunks.size;
+    const chunks = (await listClusterObjects(test.cluster)).chunks.size;
     const second = await draft([...makeWrites(3000).slice(100), ...makeWrites(20, 5000)]);
     expect(second.draft.rowChunks).toHaveLength(1);
     const summary = await commit(second);
     expect(summary.rows).toEqual({ total: 2920, new: 20 });
     // One chunk for the new rows, and one for the buckets.
-    expect((await listCluster(test.cluster)).chunks.size).toBe(chunks + 2);
+    expect((await listClusterObjects(test.cluster)).chunks.size).toBe(chunks + 2);
     const third = await draft([...makeWrites(3000).slice(100), ...makeWrites(20, 5000)]);
     expect(third.draft.sections).toEqual([]);
     expect(await commit(third)).toMatchObject({ rows: { total: 2920, new: 0 }, parent: summary.id });
@@ -163,7 +163,7 @@ describe('a committed draft', () => {
     await test.storage.put(`clusters/${test.cluster.id}/config/00000002`, Buffer.from('not sealed'));
     const summary = await commit(broken);
     expect(summary.warnings).toEqual([expect.stringContaining('configuration 2 of cluster prod is damaged')]);
-    expect((await listCluster(test.cluster)).configs).toHaveLength(3);
+    expect((await listClusterObjects(test.cluster)).configs).toHaveLength(3);
   });
 });
 
@@ -178,7 +178,7 @@ it('a commit that crashes at any request is completed by the next one, giving on
   all.push(...hour(7));
   const drafted = await draft(all);
   const { id } = drafted.draft.summary;
-  const before = (await listCluster(test.cluster)).snapshots;
+  const before = (await listClusterObjects(test.cluster)).snapshots;
   const points: string[] = [];
   for (let request = 1; ; request++) {
     // A crash before a request leaves the same state as a crash after the previous one.
@@ -194,13 +194,13 @@ it('a commit that crashes at any request is completed by the next one, giving on
     const summary = await commit(drafted, withClock(cluster));
     expect(summary).toMatchObject({ id, rows: { total: all.length, new: 40 } });
     expect(await readSummary(test.cluster, id)).toEqual(summary);
-    expect((await listCluster(test.cluster)).snapshots).toEqual([...before, id]);
+    expect((await listClusterObjects(test.cluster)).snapshots).toEqual([...before, id]);
     await elsewhere.close();
     await expectIntact(request === 1);
     // Remove the record for the next round.
     await test.storage.delete(snapshotName(test.cluster.id, id));
   }
-  expect((await listCluster(test.cluster)).snapshots).toEqual([...before, id]);
+  expect((await listClusterObjects(test.cluster)).snapshots).toEqual([...before, id]);
   expect(new Set(points)).toEqual(
     new Set([
       'get clusters/…/snapshots/…',
@@ -218,13 +218,13 @@ describe('a draft is not committed', () => {
   it('while the result of one chunk is unknown, and nothing is written', async () => {
     const drafted = await draft(makeWrites(9000), { store: false });
     await drafted.sink.store(1);
-    const before = await listCluster(test.cluster);
+    const before = await listClusterObjects(test.cluster);
     await expect(commit(drafted)).rejects.toMatchObject({
       code: 'draft.chunk-missing',
       retryable: true,
       context: { sequence: 0 },
     });
-    expect(await listCluster(test.cluster)).toEqual(before);
+    expect(await listClusterObjects(test.cluster)).toEqual(before);
     await drafted.sink.storeAll();
     await commit(drafted);
     await expectIntact();
@@ -244,7 +244,7 @@ describe('a draft is not committed', () => {
     const rotated = ownerRing(addEpoch(test.bundle));
     const cluster = clusterByName(test.cluster.store, rotated, 'prod');
     await expect(commit(drafted, cluster)).rejects.toMatchObject({ code: 'draft.stale', retryable: true });
-    expect((await listCluster(test.cluster)).snapshots).toEqual([]);
+    expect((await listClusterObjects(test.cluster)).snapshots).toEqual([]);
   });
 
   it('when its key epoch ended long before the commit', async () => {
@@ -313,6 +313,6 @@ describe('a draft is not committed', () => {
       controller.abort(reason);
       await expect(committing).rejects.toBe(reason);
     }
-    expect((await listCluster(test.cluster)).snapshots).toEqual([]);
+    expect((await listClusterObjects(test.cluster)).snapshots).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import {
   chunkName,
-  listCluster,
+  listClusterObjects,
   decryptRecordMap,
   readPlainRecord,
   readSummary,
@@ -76,7 +76,7 @@ function input(changes: Partial<CommitInput> = {}, storage: Partial<Storage> = {
     ...changes,
   };
 }
-const recorded = async (): Promise<number> => (await listCluster(test.cluster)).snapshots.length;
+const recorded = async (): Promise<number> => (await listClusterObjects(test.cluster)).snapshots.length;
 
 describe('a snapshot is acknowledged', () => {
   it('when its record is written and all its objects exist', async () => {

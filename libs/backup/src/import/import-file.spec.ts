@@ -4,7 +4,7 @@ import { utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
-import { findSnapshot, isBackdatedId, listCluster, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { findSnapshot, isBackdatedId, listClusterObjects, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { temporaryFolder } from '@etcd-kloset/testing';
 import { openSnapshot, readAttachments } from '@etcd-kloset/restore';
 import {
@@ -55,7 +55,7 @@ const optionsFor = (name: string, bytes: Uint8Array, more: Partial<ImportOptions
 const take = (name: string, bytes: Uint8Array, more?: Partial<ImportOptions>): Promise<SnapshotSummary> =>
   importFile(optionsFor(name, bytes, more));
 const latest = async (): Promise<string> => (await findSnapshot(test.cluster.store, test.ring, 'latest')).id;
-const stored = async (): Promise<readonly string[]> => (await listCluster(test.cluster)).snapshots;
+const stored = async (): Promise<readonly string[]> => (await listClusterObjects(test.cluster)).snapshots;
 
 describe('an imported file', () => {
   it('may have any supported compression, regardless of its name', async () => {

@@ -89,7 +89,7 @@ export async function importFile(options: ImportOptions): Promise<SnapshotSummar
  */
 export async function importSnapshot(
   options: ImportOptions,
-  findPresent?: (sha256: string, attachmentNames: readonly string[]) => string | undefined,
+  findAlreadyImported?: (sha256: string, attachmentNames: readonly string[]) => string | undefined,
 ): Promise<ImportedFile | PresentFile> {
   const { store, ring, file, signal, now = () => new Date() } = options;
   const { progress, note, stageDone } = options;
@@ -107,7 +107,7 @@ export async function importSnapshot(
   try {
     const input = options.input && signal ? addAbortSignal(signal, options.input) : options.input;
     packed = await openPackedFile(file, { input, attached });
-    const made = determineSnapshotTime({ ...packed, given: options.time, now: startedAt });
+    const snapshotTime = determineSnapshotTime({ ...packed, given: options.time, now: startedAt });
     await requireSaneClock(cluster.store.storage, now);
     intake = await ingestFile(packed, options, threads, ring.idKey(cluster.id, ring.epoch));
     const doubt = describeChecksumMismatch(intake, file);
@@ -117,7 +117,7 @@ export async function importSnapshot(
     const names = fromArchive.map(({ name }) => name);
     if (leftOut.length > 0)
       warn(`keep ${file}, because these files in it are not stored: ${formatNames(leftOut)}`);
-    const present = findPresent?.(intake.sha256, names);
+    const present = findAlreadyImported?.(intake.sha256, names);
     if (present !== undefined) return { present };
     if (names.length > 0) note?.(`attaching the other files of ${file}: ${formatNames(names)}`);
     if (doubt !== undefined)
@@ -125,7 +125,7 @@ export async function importSnapshot(
     const { analysis } = intake;
     const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
     const sink = createLocalSink(cluster, threads);
-    const parent = readParent(cluster, warn, made.time);
+    const parent = readParent(cluster, warn, snapshotTime.time);
     // Awaited after the commit, so that a failure of the draft is reported first.
     const keeping = renewKeyFileCopies(Promise.resolve(cluster), parent);
     const { draft, loadTable } = await makeDraft({
@@ -138,7 +138,7 @@ export async function importSnapshot(
       sink,
       facts: {
         clusterName: options.cluster,
-        time: made.time,
+        time: snapshotTime.time,
         source: 'file',
         etcd: {
           storageVersion,
@@ -165,7 +165,7 @@ export async function importSnapshot(
       isNew: true,
     });
     await keeping;
-    return { summary, madeAt: made, packing: packed.packing };
+    return { summary, madeAt: snapshotTime, packing: packed.packing };
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {

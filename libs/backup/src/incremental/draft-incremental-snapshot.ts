@@ -24,7 +24,7 @@ export async function storeChangesAndDraftRecord(
   const { parent, rows, spooled, revision, compactRevision, verdict } = changes;
   const { basis, map, summary: before } = parent;
   const chosen = { ...selectReusableParentChunks(read, 'rows', createWarnCallback(options)), read };
-  const made = rebuildBuckets({ basis, buckets: before.buckets }, compactRevision, changes.leases);
+  const rebuilt = rebuildBuckets({ basis, buckets: before.buckets }, compactRevision, changes.leases);
   const known = rows.count - changes.added.count;
   const storing = storeAddedRows(
     { ...options, intake: spooled },
@@ -33,11 +33,11 @@ export async function storeChangesAndDraftRecord(
   );
   const [stored, bucketChunk] = await Promise.all([
     timeStage(options, 'store', storing),
-    storeBuckets(cluster, made),
+    storeBuckets(cluster, rebuilt),
   ]);
   const bytes = totalRowBytes(rows);
   const key = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
-  const { buckets, statusHash } = summarizeBuckets({ basis, buckets: before.buckets }, made, key);
+  const { buckets, statusHash } = summarizeBuckets({ basis, buckets: before.buckets }, rebuilt, key);
   const intake = { size: changes.databaseBytes, sha256: '', trailer: undefined };
   const draft = await draftRecord({ ...options, intake }, chosen, stored, {
     encoding: 'rows',

@@ -28,7 +28,7 @@ export async function findBalancedMembers(options: {
   const { first, wanted, connect, identify } = options;
   const found = new Map<bigint, Endpoint>();
   const began = performance.now();
-  for (let made = 0; made < (found.size === 0 ? PROBES : MAX_CONNECTIONS); made++) {
+  for (let connections = 0; connections < (found.size === 0 ? PROBES : MAX_CONNECTIONS); connections++) {
     if (found.size + 1 >= wanted) break;
     const endpoint = connect();
     try {

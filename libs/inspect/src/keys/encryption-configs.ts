@@ -1,5 +1,5 @@
 import { decodeText } from '@etcd-kloset/errors';
-import { isObjectError, listCluster, resolveSnapshot, readSummary } from '@etcd-kloset/kloset';
+import { isObjectError, listClusterObjects, resolveSnapshot, readSummary } from '@etcd-kloset/kloset';
 import { findEncryptionConfigs, type ValueDecryptor, createDecryptor } from '@etcd-kloset/kubernetes';
 import { readAttachments } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
@@ -37,7 +37,7 @@ async function findEarlierSnapshotWithAttachments(
   { cluster, summary: { id: wanted } }: OpenedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
-  const { snapshots, markers } = await listCluster(cluster, signal);
+  const { snapshots, markers } = await listClusterObjects(cluster, signal);
   const before = snapshots.filter((id) => id < wanted).sort();
   for (const id of before.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();

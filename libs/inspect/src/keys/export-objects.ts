@@ -89,13 +89,13 @@ export async function exportObjects(
         }
         for (const field of decoded.unknownFields) unknownFields.add(`${kind} ${field}`);
         const { manifest, removed, remarks } = toManifest(object, { types, recreate });
-        const said = [...removed.map((field) => `without ${field}`), ...remarks];
+        const notes = [...removed.map((field) => `without ${field}`), ...remarks];
         files++;
         await write({
           path: manifestPath(object, place),
           bytes: Buffer.from(toYaml(manifest)),
           key,
-          remarks: said,
+          remarks: notes,
         });
         return;
       }

@@ -2,7 +2,7 @@ import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
 import {
   type Cluster,
   isLive,
-  listCluster,
+  listClusterObjects,
   type ResolvedSnapshot,
   resolveSnapshot,
   readKeySection,
@@ -129,7 +129,7 @@ export async function* readSnapshotRecords({
   summaries,
   signal,
 }: Snapshots): AsyncGenerator<ResolvedSnapshot> {
-  const { markers } = await listCluster(cluster, signal);
+  const { markers } = await listClusterObjects(cluster, signal);
   const reading = abortableCluster(cluster, signal);
   const read = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
     resolveSnapshot({ cluster: reading, id, markers }, true);

@@ -77,7 +77,7 @@ interface FolderDocument extends BytesField<'prefix'> {
 /**
  * Encodes bytes for JSON without loss: as text under `name` if they are UTF-8, or else under `nameBase64`.
  */
-export function bytesField<Name extends string>(name: Name, bytes: Uint8Array | string): BytesField<Name> {
+export function toTextOrBase64Field<Name extends string>(name: Name, bytes: Uint8Array | string): BytesField<Name> {
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return { [name]: text } as BytesField<Name>;
   const buffer = typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : Buffer.from(bytes);
@@ -87,7 +87,7 @@ export function bytesField<Name extends string>(name: Name, bytes: Uint8Array | 
 export function keyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
   const { latin1, modRevision, createRevision, version, valueSize, lease } = entry;
   return {
-    ...bytesField('key', latin1),
+    ...toTextOrBase64Field('key', latin1),
     revision: modRevision,
     createRevision,
     version,
@@ -103,7 +103,7 @@ export function listingItemDocument({
   bytes,
   entry,
 }: ListingItem): KeyDocument | FolderDocument {
-  return entry === undefined ? { ...bytesField('prefix', latin1), keys, size: bytes } : keyDocument(entry);
+  return entry === undefined ? { ...toTextOrBase64Field('prefix', latin1), keys, size: bytes } : keyDocument(entry);
 }
 
 /** Formats a lease id as `etcdctl lease list` does. Returns undefined for 0, which means no lease. */

@@ -92,8 +92,8 @@ class LiveView implements ClusterView {
       const prefix = KNOWN_PREFIXES.find((known) => key.startsWith(known)) ?? detectApiServerPrefix(first);
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
       const slash = key.indexOf('/', 1);
-      const looked = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
-      from = looked === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(looked, 'latin1') }).to!;
+      const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
+      from = skippedPrefix === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(skippedPrefix, 'latin1') }).to!;
     }
   }
 

@@ -68,8 +68,8 @@ export class ConsumerGroup {
   async findGap(): Promise<EventGap | undefined> {
     // Read both in one transaction. Otherwise an entry that another consumer takes in between would look
     // lost.
-    const look = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
-    const [info, groups] = (await this.#run(unwrapReplies(look.exec()))) as [unknown[], string[][]];
+    const transaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
+    const [info, groups] = (await this.#run(unwrapReplies(transaction.exec()))) as [unknown[], string[][]];
     const readInfoField = (group: readonly string[], name: string) => group[group.indexOf(name) + 1]!;
     const ours = groups.find((group) => readInfoField(group, 'name') === this.#group);
     return ours === undefined

@@ -143,10 +143,10 @@ async function readNextBatch(
   // Report the gap first. The next call reads from the corrected position.
   if (gap !== undefined && position !== after) return { entries: [], after: position, gap };
 
-  const there = parseEntries(readReply![1]);
+  const available = parseEntries(readReply![1]);
   const entries =
-    there.length > 0
-      ? there
+    available.length > 0
+      ? available
       : parseEntries(await client.xread('COUNT', BATCH_SIZE, 'BLOCK', blockMs, 'STREAMS', stream, position));
   return { entries, after: entries.at(-1)?.id ?? position, gap };
 }

@@ -126,8 +126,8 @@ export function findGapAfter(after: string, info: StreamInfo | undefined): Event
   const since = info === undefined ? -1 : compareStreamIds(info.lastGenerated, after);
   // No entry was added after the reader's position, so trimming cannot have lost any.
   if (since === 0) return undefined;
-  const there = since > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
-  return there ? undefined : { after, next: info?.first };
+  const isRetained = since > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
+  return isRetained ? undefined : { after, next: info?.first };
 }
 
 /**

@@ -93,10 +93,10 @@ export function parseJobFailure(job: Pick<Job, 'failedReason'>): JobFailure | un
 export function toJobFailure(error: unknown): JobFailure {
   const known = isKlosetError(error) ? error : undefined;
   const advice = known?.advice;
-  const said = describeError(error);
+  const description = describeError(error);
   return {
     code: known?.code ?? 'job.unexpected',
-    message: advice === undefined ? said : said.slice(0, -advice.length - 1),
+    message: advice === undefined ? description : description.slice(0, -advice.length - 1),
     ...(advice === undefined ? {} : { advice }),
   };
 }

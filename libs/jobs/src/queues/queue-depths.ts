@@ -64,12 +64,12 @@ export async function queuesWithWork<Name extends QueueName>(
 ): Promise<Name[]> {
   // BullMQ scores a delayed job with its due time in milliseconds multiplied by 4096.
   const now = (Date.now() + 1) * 4096;
-  const look = redis.client.pipeline();
+  const batch = redis.client.pipeline();
   for (const queue of queues) {
     const queueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
-    look.llen(queueKey('wait')).llen(queueKey('active')).zcount(queueKey('delayed'), '-inf', now);
+    batch.llen(queueKey('wait')).llen(queueKey('active')).zcount(queueKey('delayed'), '-inf', now);
   }
-  const counts = (await unwrapReplies(look.exec())) as number[];
+  const counts = (await unwrapReplies(batch.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
 }
 

@@ -178,12 +178,12 @@ interface RawJob extends Pick<Job, 'id' | 'queueQualifiedName' | 'failedReason' 
 async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise<RawJob | undefined> {
   const queueQualifiedName = qualifiedQueue(redis, name);
   const queueKey = (part: string): string => `${queueQualifiedName}:${part}`;
-  const look = redis.client
+  const transaction = redis.client
     .multi()
     .zscore(queueKey('completed'), id)
     .zscore(queueKey('failed'), id)
     .hgetall(queueKey(id));
-  const [completed, failed, fields] = (await unwrapReplies(look.exec())) as [
+  const [completed, failed, fields] = (await unwrapReplies(transaction.exec())) as [
     string | null,
     string | null,
     Readonly<Record<string, string>>,

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
- * Polls until `look` returns something other than false or undefined. Only the test timeout limits the wait.
+ * Polls until `probe` returns something other than false or undefined. Only the test timeout limits the wait.
  */
 export async function pollUntil<Result>(
-  look: () => Promise<Result | false | undefined> | Result | false | undefined,
+  probe: () => Promise<Result | false | undefined> | Result | false | undefined,
 ): Promise<Result> {
   for (;;) {
-    const result = await look();
+    const result = await probe();
     if (result !== false && result !== undefined) return result;
     await sleep(10);
   }

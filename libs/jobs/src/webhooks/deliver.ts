@@ -147,22 +147,22 @@ function statusError(
   reason?: string,
 ): JobsError {
   const context = { webhook: webhook.name, host: url.host, status };
-  const said = `The webhook ${webhook.name} (${url.host}) answered ${status}${reason === undefined ? '' : ` ${reason}`}`;
+  const summary = `The webhook ${webhook.name} (${url.host}) answered ${status}${reason === undefined ? '' : ` ${reason}`}`;
   if (status === 410) {
-    return new JobsError('webhook.gone', `${said}: it no longer accepts events.`, {
+    return new JobsError('webhook.gone', `${summary}: it no longer accepts events.`, {
       advice: 'Remove the webhook from the configuration.',
       context,
     });
   }
   if (status === 408 || status === 429 || status >= 500) {
     const retryAfterMs = parseRetryAfter(headers['retry-after'], Date.now());
-    return new JobsError('webhook.failed', `${said}.`, {
+    return new JobsError('webhook.failed', `${summary}.`, {
       retryable: true,
       context: { ...context, retryAfterMs },
     });
   }
   const redirects = status >= 300 && status < 400;
-  return new JobsError('webhook.refused', `${said}${redirects ? '; redirects are not followed' : ''}.`, {
+  return new JobsError('webhook.refused', `${summary}${redirects ? '; redirects are not followed' : ''}.`, {
     advice: redirects ? 'Configure the URL it redirects to.' : "Check the receiver's logs for this request.",
     context,
   });

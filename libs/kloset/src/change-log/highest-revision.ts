@@ -1,6 +1,6 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
-import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { readSegmentHeaders } from './segment-headers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 
@@ -31,7 +31,7 @@ export async function findHighestRevision(
     const isIgnored = exceptEtcdCluster !== undefined && etcdCluster === exceptEtcdCluster;
     if (!isIgnored && revision <= HIGHEST_PLAUSIBLE) highest = Math.max(highest, revision);
   };
-  const listing = await listCluster(cluster, signal);
+  const listing = await listClusterObjects(cluster, signal);
   await withSummaryCache(cluster, listing, (read) =>
     forEachConcurrently(listing.snapshots, { atOnce: READS_AT_ONCE }, async (id) => {
       signal?.throwIfAborted();

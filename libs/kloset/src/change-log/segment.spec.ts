@@ -5,7 +5,7 @@ import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, listCluster, type Cluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, listClusterObjects, type Cluster } from '../cluster/cluster-folder.ts';
 import { openSegment, putSegment } from './segment.ts';
 import { listSegments } from './segment-objects.ts';
 import { readSegment } from './segment-rows.ts';
@@ -41,7 +41,7 @@ describe('a change-log segment', () => {
     expect(Array.from({ length: rows.count }, (_, row) => rows.main(row)).sort()).toEqual(
       sampleRows(101, 10).map(({ main }) => main),
     );
-    expect((await listCluster(cluster)).bytes).toBe(0);
+    expect((await listClusterObjects(cluster)).bytes).toBe(0);
   });
 
   it('is listed with the other segments of its cluster, oldest first', async () => {

@@ -13,7 +13,7 @@ import {
   snapshotName,
 } from '../format/object-names.ts';
 import { type PlainRecord } from '../objects/snapshot-record.ts';
-import { type Cluster, listCluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
+import { type Cluster, listClusterObjects, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
 import { parseLoss } from '../damage/snapshot-losses.ts';
@@ -71,7 +71,7 @@ export async function checkCluster(
   { removed, listings, followed }: Pick<Survey, 'removed' | 'listings' | 'followed'>,
 ): Promise<void> {
   const listing = withDeletedObjects(
-    listings?.get(id) ?? (await listCluster({ store: { storage, id: '', created: '' }, id }, options.signal)),
+    listings?.get(id) ?? (await listClusterObjects({ store: { storage, id: '', created: '' }, id }, options.signal)),
     id,
     removed,
   );
@@ -295,11 +295,11 @@ async function dropProblemsOfPrunedSnapshots(
   const mayBePruned = ({ kind, problem }: CheckProblem): boolean =>
     problem === 'missing' && (kind === 'chunk' || kind === 'table');
   if (!problems.some(mayBePruned)) return problems;
-  const there = new Set(removed);
-  for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options)) there.add(name);
+  const knownNames = new Set(removed);
+  for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options)) knownNames.add(name);
   return problems.flatMap((problem) => {
     if (!mayBePruned(problem)) return [problem];
-    const neededBy = problem.neededBy.filter((snapshot) => there.has(snapshotName(id, snapshot)));
+    const neededBy = problem.neededBy.filter((snapshot) => knownNames.has(snapshotName(id, snapshot)));
     return neededBy.length === 0 ? [] : [{ ...problem, neededBy }];
   });
 }

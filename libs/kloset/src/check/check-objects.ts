@@ -21,7 +21,7 @@ const TABLES_FROZEN =
  * Verifies the digests of all chunks or tables that exist or that a record needs. An object that is not due
  * is read only if the listing lacks it or shows the wrong size.
  *
- * @param onSound called in order for each intact object that was read. An error that it throws becomes a
+ * @param onIntact called in order for each intact object that was read. An error that it throws becomes a
  * finding for the object
  * @param order sorts the digests, if the read order matters
  * @param isDue default: `check.isDue`
@@ -242,7 +242,7 @@ const MAX_SMALL_BYTES = 1024 * 1024;
  * Checks small objects that end with a SHA-256 trailer: notes, configurations, markers and deletion lists.
  *
  * @param names the object names, by id
- * @param onSound called for each intact object. An error that it throws becomes a finding for the object
+ * @param onIntact called for each intact object. An error that it throws becomes a finding for the object
  */
 export async function checkSmallObjects(
   check: ClusterCheck,

@@ -6,7 +6,7 @@ import {
   issueWriterCredential,
 } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putReport } from '../markers/markers.ts';
 import { readLastCheckReport } from './check-reports.ts';
 import { checkStore } from './check-store.ts';
@@ -55,7 +55,7 @@ const corrupt = async (name: string, change: (bytes: Buffer) => Buffer | undefin
 };
 const check = (options: CheckOptions) => checkStore(test, { note: false, ...options });
 const day = (number: number) => () => new Date(Date.UTC(2026, 1, 1) + number * DAY);
-const reports = async (): Promise<readonly string[]> => (await listCluster(one)).markers.report;
+const reports = async (): Promise<readonly string[]> => (await listClusterObjects(one)).markers.report;
 
 describe('a check that reads no data', () => {
   it('makes one listing and reads only the records and root files', async () => {

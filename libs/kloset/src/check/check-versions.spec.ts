@@ -6,7 +6,7 @@ import {
   tableName,
 } from '../format/object-names.ts';
 import { readNote } from '../damage/damage-notes.ts';
-import { listCluster } from '../cluster/cluster-folder.ts';
+import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
@@ -123,7 +123,7 @@ describe('a check of a versioned bucket', () => {
   it('writes a damage note for an overwritten chunk, so that the next backup stores it again', async () => {
     await corrupt(needed('chunk'));
     const result = await check({ note: true });
-    const { notes } = await listCluster(first.cluster);
+    const { notes } = await listClusterObjects(first.cluster);
     expect((await readNote(first.cluster, notes[0]!)).objects).toEqual(result.noted);
     expect(result.noted).toEqual([needed('chunk').split('/').at(-1)]);
   });

@@ -7,7 +7,7 @@ import {
   issueMaintenanceCredential,
   issueWriterCredential,
 } from '../keys/credential.ts';
-import { listCluster } from '../cluster/cluster-folder.ts';
+import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
 import { readNote } from '../damage/damage-notes.ts';
@@ -175,7 +175,7 @@ describe('a check with a key', () => {
     const { ring } = { ring: createCredentialRing(issueWriterCredential(test.bundle, 'one')) };
     expect(await checkStore(test, { ring })).toMatchObject({ sound: false, noted: [corrupt] });
     expect(await checkStore(test, { ring: test.ring })).toMatchObject({ sound: false, noted: [] });
-    const { notes } = await listCluster(first.cluster);
+    const { notes } = await listClusterObjects(first.cluster);
     expect(notes).toHaveLength(1);
     expect((await readNote(first.cluster, notes[0]!)).objects).toEqual([corrupt]);
   });

@@ -93,6 +93,6 @@ export function effectiveMap(
   map: SnapshotMap,
 ): SnapshotMap {
   const lost = incomplete.get(snapshot);
-  const there = applyReplacementsToMap(map, replacements);
-  return lost === undefined ? there : withoutChunks(there, lost);
+  const repairedMap = applyReplacementsToMap(map, replacements);
+  return lost === undefined ? repairedMap : withoutChunks(repairedMap, lost);
 }

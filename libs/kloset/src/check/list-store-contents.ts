@@ -39,7 +39,7 @@ export interface Survey {
 
 /**
  * @param cluster the folder id of the only cluster to list, or undefined for all
- * @param isHeld whether to keep the listings of the clusters
+ * @param keepListings whether to keep the listings of the clusters
  */
 export async function listStoreContents(
   storage: Storage,

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { chunkName } from '../format/object-names.ts';
-import { clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { type CheckProblem } from './check-types.ts';
 import { writeDamageNotes } from './check-cluster.ts';
@@ -20,7 +20,7 @@ describe('the damage notes of a check', () => {
     await writeDamageNotes({ options: {}, report }, cluster, problems, new Set());
     expect(report.noted).toEqual(digests);
 
-    const { notes } = await listCluster(cluster);
+    const { notes } = await listClusterObjects(cluster);
     const damaged = await readDamagedDigests(cluster, notes, (_, error) => {
       throw error;
     });

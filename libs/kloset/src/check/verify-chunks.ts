@@ -163,10 +163,10 @@ function createSectionReader(
 }
 
 function rowHashersByEpoch({ ring, id }: Cluster): (epoch: number) => HashRowInto {
-  const made = new Map<number, HashRowInto>();
+  const hashers = new Map<number, HashRowInto>();
   return (epoch) => {
-    let hasher = made.get(epoch);
-    if (hasher === undefined) made.set(epoch, (hasher = createRowHasher(ring.idKey(id, epoch))));
+    let hasher = hashers.get(epoch);
+    if (hasher === undefined) hashers.set(epoch, (hasher = createRowHasher(ring.idKey(id, epoch))));
     return hasher;
   };
 }

@@ -15,7 +15,7 @@ import {
   decryptClusterName,
   listAccessibleClusterIds,
 } from './cluster-config.ts';
-import { clusterByName, listCluster } from './cluster-folder.ts';
+import { clusterByName, listClusterObjects } from './cluster-folder.ts';
 
 let test: TestStore;
 beforeEach(async () => (test = await makeTestStore()));
@@ -25,8 +25,8 @@ const now = new Date('2026-11-24T19:31:45.123Z');
 const clusterFor = (name: string, ring = test.ring) => clusterByName(test.store, ring, name);
 const ensure = async (name: string, ring = test.ring): Promise<string[]> => {
   const cluster = clusterFor(name, ring);
-  await ensureClusterConfigObject(cluster, name, (await listCluster(cluster)).configs, now);
-  return [...(await listCluster(cluster)).configs];
+  await ensureClusterConfigObject(cluster, name, (await listClusterObjects(cluster)).configs, now);
+  return [...(await listClusterObjects(cluster)).configs];
 };
 const namesFor = async (ring = test.ring): Promise<string[]> =>
   (await listClusters(test.store, ring)).map(({ name }) => name);

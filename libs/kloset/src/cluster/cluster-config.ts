@@ -10,7 +10,7 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import {
   type Cluster,
   clusterById,
-  listCluster,
+  listClusterObjects,
   readSummary,
   withoutCacheOrOlderVersions,
 } from './cluster-folder.ts';
@@ -156,7 +156,7 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 
 /** Skips unreadable objects. `check` reports them. */
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
-  const { configs, snapshots } = await listCluster(cluster);
+  const { configs, snapshots } = await listClusterObjects(cluster);
   const sources = [
     ...configs.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
     ...snapshots.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),

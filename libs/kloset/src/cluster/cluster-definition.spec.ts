@@ -6,7 +6,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterConfigObjectName } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { type Cluster, clusterByName, listCluster } from './cluster-folder.ts';
+import { type Cluster, clusterByName, listClusterObjects } from './cluster-folder.ts';
 import {
   ensureClusterConfigObject,
   listClusters,
@@ -30,7 +30,7 @@ const write = (definition: unknown, after?: number): Promise<number> =>
 const remove = (): Promise<number> => writeClusterDefinition(cluster, 'prod', 'removed', now);
 const corrupt = (number: number) =>
   damageObject(test.folder, clusterConfigObjectName(cluster.id, number), (bytes) => flipBit(bytes, 40));
-const configs = async () => (await listCluster(cluster)).configs;
+const configs = async () => (await listClusterObjects(cluster)).configs;
 async function ensure(): Promise<string[]> {
   const warnings: string[] = [];
   await ensureClusterConfigObject(cluster, 'prod', await configs(), now, (warning) => warnings.push(warning));

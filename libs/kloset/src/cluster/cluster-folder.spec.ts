@@ -21,7 +21,7 @@ import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { buildChunksAndTables } from '../spec-support/stored-chunks.ts';
 import {
   clusterByName,
-  listCluster,
+  listClusterObjects,
   readChunk,
   readPlainRecord,
   readSummary,
@@ -63,7 +63,7 @@ describe('objects of a cluster', () => {
     await put(rootCopyName(other.id, ids[0]), 4);
     await put(`clusters/${other.id}/later/x`, 100);
     await putTable();
-    expect(await listCluster(other)).toEqual({
+    expect(await listClusterObjects(other)).toEqual({
       classes: new Map(),
       chunks: new Map([
         [digest('a'), 5],
@@ -87,7 +87,7 @@ describe('objects of a cluster', () => {
       roots: new Map([[ids[0], expect.any(Date) as unknown]]),
       bytes: 5 + 6 + 7 + 2 + 4 + 6 + 4 + 100,
     });
-    expect(await listCluster(clusterByName(test.store, test.ring, 'nothing'))).toMatchObject({
+    expect(await listClusterObjects(clusterByName(test.store, test.ring, 'nothing'))).toMatchObject({
       bytes: 0,
       snapshots: [],
     });

@@ -92,7 +92,7 @@ export interface ClusterListing {
 }
 
 /** @throws `store.too-many-objects`; StorageError */
-export async function listCluster(
+export async function listClusterObjects(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   signal?: AbortSignal,
 ): Promise<ClusterListing> {

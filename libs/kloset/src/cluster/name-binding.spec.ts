@@ -18,7 +18,7 @@ import {
   readClusterConfigObject,
   readClusterDefinition,
 } from './cluster-config.ts';
-import { clusterByName, listCluster, readSnapshot, readSummary } from './cluster-folder.ts';
+import { clusterByName, listClusterObjects, readSnapshot, readSummary } from './cluster-folder.ts';
 import { findSnapshot, listSnapshots, selectClusters } from '../snapshots/snapshots.ts';
 
 const TRUE = '20261124t190000000z-aaaa0001';
@@ -116,7 +116,7 @@ describe('a cluster name that does not match its folder', () => {
     expect(
       await captureErrorCode(() => putClusterConfigObject(clusterFor('mine'), 1, { name: 'prod', created })),
     ).toBe('object.other-cluster');
-    expect((await listCluster(clusterFor('mine'))).configs).toEqual([]);
+    expect((await listClusterObjects(clusterFor('mine'))).configs).toEqual([]);
   });
 
   it('does not hide the intact older version that it overwrote', async () => {

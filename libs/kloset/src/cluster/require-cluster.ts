@@ -36,8 +36,8 @@ export async function noSuchClusterError(
 export async function suggestClusters(store: Store, ring: KeyRing, name: string): Promise<string> {
   const names = (await listClusters(store, ring)).map((each) => each.name);
   if (names.length === 0) return 'The store has no backups yet.';
-  const meant = suggestClosestName(name, names);
+  const suggestion = suggestClosestName(name, names);
   const more = names.length - MAX_NAMES;
   const some = `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-  return `${meant === undefined ? '' : `Did you mean ${meant}? `}There are backups of ${some}.`;
+  return `${suggestion === undefined ? '' : `Did you mean ${suggestion}? `}There are backups of ${some}.`;
 }

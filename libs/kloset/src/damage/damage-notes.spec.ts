@@ -4,7 +4,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { noteName } from '../format/object-names.ts';
 import { encryptObject } from '../objects/metadata-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, listCluster, type Cluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, listClusterObjects, type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests, putDamageNote, readNote } from './damage-notes.ts';
 
 let test: TestStore;
@@ -38,7 +38,7 @@ describe('damage notes', () => {
       time: now.toISOString(),
       objects: [digest('a')],
     });
-    expect((await listCluster(cluster)).notes).toEqual([id]);
+    expect((await listClusterObjects(cluster)).notes).toEqual([id]);
   });
 
   it('are merged into one set of damaged objects, and an unreadable note is reported', async () => {

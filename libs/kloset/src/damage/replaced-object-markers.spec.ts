@@ -11,7 +11,7 @@ import { type RowChunk } from '../format/snapshot-map.ts';
 import { addEpoch, ownerRing } from '../keys/master-bundle.ts';
 import { prune } from '../prune/prune.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from './snapshot-losses.ts';
 import { findSnapshot, listSnapshots, resolveSnapshot } from '../snapshots/snapshots.ts';
 import {
@@ -52,7 +52,7 @@ function partialReplacement(): Replacement {
 }
 const name = (): string => chunkName(cluster.id, original.digest);
 const activeReplacements = async (of: Cluster = cluster): Promise<readonly string[]> => {
-  const { markers } = await listCluster(of);
+  const { markers } = await listClusterObjects(of);
   const plain = await readUnverifiedReplacements(of);
   const found = await readReplacements(of, markers.replaced, { needs: parts.needs });
   expect([...plain.keys()]).toEqual([...found.keys()]);
@@ -89,7 +89,7 @@ describe('a replacement object', () => {
     await putReplacement(cluster, original.digest, { ...partialReplacement(), table }, now);
     const { clusters } = await prune(test.store, test.ring);
     expect(clusters.map(({ stopped }) => stopped)).toEqual([undefined]);
-    expect((await listCluster(cluster)).markers.replaced).toEqual([]);
+    expect((await listClusterObjects(cluster)).markers.replaced).toEqual([]);
   });
 
   it('is ignored if it is a table that claims to replace a chunk', async () => {
@@ -137,7 +137,7 @@ describe('a replacement object', () => {
       get: (object, ...rest) => (asked.push(object), test.storage.get(object, ...rest)),
     };
     const here = { ...cluster, store: { ...test.store, storage } };
-    const { markers } = await listCluster(cluster);
+    const { markers } = await listClusterObjects(cluster);
     await readReplacements(here, markers.replaced, { needs: parts.needs.slice(1) });
     await readReplacements(here, [], { needs: parts.needs });
     expect(asked).toEqual([]);

@@ -25,7 +25,7 @@ export function parseJson(plain: Uint8Array): unknown {
 /**
  * Parses the JSON of an object and validates it against a schema.
  *
- * @param isNot the error message, which follows the object's name
+ * @param problem the error message, which follows the object's name
  * @throws KlosetStoreError `object.malformed`
  */
 export function parseJsonWithSchema<Schema extends z.ZodType>(

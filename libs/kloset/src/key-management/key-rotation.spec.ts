@@ -21,7 +21,7 @@ import { generateIdentity } from '../keys/secret-file.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { signObject } from '../objects/signed-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterById, clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterById, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { readEpochStartTimes } from './epoch-announcements.ts';
 import { requireCurrentEpoch, requireCurrentMaintenanceKey, requireNewestEpoch } from './epoch-checks.ts';
@@ -92,7 +92,7 @@ const keyFilesFor =
 async function canWrite(ring: KeyRing, now = new Date(), begun = now, warn = (_: string): void => undefined) {
   const id = test.ring.clusterIdOf('prod');
   const cluster = clusterById(test.store, ring, id);
-  const { markers } = await listCluster(cluster);
+  const { markers } = await listClusterObjects(cluster);
   return requireCurrentEpoch(cluster, { epochs: markers.epoch, begun, now, warn }).then(
     () => true,
     (error: unknown) => {

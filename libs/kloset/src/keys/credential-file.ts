@@ -33,9 +33,9 @@ export function encodeCredential(credential: Credential): string {
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(json.length);
   const payload = Buffer.concat([length, json, checksum(json)]).toString('base64url');
-  const made = credential.issued === undefined ? '' : `, made ${credential.issued}`;
+  const creationNote = credential.issued === undefined ? '' : `, made ${credential.issued}`;
   return [
-    `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${made}.`,
+    `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${creationNote}.`,
     `# ${ROLE_ABILITIES[credential.role]} Keep it secret.`,
     `ETCD-KLOSET-${credential.role.toUpperCase()}-KEY-${FORMAT}:${payload}`,
     '',

@@ -4,7 +4,7 @@ import { generateIdentity } from './secret-file.ts';
 import {
   requireKeyFileMatchesDigest,
   type KeyFileFor,
-  keyFileKinds,
+  readRecipientKinds,
   keyFileName,
   labelOfKeyFile,
   type NamedKeyFile,
@@ -59,7 +59,7 @@ describe('a key file', () => {
     ['a passphrase', byPassphrase, secrets({ passphrases: ['correct horse'] }), ['passphrase']],
   ])('opens with %s, and its kind is readable without a key', async (_with, file, given, kinds) => {
     expect(await decryptMasterKeys(file, given)).toEqual(bundle);
-    expect(keyFileKinds(file)).toEqual(kinds);
+    expect(readRecipientKinds(file)).toEqual(kinds);
   });
 
   it('opens with any of several identities or passphrases', async () => {

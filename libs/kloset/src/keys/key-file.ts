@@ -64,7 +64,7 @@ export async function encryptMasterKeys(bundle: MasterBundle, keyFor: KeyFileFor
  * Reads the kinds of recipient from a key file's unencrypted header.
  * @throws `key.unreadable`
  */
-export function keyFileKinds({ name, bytes }: NamedKeyFile): KeyFileKind[] {
+export function readRecipientKinds({ name, bytes }: NamedKeyFile): KeyFileKind[] {
   const header = Buffer.from(bytes).toString('latin1').split('\n--- ', 1)[0]!;
   const types = [...header.matchAll(/^-> (\S+)/gm)].map(([, type]) => type);
   if (!header.startsWith('age-encryption.org/v1\n') || types.length === 0) {
@@ -89,7 +89,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   requireKeyFileMatchesDigest(file.name, file.bytes);
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
-  const byPassphrase = keyFileKinds(file).includes('passphrase');
+  const byPassphrase = readRecipientKinds(file).includes('passphrase');
   if (byPassphrase) {
     // Try all normalization forms. Depending on the system, ü is typed as one character or as u plus an
     // accent.
@@ -157,7 +157,7 @@ function passphraseForNextEpoch({ storeSecret, epochs }: MasterBundle): string {
  * the chain of epoch key files.
  *
  * @param store the store id from `kloset.json`
- * @param judge throws for keys that may be forged
+ * @param verify throws for keys that may be forged
  * @throws `key.needs-owner` without secrets; `key.wrong-store` for keys of another store;
  * `key.wrong-passphrase` or `key.wrong-identity` if no file opens; otherwise the error of a damaged file
  */
@@ -261,7 +261,7 @@ function wrongSecretError(
 }
 
 function wrongSecretAdvice(files: readonly NamedKeyFile[], secrets: OwnerSecrets): string {
-  const kinds = files.flatMap(keyFileKinds);
+  const kinds = files.flatMap(readRecipientKinds);
   if (!kinds.includes('passphrase') && secrets.identities.length === 0) {
     return 'These key files are for identities: give one with --key-file.';
   }

@@ -78,13 +78,13 @@ interface HeldKeys {
 /** Builds a key ring that derives each key once and caches it. */
 export function createKeyRing(held: HeldKeys): KeyRing {
   const epochs = new Map(held.epochs.map((epoch) => [epoch.epoch, epoch]));
-  const made = new Map<string, Uint8Array>();
+  const derivedKeys = new Map<string, Uint8Array>();
 
   const requireEpochKeys = (epoch: number): HeldEpoch =>
     epochs.get(epoch) ?? throwError(unknownEpochError(held, epoch));
   const memoize = (name: string, make: () => Uint8Array): Uint8Array => {
-    let key = made.get(name);
-    if (key === undefined) made.set(name, (key = make()));
+    let key = derivedKeys.get(name);
+    if (key === undefined) derivedKeys.set(name, (key = make()));
     return key;
   };
   const requireCluster = (cluster: string | undefined): void => {

@@ -5,7 +5,7 @@ import { newTimestampedId } from '../format/object-names.ts';
 import { addEpoch, ownerRing } from './master-bundle.ts';
 import { type KeyRing } from './key-ring.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
-import { clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { findSnapshot, findLatestSnapshot, listSnapshots } from '../snapshots/snapshots.ts';
 
 let test: TestStore;
@@ -35,7 +35,7 @@ async function put(
 }
 const latest = async (): Promise<string | undefined> => {
   const cluster = clusterByName(test.store, rotated, 'prod');
-  const { snapshots, arrivals } = await listCluster(cluster);
+  const { snapshots, arrivals } = await listClusterObjects(cluster);
   const found = await findLatestSnapshot(cluster, snapshots, arrivals);
   expect((await findSnapshot(test.store, rotated, 'latest', 'prod').catch(() => undefined))?.id).toBe(
     found?.id,

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { clusterById, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { readForgottenIds } from '../snapshots/snapshots.ts';
 import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
 import { type Store } from '../store/store.ts';
@@ -106,7 +106,7 @@ async function visitLocks(
 function forgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
   return async (id) => {
     const cluster = clusterById(store, ring, id);
-    return readForgottenIds(cluster, await listCluster(cluster));
+    return readForgottenIds(cluster, await listClusterObjects(cluster));
   };
 }
 

@@ -7,7 +7,7 @@ import {
   issueWriterCredential,
 } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putMarker, putReport, readMarker, readMarkers } from './markers.ts';
 
 let test: TestStore;
@@ -33,7 +33,7 @@ describe('a marker', () => {
         why: 'beyond 7 days',
       });
     }
-    expect((await listCluster(cluster)).markers.forgotten).toEqual([id]);
+    expect((await listClusterObjects(cluster)).markers.forgotten).toEqual([id]);
     expect(await putMarker(keeper, 'forgotten', id, {}, now)).toBe('exists');
   });
 

@@ -44,7 +44,7 @@ const UNENCRYPTED_KINDS: ReadonlySet<string> = new Set<MarkerKind>(['replaced'])
  * Writes a marker. An existing marker is replaced only if it is invalid.
  *
  * @param id the snapshot or object that the marker refers to
- * @param says the marker's JSON fields
+ * @param fields the marker's JSON fields
  * @returns `exists` if a marker of this kind and id already exists, whatever its content
  * @throws `key.needs-keeper`; StorageError
  */

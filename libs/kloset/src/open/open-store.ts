@@ -27,7 +27,7 @@ export interface OpenStoreOptions {
    * Returns the expected store ids, if the caller knows any. It is called only if `kloset.json` is
    * unreadable. Default: accept any store.
    */
-  readonly meant?: (() => Promise<readonly string[]>) | undefined;
+  readonly expectedIds?: (() => Promise<readonly string[]>) | undefined;
 }
 
 /** An encrypted key file and its full name in the store. */
@@ -143,7 +143,7 @@ function readStoreFile(storage: Storage): Promise<Buffer> {
  */
 export async function openStore(
   storage: Storage,
-  { cache, onRecovered, warn, meant }: OpenStoreOptions = {},
+  { cache, onRecovered, warn, expectedIds }: OpenStoreOptions = {},
 ): Promise<Store> {
   let file: StoreFile;
   let copies: readonly RootFilesCopy[] | undefined;
@@ -153,7 +153,7 @@ export async function openStore(
     );
   } catch (error) {
     if (!isObjectError(error) || error.code === 'store.newer-format') throw error;
-    const known = (await meant?.()) ?? [];
+    const known = (await expectedIds?.()) ?? [];
     copies = await tryFindRootCopies(storage, known);
     const [copy] = copies;
     file = copy?.storeFile ?? (await reconstructStoreFile(storage, known, error));

@@ -11,7 +11,7 @@ import {
 import { createMasterBundle, type MasterBundle } from '../keys/master-bundle.ts';
 import { keyFileName, type OwnerSecrets, encryptMasterKeys } from '../keys/key-file.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { listCluster } from '../cluster/cluster-folder.ts';
+import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import {
   renewRootCopyIfDue,
   findObsoleteRootCopies,
@@ -113,7 +113,7 @@ const open = (options: OpenStoreOptions = {}): Promise<Store> =>
 async function backUp(cluster = 'prod', now = new Date()): Promise<void> {
   const place = { store: { ...test.store, warn }, id: idFor(cluster) };
   await test.storage.put(clusterConfigObjectName(place.id, 1), Buffer.from('x'));
-  await renewRootCopyIfDue(place, await listCluster(place), now);
+  await renewRootCopyIfDue(place, await listClusterObjects(place), now);
 }
 
 async function names(prefix = ''): Promise<string[]> {
@@ -149,7 +149,7 @@ describe('kloset.json and the key files', () => {
 
   it('cause no warning if a failed backup has closed the storage', async () => {
     const place = { store: { ...test.store, warn }, id: idFor('prod') };
-    const listing = await listCluster(place);
+    const listing = await listClusterObjects(place);
     await test.storage.close();
     await renewRootCopyIfDue(place, listing);
     expect(warnings).toEqual([]);
@@ -158,7 +158,7 @@ describe('kloset.json and the key files', () => {
   it('have copies that become obsolete only after two newer complete ones, regardless of forged copies', async () => {
     for (let week = 0; week < 5; week++) await backUp('prod', new Date(Date.now() + week * 8 * DAY_MS));
     const place = { store: test.store, id: idFor('prod') };
-    const needless = async () => findObsoleteRootCopies(place, (await listCluster(place)).roots);
+    const needless = async () => findObsoleteRootCopies(place, (await listClusterObjects(place)).roots);
     const all = await copies();
     expect(await needless()).toHaveLength(3);
     const forged = buildStoreFile(test.store);
@@ -216,7 +216,7 @@ describe('kloset.json and the key files', () => {
       message: expect.stringContaining(other.store) as string,
       advice: expect.stringContaining('--store-id') as string,
     });
-    const store = await open({ meant: () => Promise.resolve([test.store.id]) });
+    const store = await open({ expectedIds: () => Promise.resolve([test.store.id]) });
     expect((await openOwnerKeys(store, ALICE)).store).toBe(test.store.id);
   });
 
@@ -225,7 +225,7 @@ describe('kloset.json and the key files', () => {
     await test.storage.delete(STORE_FILE);
     const refusal = { code: 'store.not-a-store', advice: expect.not.stringContaining('init') as string };
     await expect(open()).rejects.toMatchObject(refusal);
-    const store = await open({ meant: () => Promise.resolve([test.store.id]) });
+    const store = await open({ expectedIds: () => Promise.resolve([test.store.id]) });
     await openOwnerKeys(store, ALICE);
     await store.restoreRootFiles!();
     expect((await open()).id).toBe(test.store.id);

@@ -161,21 +161,21 @@ export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
  * Returns the files that the copies have and the store lacks. Key files with a removal marker, in the store
  * or in a copy, are excluded.
  *
- * @param there the names of the root files in the store
+ * @param listed the names of the root files in the store
  */
 export function findLostRootFiles(
   copies: readonly RootFilesCopy[],
-  there: ReadonlySet<string>,
+  listed: ReadonlySet<string>,
 ): Map<string, Buffer> {
   const all = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
   const removed = new Set(
-    [...there, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
+    [...listed, ...all.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
   );
   return new Map(
     [...all].filter(([name]) => {
       const digits = digestInKeyFileName(stripKeysPrefix(name));
-      return !there.has(name) && (digits === undefined || !removed.has(digits));
+      return !listed.has(name) && (digits === undefined || !removed.has(digits));
     }),
   );
 }
@@ -183,7 +183,7 @@ export function findLostRootFiles(
 /**
  * Returns the newest readable copy from each of several clusters.
  *
- * @param meant the expected store ids, if known. Copies from other stores are returned only if none match
+ * @param expectedIds the expected store ids, if known. Copies from other stores are returned only if none match
  * @throws KlosetStoreError `store.not-a-store` if the copies belong to several stores; StorageError
  */
 export async function findRootCopies(

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { snapshotName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
 import {
@@ -116,7 +116,7 @@ export async function listReusableObjects(
     if (+since - +written < graceMs - backupMs - settledMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiring.set(object.digest, object);
   }
-  return { since, listing: await listCluster(folder, options.signal), expiring: [...expiring.values()] };
+  return { since, listing: await listClusterObjects(folder, options.signal), expiring: [...expiring.values()] };
 }
 
 /**
@@ -142,7 +142,7 @@ export async function protectFromPrune(
   // Protect all of them, so that the next copied snapshot does not have to wait again.
   await restartGracePeriod(folder, expiring, since);
   await waitForRunningPrunes(folder, [...lists.values()], await readStoreClock(store), options);
-  return { since, listing: await listCluster(folder, options.signal), expiring: [] };
+  return { since, listing: await listClusterObjects(folder, options.signal), expiring: [] };
 }
 
 /**
@@ -157,13 +157,13 @@ export async function listAfterCommit(
   since: ReadonlyMap<string, Date>,
   options: PruneWaitOptions = {},
 ): Promise<ClusterListing> {
-  const listing = await listCluster(folder, options.signal);
+  const listing = await listClusterObjects(folder, options.signal);
   const { backupMs } = deletionTimings(folder.store);
   const isLate = [...since].some(([id, began]) => +(listing.arrivals.get(id) ?? 0) - +began > backupMs);
   if (!isLate) return listing;
   const lists = await listDeletionLists(folder, options.signal);
   await waitForRunningPrunes(folder, [...lists.values()], await readStoreClock(folder.store), options);
-  return listCluster(folder, options.signal);
+  return listClusterObjects(folder, options.signal);
 }
 
 async function tryReadDeletionList(folder: Folder, id: string): Promise<readonly NeededObject[]> {

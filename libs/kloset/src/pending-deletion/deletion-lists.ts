@@ -109,10 +109,10 @@ export class DeletionLists {
     this.#warn = warn;
   }
 
-  /** @param there the lists that exist now. New ones are read, and deleted ones are dropped */
-  async refresh(there: ReadonlyMap<string, Date>): Promise<void> {
-    for (const id of this.#lists.keys()) if (!there.has(id)) this.#lists.delete(id);
-    for (const [id, written] of there) {
+  /** @param listed the lists that exist now. New ones are read, and deleted ones are dropped */
+  async refresh(listed: ReadonlyMap<string, Date>): Promise<void> {
+    for (const id of this.#lists.keys()) if (!listed.has(id)) this.#lists.delete(id);
+    for (const [id, written] of listed) {
       if (!this.#lists.has(id)) this.#lists.set(id, await this.#readList(id, written));
     }
     this.#named = new Map();

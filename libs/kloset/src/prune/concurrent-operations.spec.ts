@@ -6,7 +6,7 @@ import { chunkName, clusterPrefix, snapshotName } from '../format/object-names.t
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { type Cluster, clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putMarker } from '../markers/markers.ts';
 import { type DeletionTimings } from '../store/store.ts';
 import { pinSnapshot, unforget } from '../retention/forget.ts';
@@ -73,7 +73,7 @@ const isChunk = (request: string): boolean => request.startsWith('delete') && re
 const isIntact = async (): Promise<boolean> =>
   (await checkStore(test.store, { ring: test.ring, readData: true, note: false })).sound;
 const isThere = async ({ summary }: SnapshotParts): Promise<boolean> =>
-  (await listCluster(cluster)).snapshots.includes(summary.id);
+  (await listClusterObjects(cluster)).snapshots.includes(summary.id);
 /** Writes the record again, as a copy does. */
 async function copyBack({ summary }: SnapshotParts, record: Buffer): Promise<void> {
   await test.storage.put(snapshotName(cluster.id, summary.id), record);
@@ -130,7 +130,7 @@ describe('operations that overlap with a prune', () => {
     let needed: readonly NeededObject[] = [];
     const comeBack = async (): Promise<void> => {
       advanceHours(3);
-      const { chunks } = await listCluster(cluster);
+      const { chunks } = await listClusterObjects(cluster);
       needed = left.filter(({ digest }) => chunks.has(digest));
       await putSnapshot(test, {
         cluster: 'prod',
@@ -141,7 +141,7 @@ describe('operations that overlap with a prune', () => {
     };
     meanwhile = { when: isChunk, what: comeBack };
     await run();
-    const { chunks } = await listCluster(cluster);
+    const { chunks } = await listClusterObjects(cluster);
     expect(needed.length).toBeGreaterThan(20);
     expect(needed.slice(-20).every(({ digest }) => chunks.has(digest))).toBe(true);
   });
@@ -189,7 +189,7 @@ describe('operations that overlap with a prune', () => {
     // The grace period ends long after this copy, so no protection is needed.
     const first = await listReusableObjects(cluster);
     expect(await protectFromPrune(cluster, first, old.needs)).toBe(first);
-    expect((await listCluster(cluster)).deletionLists.size).toBe(1);
+    expect((await listClusterObjects(cluster)).deletionLists.size).toBe(1);
     advanceHours(47);
     const waits: string[] = [];
     const copy = async (): Promise<void> => {
@@ -207,6 +207,6 @@ describe('operations that overlap with a prune', () => {
     expect(await run()).toMatchObject({ freed: { objects: 0 } });
     advanceHours(2);
     expect(await run()).toMatchObject({ freed: { objects: 3 } });
-    expect((await listCluster(cluster)).chunks.has(chunkName(cluster.id, old.needs[0]!.digest))).toBe(false);
+    expect((await listClusterObjects(cluster)).chunks.has(chunkName(cluster.id, old.needs[0]!.digest))).toBe(false);
   });
 });

@@ -11,7 +11,7 @@ import {
 } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { clusterByName, type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { clusterByName, type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { rotateKeys } from '../key-management/key-rotation.ts';
 import { putMarker } from '../markers/markers.ts';
 import { readDamagedDigests, putDamageNote } from '../damage/damage-notes.ts';
@@ -61,7 +61,7 @@ describe('prune', () => {
     const second = await backUp(first);
     const third = await backUp();
     advanceHours(30);
-    const before = await listCluster(cluster);
+    const before = await listClusterObjects(cluster);
     await forget(first, third);
     const newest = await backUp(second);
     expect(await ids()).toEqual([second.summary.id, newest.summary.id]);
@@ -72,19 +72,19 @@ describe('prune', () => {
       // These are the third snapshot's two chunks and table, and the first snapshot's bucket chunk.
       waiting: [{ why: 'grace', objects: 4, from: new Date(clock.now.getTime() + 48 * HOUR) }],
     });
-    expect((await listCluster(cluster)).chunks.size).toBe(before.chunks.size + 2);
+    expect((await listClusterObjects(cluster)).chunks.size).toBe(before.chunks.size + 2);
     advanceHours(47);
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 0 } });
     advanceHours(1);
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 4 }, waiting: [] });
-    const { chunks, markers } = await listCluster(cluster);
+    const { chunks, markers } = await listClusterObjects(cluster);
     expect(chunks.size).toBe(before.chunks.size + 2 - 3);
     expect(markers.forgotten).toEqual([]);
     expect(await isIntact()).toBe(true);
     // The deletion lists are removed once no prune can still be using them.
     advanceHours(48);
     expect(await run()).toMatchObject({ removed: [], freed: { objects: 0 }, waiting: [] });
-    expect((await listCluster(cluster)).deletionLists.size).toBe(0);
+    expect((await listClusterObjects(cluster)).deletionLists.size).toBe(0);
   });
 
   it('removes the damage notes of deleted objects', async () => {
@@ -93,7 +93,7 @@ describe('prune', () => {
     const [gone, there] = [first, second].map(({ sections }) => sections[0]!.digest) as [string, string];
     await putDamageNote(cluster, { type: 'damaged', objects: [gone, there] }, clock.now);
     const noted = async (): Promise<string[]> => [
-      ...(await readDamagedDigests(cluster, (await listCluster(cluster)).notes, () => undefined)),
+      ...(await readDamagedDigests(cluster, (await listClusterObjects(cluster)).notes, () => undefined)),
     ];
     await backUp();
     await forget(first);
@@ -187,12 +187,12 @@ describe('prune', () => {
     const [old] = [await backUp(), await backUp()];
     advanceHours(30);
     await forget(old);
-    const before = await listCluster(cluster);
+    const before = await listClusterObjects(cluster);
     expect(await run({ dryRun: true })).toMatchObject({
       removed: [old.summary.id],
       waiting: [{ objects: 3 }],
     });
-    expect(await listCluster(cluster)).toEqual(before);
+    expect(await listClusterObjects(cluster)).toEqual(before);
     await unforget(cluster, old.summary.id);
     expect(await run({ dryRun: true })).toMatchObject({ removed: [], waiting: [] });
   });
@@ -221,11 +221,11 @@ describe('prune', () => {
     await forget(old);
     await run();
     advanceHours(48);
-    const before = await listCluster(cluster);
+    const before = await listClusterObjects(cluster);
     await spoil(old, newest);
     const { stopped, freed } = await run();
     expect([stopped?.code, freed.objects]).toEqual([code, 0]);
-    expect(before.chunks.size - (await listCluster(cluster)).chunks.size).toBeLessThanOrEqual(1);
+    expect(before.chunks.size - (await listClusterObjects(cluster)).chunks.size).toBeLessThanOrEqual(1);
   });
 
   it('continues if a missing chunk belongs to a snapshot that is marked incomplete', async () => {

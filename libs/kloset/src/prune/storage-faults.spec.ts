@@ -3,7 +3,7 @@ import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-import { type Cluster, clusterByName, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { newTimestampedId, snapshotName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
 import { putMarker } from '../markers/markers.ts';
@@ -50,8 +50,8 @@ async function runPrune(faults: Partial<Storage> = {}, pace?: Store['pace']): Pr
   return (await prune(store, ring, { now: () => clock.now })).clusters[0]!;
 }
 
-const listChunks = async (): Promise<string[]> => [...(await listCluster(cluster)).chunks.keys()].sort();
-const hasOld = async (): Promise<boolean> => (await listCluster(cluster)).snapshots.includes(old.summary.id);
+const listChunks = async (): Promise<string[]> => [...(await listClusterObjects(cluster)).chunks.keys()].sort();
+const hasOld = async (): Promise<boolean> => (await listClusterObjects(cluster)).snapshots.includes(old.summary.id);
 const isIntact = async (): Promise<boolean> =>
   (await checkStore(test.store, { ring: test.ring, readData: true, note: false })).sound;
 

@@ -10,7 +10,7 @@ import {
   type Cluster,
   clusterById,
   type ClusterListing,
-  listCluster,
+  listClusterObjects,
   readTable,
   type SnapshotContent,
 } from '../cluster/cluster-folder.ts';
@@ -125,7 +125,7 @@ async function planClusterRepair(
   problems: readonly CheckProblem[],
   options: RepairOptions,
 ): Promise<Planning> {
-  const listing = await listCluster(cluster, options.signal);
+  const listing = await listClusterObjects(cluster, options.signal);
   const planning: Planning = {
     ...{ cluster, options, listing, steps: [], left: [] },
     ...{ damaged: new Set(), undecided: new Set() },

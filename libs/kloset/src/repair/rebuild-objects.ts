@@ -23,9 +23,9 @@ export async function rebuildTable(
 ): Promise<void> {
   const count = Math.max(0, ...sections.map(({ section }) => section + 1));
   // Records refer to sections by index, so an unneeded section is left as an empty placeholder.
-  const made = Array.from({ length: count }, (): TableSection => NO_SECTION);
-  for (const claim of sections) made[claim.section] = await rebuildSection(cluster, claim, isOpaque);
-  const table = await putTable(cluster, made);
+  const rebuilt = Array.from({ length: count }, (): TableSection => NO_SECTION);
+  for (const claim of sections) rebuilt[claim.section] = await rebuildSection(cluster, claim, isOpaque);
+  const table = await putTable(cluster, rebuilt);
   await putReplacement(cluster, lost, { kind: 'table', table }, now);
 }
 
@@ -102,13 +102,13 @@ async function rebuildSection(cluster: Cluster, claim: Claim, isOpaque: boolean)
   const columns = isOpaque
     ? computeBlockColumns(decodeBlocksPayload(chunk.index(), chunk.values()), hashRow)
     : computeRowColumns(decodeRowsPayload(chunk.index(), chunk.values()), hashRow);
-  const made = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
+  const rebuilt = buildTableSection({ digest: claim.digest, size: claim.objectSize }, columns);
   const isAsClaimed =
-    made.rows === claim.rows &&
-    made.plainBytes === claim.plainBytes &&
-    made.firstMain === claim.firstMain &&
-    made.firstSub === claim.firstSub;
-  if (isAsClaimed) return made;
+    rebuilt.rows === claim.rows &&
+    rebuilt.plainBytes === claim.plainBytes &&
+    rebuilt.firstMain === claim.firstMain &&
+    rebuilt.firstSub === claim.firstSub;
+  if (isAsClaimed) return rebuilt;
   throw new KlosetStoreError(
     'object.malformed',
     `the chunk ${claim.digest} does not hold the rows that snapshots expect there`,

@@ -9,7 +9,7 @@ import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.t
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, clusterConfigObjectName, snapshotName, tableName } from '../format/object-names.ts';
 import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
-import { listCluster } from '../cluster/cluster-folder.ts';
+import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { decryptLostKeys, readLoss } from '../damage/snapshot-losses.ts';
 import { readMarker } from '../markers/markers.ts';
 import { findSnapshot, resolveSnapshot } from '../snapshots/snapshots.ts';
@@ -107,7 +107,7 @@ describe('a repair from another store', () => {
     // The missing chunk is noticed only now that the record that needs it is readable.
     expect(steps(await runRepair({ from }))).toEqual(putBack(chunk(second, 2)));
     expect(await isIntact()).toBe(true);
-    expect((await listCluster(first.cluster)).notes).toEqual([]);
+    expect((await listClusterObjects(first.cluster)).notes).toEqual([]);
     expect(steps(await runRepair({ from }))).toEqual([]);
   });
 
@@ -218,7 +218,7 @@ describe('a lost chunk without a copy', () => {
     const done = steps(await runRepair());
     expect(done).toContain(`make chunk ${chunk(first)}`);
     expect(await isIntact()).toBe(true);
-    expect((await listCluster(first.cluster)).markers.incomplete).toEqual([]);
+    expect((await listClusterObjects(first.cluster)).markers.incomplete).toEqual([]);
     const found = await resolveSnapshot(await findSnapshot(test.store, test.ring, first.summary.id));
     expect(found.loss).toBeUndefined();
   });

@@ -1,6 +1,6 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { isJoinedId, parseObjectName } from '../format/object-names.ts';
-import { type Cluster, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
@@ -43,7 +43,7 @@ export async function repair(
   const stillDamaged = new Set(failed.map(({ step }) => parseObjectName(step.object).id));
   for (const { cluster, damaged } of notes) {
     const isDamaged = (digest: string): boolean => damaged.has(digest) || stillDamaged.has(digest);
-    const { notes: ids } = await listCluster(cluster);
+    const { notes: ids } = await listClusterObjects(cluster);
     await removeRepairedFromDamageNotes(cluster, ids, isDamaged, options.now?.() ?? new Date());
   }
   return { done, failed };

@@ -2,7 +2,7 @@ import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { isBackdatedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { type Cluster, type ClusterListing, listCluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
 import {
@@ -105,7 +105,7 @@ const NEW_SCHEDULE_FACTOR = 1.5;
 export async function planForget(cluster: Cluster, options: ForgetOptions): Promise<ForgetPlan> {
   const { rules, signal, labels = {}, wantedElsewhere } = options;
   validateRetentionRules(rules);
-  const listing = await listCluster(cluster, signal);
+  const listing = await listClusterObjects(cluster, signal);
   const { present, late, unreadable, pinned, last, usual } = await withSummaryCache(
     cluster,
     listing,
@@ -198,7 +198,7 @@ export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = n
 
 /** @throws KlosetStoreError `snapshot.stays` */
 export async function requireForgettable(cluster: Cluster, snapshot: string): Promise<void> {
-  const listing = await listCluster(cluster);
+  const listing = await listClusterObjects(cluster);
   const { present, pinned } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, read),
   );

@@ -9,7 +9,7 @@ import {
   clusterById,
   clusterByName,
   type ClusterListing,
-  listCluster,
+  listClusterObjects,
   readSnapshot,
   readSummary,
   type SnapshotContent,
@@ -87,7 +87,7 @@ export async function listSnapshots(
   const snapshots: ListedSnapshot[] = [];
   const unreadable: UnreadableSnapshot[] = [];
   for (const cluster of clusters) {
-    const listing = known ?? (await listCluster(cluster));
+    const listing = known ?? (await listClusterObjects(cluster));
     const forgotten = await readForgottenIds(cluster, listing);
     const ids = listing.snapshots.filter((id) => forgotten.has(id) === (which === 'forgotten'));
     const pinned = await readMarkers(cluster, 'pinned', listing.markers.pinned);
@@ -119,8 +119,8 @@ export async function readForgottenIds(
   cluster: Cluster,
   { markers, snapshots }: Pick<ClusterListing, 'markers' | 'snapshots'>,
 ): Promise<ReadonlySet<string>> {
-  const there = new Set(snapshots);
-  const marked = markers.forgotten.filter((id) => there.has(id));
+  const listed = new Set(snapshots);
+  const marked = markers.forgotten.filter((id) => listed.has(id));
   return marked.length === 0 ? new Set() : new Set((await readMarkers(cluster, 'forgotten', marked)).keys());
 }
 
@@ -208,15 +208,15 @@ async function applyRepairs(
   markers: LossMarkers | undefined,
 ): Promise<ResolvedSnapshot> {
   const replacements = await readReplacements(cluster, markers?.replaced ?? [], { needs: record.needs });
-  const there = applyReplacementsToMap(map, replacements);
+  const repairedMap = applyReplacementsToMap(map, replacements);
   const marked = markers?.incomplete.includes(id) === true ? await readLoss(cluster, id) : undefined;
   if (replacements.size === 0 && marked === undefined) return { summary, map };
   const gone = await findStillLostChunks(cluster, markers?.replaced ?? [], marked?.objects ?? []);
-  const loss = measureLoss(summary, there, gone);
-  if (loss === undefined) return { summary, map: there };
+  const loss = measureLoss(summary, repairedMap, gone);
+  if (loss === undefined) return { summary, map: repairedMap };
   return {
     summary,
-    map: withoutChunks(there, gone),
+    map: withoutChunks(repairedMap, gone),
     loss: { ...loss, keys: marked?.keys ?? 0, names: marked?.names },
   };
 }
@@ -224,7 +224,7 @@ async function applyRepairs(
 /**
  * Returns the ids of the snapshots that have an `incomplete` marker and still lack data.
  *
- * @param marks from the cluster's listing
+ * @param markers from the cluster's listing
  */
 export async function readIncompleteIds(
   cluster: Cluster,
@@ -273,7 +273,7 @@ export async function findSnapshot(
   const all: { cluster: Cluster; id: string }[] = [];
   const listings = new Map<string, ClusterListing>();
   for (const cluster of clusters) {
-    const listing = await listCluster(cluster);
+    const listing = await listClusterObjects(cluster);
     listings.set(cluster.id, listing);
     // A forgotten snapshot can still be used by id until it is pruned.
     const forgotten = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();

@@ -16,7 +16,7 @@ import {
   type Cluster,
   clusterById,
   clusterByName,
-  listCluster,
+  listClusterObjects,
   readSnapshot,
   readSummary,
   readTable,
@@ -67,7 +67,7 @@ function listEndless(store: Store, ring: KeyRing, digestOf: (at: number) => numb
     }
   }
   const storage = { url: store.storage.url, list } as unknown as Storage;
-  return errorCodeFrom(() => listCluster(clusterByName({ ...store, storage }, ring, 'prod')));
+  return errorCodeFrom(() => listClusterObjects(clusterByName({ ...store, storage }, ring, 'prod')));
 }
 
 /** @returns the distinct error codes, and `read` for a success */

@@ -426,8 +426,8 @@ function listCredentialFiles(kind: 's3' | 'sftp' | 'azblob', section: object): [
 function describeUnknownStore(names: readonly string[], given: string): string {
   if (names.length === 0)
     return 'names a store, but no stores are configured: add the store to the stores section.';
-  const meant = suggestClosestName(given, names);
-  return meant === undefined
+  const suggestion = suggestClosestName(given, names);
+  return suggestion === undefined
     ? `is not a configured store; the stores are ${names.join(', ')}.`
-    : `is not a configured store. Did you mean ${meant}?`;
+    : `is not a configured store. Did you mean ${suggestion}?`;
 }

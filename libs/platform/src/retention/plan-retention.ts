@@ -78,21 +78,21 @@ async function findPendingReplication(
   const going = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (going.length === 0) return wanted;
   for (const target of config.stores[store]!.replicateTo) {
-    const there = new Map<string, Candidate>();
+    const inTarget = new Map<string, Candidate>();
     const { storage } = await stores.openWithoutKey(target);
     for await (const { name, modified } of storage.list(`${clusterPrefix(cluster.id)}snapshots/`, {
       signal,
     })) {
       const { id } = parseObjectName(name);
       // Its proof cannot be read without a key.
-      there.set(id, { id, time: timeOfId(id), arrived: modified, worth: 1 });
+      inTarget.set(id, { id, time: timeOfId(id), arrived: modified, worth: 1 });
     }
-    const missing = going.filter((id) => !there.has(id));
+    const missing = going.filter((id) => !inTarget.has(id));
     if (missing.length === 0) continue;
     const rules = selectRetentionRules(config, target, definition);
-    for (const { snapshot } of decisions) there.set(snapshot.id, toRetentionCandidate(snapshot));
+    for (const { snapshot } of decisions) inTarget.set(snapshot.id, toRetentionCandidate(snapshot));
     const kept =
-      rules === undefined ? undefined : chooseSnapshotsToKeep([...there.values()], rules, { every });
+      rules === undefined ? undefined : chooseSnapshotsToKeep([...inTarget.values()], rules, { every });
     for (const id of missing) if (kept?.has(id) !== false) wanted.add(id);
   }
   return wanted;

@@ -167,11 +167,11 @@ async function checkOpenId({
       cause,
     });
   });
-  const said = (await answer.json().catch(() => undefined)) as { readonly issuer?: unknown } | undefined;
-  if (answer.ok && said?.issuer === issuer) return;
+  const discovery = (await answer.json().catch(() => undefined)) as { readonly issuer?: unknown } | undefined;
+  if (answer.ok && discovery?.issuer === issuer) return;
   const named =
-    typeof said?.issuer === 'string'
-      ? `The provider calls itself ${said.issuer}.`
+    typeof discovery?.issuer === 'string'
+      ? `The provider calls itself ${discovery.issuer}.`
       : `${address} is not an OpenID Connect discovery document.`;
   throw new KlosetError('openid.other-issuer', named, {
     advice: 'Set api.openid.issuer to exactly the issuer that the provider reports.',

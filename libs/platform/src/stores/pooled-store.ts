@@ -121,7 +121,7 @@ export class PooledStore {
     const store = await openStore(storage, {
       cache: this.#cache,
       warn: this.#warn,
-      meant: () => Promise.resolve(this.#id === undefined ? [] : [this.#id]),
+      expectedIds: () => Promise.resolve(this.#id === undefined ? [] : [this.#id]),
     });
     const elsewhere = describeEndpointOverride(storage);
     if (elsewhere !== undefined) this.#warn(elsewhere);

@@ -3,7 +3,7 @@ import { type KlosetError } from '@etcd-kloset/errors';
 import {
   clusterByName,
   renewRootCopyIfDue,
-  listCluster,
+  listClusterObjects,
   readClusterDefinition,
   rotateKeys,
   writeClusterDefinition,
@@ -305,7 +305,7 @@ describe('a store with outages', () => {
   it('is opened from the backup copies of kloset.json and the key files, which are then restored', async () => {
     const { store, ring } = await createPool(indexStoresByName(main.config('main'))).open('main', 'backup');
     const cluster = clusterByName(store, ring, 'prod');
-    await renewRootCopyIfDue(cluster, await listCluster(cluster));
+    await renewRootCopyIfDue(cluster, await listClusterObjects(cluster));
     await pool!.close();
     const keyFiles = await readdir(main.pathInFolder('store/keys'));
     for (const name of ['kloset.json', ...keyFiles.map((each) => `keys/${each}`)])

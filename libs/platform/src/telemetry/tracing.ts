@@ -65,12 +65,12 @@ const REPEAT_MS = 60_000;
 
 /** Logs OpenTelemetry's own warnings, each at most once a minute. */
 function createDiagnosticsLogger(log: Logger): Parameters<typeof diag.setLogger>[0] {
-  const said = new Map<string, number>();
+  const lastWarnedAt = new Map<string, number>();
   const warn = (message: string, ...more: unknown[]): void => {
     const now = Date.now();
-    if (now - (said.get(message) ?? 0) < REPEAT_MS) return;
-    if (said.size > 100) said.clear();
-    said.set(message, now);
+    if (now - (lastWarnedAt.get(message) ?? 0) < REPEAT_MS) return;
+    if (lastWarnedAt.size > 100) lastWarnedAt.clear();
+    lastWarnedAt.set(message, now);
     log.warn('OpenTelemetry reports a problem.', { problem: message, details: more });
   };
   const quiet = (): void => undefined;

@@ -36,20 +36,20 @@ export function keepRunning(
   let woken = false;
   let pausing = new AbortController();
   const runLoop = async (): Promise<void> => {
-    let said: string | undefined;
+    let lastError: string | undefined;
     while (!signal.aborted) {
       let pause = everyMs;
       try {
         await work(signal);
-        if (said !== undefined) log.info('A background task has recovered.', { task: name });
-        said = undefined;
+        if (lastError !== undefined) log.info('A background task has recovered.', { task: name });
+        lastError = undefined;
       } catch (thrown) {
         if (isStopped(signal)) return;
         const error = toRedisError(thrown) ?? thrown;
         const message = error instanceof Error ? error.message : String(error);
-        if (message !== said)
+        if (message !== lastError)
           log.warn('A background task failed and will be retried.', { task: name, error });
-        said = message;
+        lastError = message;
         pause = Math.max(everyMs, LEAST_AFTER_ERROR_MS);
       }
       if (!woken) await sleep(pause, undefined, { signal: pausing.signal }).catch(() => undefined);
@@ -92,17 +92,17 @@ export async function runWithCancellationCheck<Result>(
   signal.throwIfAborted();
   await check();
   const stop = new AbortController();
-  let looking = false;
+  let isPolling = false;
   const pollForCancellation = async (): Promise<void> => {
     // While Redis is unavailable, only one check waits for it.
-    if (looking) return;
-    looking = true;
+    if (isPolling) return;
+    isPolling = true;
     try {
       await check();
     } catch (error) {
       if (toRedisError(error) === undefined) stop.abort(error);
     } finally {
-      looking = false;
+      isPolling = false;
     }
   };
   const timer = setInterval(() => void pollForCancellation(), CHECK_INTERVAL_MS);

@@ -34,10 +34,10 @@ export async function compareAttachmentsWithHost(
 ): Promise<HostFiles> {
   const found: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
   for (const file of files.filter(({ wholePath }) => wholePath === true)) {
-    const there = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
-    if (there === 'elsewhere') found.elsewhere.push(file.name);
-    else if (there === 'nothing') found.missing.push(file);
-    else if (there !== 'no file' && there.equals(file.bytes)) found.present.push(file.name);
+    const onHost = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
+    if (onHost === 'elsewhere') found.elsewhere.push(file.name);
+    else if (onHost === 'nothing') found.missing.push(file);
+    else if (onHost !== 'no file' && onHost.equals(file.bytes)) found.present.push(file.name);
     else found.different.push(file.name);
   }
   return found;

@@ -67,14 +67,14 @@ export async function listRecoveryProcedures(
     commands,
     isInPlace ? 'all' : distribution === 'talos' ? 'elsewhere' : 'first',
   );
-  const ways = isInPlace
+  const procedures = isInPlace
     ? inPlaceProcedures(distribution, commands, ready, hosts)
     : await distributionProcedures(summary, distribution, commands, ready, hosts);
   const { storeName } = choices;
   const declarative = storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
     hosts,
-    ways: [...declarative, ...ways].map(({ steps, ...way }) => ({
+    ways: [...declarative, ...procedures].map(({ steps, ...way }) => ({
       ...way,
       steps: steps
         .filter(({ on }) => on !== 'others' || hosts.length !== 1)
@@ -296,7 +296,7 @@ async function distributionProcedures(
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
   const [first] = hosts;
-  const way = (await buildDistributionProcedure(
+  const procedure = (await buildDistributionProcedure(
     distribution === 'talos'
       ? distribution
       : {
@@ -317,20 +317,20 @@ async function distributionProcedures(
     on: isTalos ? 'elsewhere' : 'first',
     command: isTalos ? commands.recover('--distribution', distribution) : commands.recover(),
     next: [
-      `The command asks first, writes ${way.folder}/${way.file}, and prints the next steps.`,
+      `The command asks first, writes ${procedure.folder}/${procedure.file}, and prints the next steps.`,
       ...(distribution === 'openshift'
         ? [
             'The backup must be from the same z-stream release. For 4.17 and earlier, follow the printed steps instead of these.',
           ]
         : []),
-      ...way.needs.map(({ path, what }) => `Also required: ${path}, ${what}.`),
+      ...procedure.needs.map(({ path, what }) => `Also required: ${path}, ${what}.`),
     ].join(' '),
   };
-  const steps = toSteps(way.commands);
+  const steps = toSteps(procedure.commands);
   // K3s and RKE2 must be stopped before anything is written next to their data.
   const at = Math.max(
     0,
-    way.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
+    procedure.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
   );
   const end = NODES[distribution];
   return [
@@ -344,7 +344,7 @@ async function distributionProcedures(
       name: 'member',
       title: 'A member can still be read',
       when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
-      steps: [...toSteps(way.withoutBackup), ...end],
+      steps: [...toSteps(procedure.withoutBackup), ...end],
     },
   ];
 }

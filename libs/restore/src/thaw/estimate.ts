@@ -33,26 +33,26 @@ interface ThawCost {
 /** @param prices undefined if unknown; the estimate then has quantities but no cost */
 export function estimateThaw(
   plan: ThawPlan,
-  wish: ThawParameters,
+  parameters: ThawParameters,
   prices: PriceList | undefined,
   now = new Date(),
 ): ThawEstimate {
   const frozen = plan.cold.filter(({ state }) => state === 'frozen');
   const { bytes } = totalAmount(frozen);
-  const times = frozen.map(({ storageClass }) => typicalRetrievalTime(storageClass, wish.tier, bytes));
+  const times = frozen.map(({ storageClass }) => typicalRetrievalTime(storageClass, parameters.tier, bytes));
   const refusedBy = new Set(
     frozen.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
   );
   const known = times.filter((time) => time !== undefined && time !== 'none');
   const usual = known.length === times.length ? slowestTime(known) : undefined;
-  const asked = chunksToRequest(plan, wish.tier, now);
+  const asked = chunksToRequest(plan, parameters.tier, now);
   return {
-    ...wish,
+    ...parameters,
     refusedBy: [...refusedBy].sort(),
     requests: asked.length,
     bytes,
     usual,
-    cost: refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, asked, wish, prices),
+    cost: refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, asked, parameters, prices),
   };
 }
 

@@ -55,8 +55,8 @@ export function chunksOfSnapshot(
   }
   // The map does not list the chunks of attachments.
   if (attachments) {
-    const there = summary.attachments.filter(({ name }) => loss?.files.includes(name) !== true);
-    for (const digest of there.flatMap(({ chunks }) => chunks)) {
+    const intactFiles = summary.attachments.filter(({ name }) => loss?.files.includes(name) !== true);
+    for (const digest of intactFiles.flatMap(({ chunks }) => chunks)) {
       if (!wanted.has(digest)) wanted.set(digest, undefined);
     }
   }
@@ -176,10 +176,10 @@ export async function fetchChunkState(
   signal: AbortSignal | undefined,
 ): Promise<ColdChunk | 'hot' | undefined> {
   signal?.throwIfAborted();
-  const warmth = await cold.warmth(name, { signal, version });
-  if (warmth === undefined || warmth.state === 'hot') return warmth && 'hot';
-  const { state, storageClass } = warmth;
-  const until = warmth.state === 'thawed' ? warmth.until : undefined;
+  const retrieval = await cold.warmth(name, { signal, version });
+  if (retrieval === undefined || retrieval.state === 'hot') return retrieval && 'hot';
+  const { state, storageClass } = retrieval;
+  const until = retrieval.state === 'thawed' ? retrieval.until : undefined;
   return { name, version, size, storageClass, state, until };
 }
 

@@ -34,30 +34,30 @@ interface ThawOptions {
 export async function thaw(
   storage: Storage,
   plan: ThawPlan,
-  wish: ThawParameters,
+  parameters: ThawParameters,
   options: ThawOptions = {},
 ): Promise<AskedThaw> {
-  requireThawable(plan, wish);
+  requireThawable(plan, parameters);
   const { cold } = storage;
   if (cold === undefined) return { asked: 0, underWay: 0, readable: 0 };
   const chunks =
     options.again === true
       ? chunksToRequestAgain(plan.cold)
-      : [...chunksToRequest(plan, wish.tier), ...chunksToSpeedUp(plan, wish.tier)];
-  return requestThaw(cold, chunks, wish, options);
+      : [...chunksToRequest(plan, parameters.tier), ...chunksToSpeedUp(plan, parameters.tier)];
+  return requestThaw(cold, chunks, parameters, options);
 }
 
 async function requestThaw(
   cold: ColdObjects,
   chunks: readonly ColdChunk[],
-  wish: ThawParameters,
+  parameters: ThawParameters,
   { signal, progress }: ThawOptions,
 ): Promise<AskedThaw> {
   const counts = { asked: 0, underWay: 0, readable: 0 };
   let done = 0;
   await forEachConcurrently(chunks, STATUS_REQUESTS, async ({ name, version }) => {
     signal?.throwIfAborted();
-    const answer = await cold.thaw(name, wish, { signal, version });
+    const answer = await cold.thaw(name, parameters, { signal, version });
     if (answer === 'asked') counts.asked++;
     else if (answer === 'under-way') counts.underWay++;
     else counts.readable++;
@@ -71,9 +71,9 @@ async function requestThaw(
  *
  * @throws PipelineError `thaw.absent`, `thaw.no-such-tier`
  */
-export function requireThawable(plan: ThawPlan, wish: ThawParameters): void {
+export function requireThawable(plan: ThawPlan, parameters: ThawParameters): void {
   requireNoMissingChunks(plan);
-  requireSupportedTier(plan, wish);
+  requireSupportedTier(plan, parameters);
 }
 
 /** Avoids paying for the retrieval of a snapshot that cannot be restored. */
@@ -90,12 +90,12 @@ function requireNoMissingChunks({ absent }: ThawPlan): void {
   );
 }
 
-function requireSupportedTier(plan: ThawPlan, wish: ThawParameters): void {
-  const { refusedBy } = estimateThaw(plan, wish, undefined);
+function requireSupportedTier(plan: ThawPlan, parameters: ThawParameters): void {
+  const { refusedBy } = estimateThaw(plan, parameters, undefined);
   if (refusedBy.length === 0) return;
   throw new PipelineError(
     'thaw.no-such-tier',
-    `No retrieval was requested: chunks in ${refusedBy.join(' and ')} cannot be thawed with ${wish.tier}.`,
+    `No retrieval was requested: chunks in ${refusedBy.join(' and ')} cannot be thawed with ${parameters.tier}.`,
     { advice: 'Use the standard tier, which every storage class supports.' },
   );
 }
@@ -119,7 +119,7 @@ interface WaitThawedOptions {
 export async function waitUntilThawed(
   { cold }: Pick<Storage, 'cold'>,
   plan: ThawPlan,
-  wish: ThawParameters,
+  parameters: ThawParameters,
   options: WaitThawedOptions = {},
 ): Promise<void> {
   if (cold === undefined) return;
@@ -139,16 +139,16 @@ export async function waitUntilThawed(
 
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
-    const looked = new Map(waiting.map((chunk) => [chunk.name, chunk]));
+    const refreshed = new Map(waiting.map((chunk) => [chunk.name, chunk]));
     await refreshChunkRetrievalStates(cold!, waiting, signal, (now) => {
-      looked.set(now.name, now);
+      refreshed.set(now.name, now);
       if (now.state !== 'thawed') return;
-      looked.delete(now.name);
+      refreshed.delete(now.name);
       ready.push(now);
       reportProgress();
-    }).finally(() => (waiting = [...looked.values()]));
+    }).finally(() => (waiting = [...refreshed.values()]));
     const going = chunksToRequestAgain([...ready, ...waiting]);
-    await requestThaw(cold!, going, wish, { signal });
+    await requestThaw(cold!, going, parameters, { signal });
     if (waiting.length > 0) return false;
     // The expiring copies have been extended. Accept whatever expiry the server now reports, since nothing
     // more can be done.

@@ -59,7 +59,7 @@ export function connectAzblob(
     request: createBoundedRequestRunner(
       limits,
       () => describeLocation(address),
-      (error, doing) => translateAzureError(error, doing, address, transport.clock.offset),
+      (error, operation) => translateAzureError(error, operation, address, transport.clock.offset),
     ),
     close: () => transport.close(),
   };

@@ -105,11 +105,11 @@ const MAX_CLOCK_SKEW_MS = 14 * 60_000;
 /**
  * Converts an Azure SDK error into a `StorageError`. Storage errors and aborts are returned unchanged.
  *
- * @param doing the operation, worded to follow "could not", such as `put kloset.json`
+ * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function translateAzureError(
   error: unknown,
-  doing: string,
+  operation: string,
   address: AzblobAddress,
   clockOffset: number | undefined,
 ): unknown {
@@ -117,7 +117,7 @@ export function translateAzureError(
   const meaning = classifyError(error);
   const isSkewed = meaning === refused && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
   const context = { server: getErrorCode(error), status: getHttpStatus(error) };
-  return operationError(isSkewed ? CLOCK_SKEW : meaning, doing, describeLocation(address), context, error);
+  return operationError(isSkewed ? CLOCK_SKEW : meaning, operation, describeLocation(address), context, error);
 }
 
 function classifyError(error: Error): ErrorDescription {

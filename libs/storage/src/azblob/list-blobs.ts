@@ -98,8 +98,8 @@ export async function listPage(
   includeVersions = false,
 ): Promise<Page> {
   const { prefix: root } = azure.address;
-  const doing = prefix === '' ? 'list the objects' : `list ${prefix}`;
-  const answer = await azure.request(doing, signal, 0, async (abortSignal) => {
+  const operation = prefix === '' ? 'list the objects' : `list ${prefix}`;
+  const answer = await azure.request(operation, signal, 0, async (abortSignal) => {
     const pages = azure.container
       .listBlobsFlat({ prefix: root + prefix, abortSignal, includeVersions })
       .byPage({

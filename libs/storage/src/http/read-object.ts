@@ -17,7 +17,7 @@ interface Answer {
  * Reads an object or a byte range, and detects responses that are too long, too short or corrupt.
  *
  * @param ask sends the GET request for the object or range
- * @param look returns the object's metadata; used for an empty range, which HTTP cannot request
+ * @param readMetadata returns the object's metadata; used for an empty range, which HTTP cannot request
  */
 export async function readObject(
   request: Request,
@@ -25,13 +25,13 @@ export async function readObject(
   range: ByteRange | undefined,
   { signal, maxBytes = Number.MAX_SAFE_INTEGER }: GetOptions,
   ask: (abortSignal: AbortSignal) => Promise<Answer>,
-  look: () => Promise<ObjectInfo | undefined>,
+  readMetadata: () => Promise<ObjectInfo | undefined>,
 ): Promise<Buffer> {
   if (range !== undefined) {
     if (!isValidRange(range)) throw badRangeError(name, range, undefined);
     if (range.length > maxBytes) throw tooLargeError(name, range.length, maxBytes);
     if (range.length === 0) {
-      const info = await look();
+      const info = await readMetadata();
       if (info === undefined) throw notFoundError(name);
       if (range.offset > info.size) throw badRangeError(name, range, info.size);
       return Buffer.allocUnsafeSlow(0);

@@ -37,12 +37,12 @@ export const LIMITS: HttpLimits = {
 /**
  * Runs one request within the concurrency limit and timeout.
  *
- * @param doing the operation, worded to follow "could not"
+ * @param operation the operation, worded to follow "could not"
  * @param bytes the size of the request body; received bytes extend the timeout through `allow`
  * @throws StorageError, or the signal's reason
  */
 export type Request = <T>(
-  doing: string,
+  operation: string,
   signal: AbortSignal | undefined,
   bytes: number,
   work: (signal: AbortSignal, allow: (bytes: number) => void) => Promise<T>,
@@ -55,10 +55,10 @@ export type Request = <T>(
 export function createBoundedRequestRunner(
   limits: HttpLimits,
   place: () => string,
-  translate: (error: unknown, doing: string) => unknown,
+  translate: (error: unknown, operation: string) => unknown,
 ): Request {
   const slots = createAdaptiveLimiter(limits.requestsAtOnce, isOverload);
-  return (doing, signal, bytes, work) =>
+  return (operation, signal, bytes, work) =>
     slots.run(async () => {
       signal?.throwIfAborted();
       const deadline = startDeadline(limits, bytes);
@@ -68,8 +68,8 @@ export function createBoundedRequestRunner(
       } catch (error) {
         signal?.throwIfAborted();
         throw deadline.signal.aborted
-          ? timeoutError(doing, place(), deadline.signal.reason)
-          : translate(error, doing);
+          ? timeoutError(operation, place(), deadline.signal.reason)
+          : translate(error, operation);
       } finally {
         deadline.clear();
       }
@@ -90,8 +90,8 @@ function isOverload(error: unknown): boolean {
   );
 }
 
-function timeoutError(doing: string, place: string, cause: unknown): StorageError {
-  return new StorageError('storage.unreachable', `Could not ${doing} in ${place}: it took too long.`, {
+function timeoutError(operation: string, place: string, cause: unknown): StorageError {
+  return new StorageError('storage.unreachable', `Could not ${operation} in ${place}: it took too long.`, {
     advice: 'Check that the server is up and the network is not overloaded.',
     retryable: true,
     cause,

@@ -52,9 +52,9 @@ export async function makeFolderForOwner(folder: string, mode: number): Promise<
   if (process.geteuid?.() !== ROOT) return undefined;
   const owner = ownerForNewFiles(await stat(first === undefined ? whole : path.dirname(first)));
   if (owner === undefined || first === undefined) return owner;
-  const made = [whole];
-  while (made[0] !== first) made.unshift(path.dirname(made[0]!));
-  for (const each of made) await chownFolder(each, owner);
+  const createdFolders = [whole];
+  while (createdFolders[0] !== first) createdFolders.unshift(path.dirname(createdFolders[0]!));
+  for (const each of createdFolders) await chownFolder(each, owner);
   return owner;
 }
 

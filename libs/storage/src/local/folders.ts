@@ -40,11 +40,11 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
   async function make(folder: string): Promise<void> {
     const above = path.dirname(folder);
     // On a remote disk, check the whole path concurrently to save round trips.
-    const looking = disk.isRemote === true ? exists(folder) : undefined;
-    looking?.catch(() => undefined);
+    const checking = disk.isRemote === true ? exists(folder) : undefined;
+    checking?.catch(() => undefined);
     await ensure(above);
     // If folders cannot be flushed, an existing folder needs no further work.
-    if (!durable && (await (looking ?? exists(folder)))) return;
+    if (!durable && (await (checking ?? exists(folder)))) return;
     try {
       await disk.makeFolder(folder, mode);
     } catch (error) {
@@ -69,10 +69,10 @@ export function createFolderManager(disk: Disk, root: string, mode: number, dura
     if (seen.has(folder)) return true;
     // On a remote disk, check all levels concurrently. The result is ignored if a parent turns out to be a
     // link.
-    const looking = disk.isRemote === true ? isFolder(folder) : undefined;
-    looking?.catch(() => undefined);
+    const checking = disk.isRemote === true ? isFolder(folder) : undefined;
+    checking?.catch(() => undefined);
     if (!(await exists(path.dirname(folder)))) return false;
-    if (!(await (looking ?? isFolder(folder)))) return false;
+    if (!(await (checking ?? isFolder(folder)))) return false;
     seen.add(folder);
     return true;
   }

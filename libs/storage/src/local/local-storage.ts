@@ -19,9 +19,9 @@ const operationsAtOnce = 16;
 export function createLocalStorage(tree: FileTree): Storage {
   const limit = createLimiter(operationsAtOnce);
 
-  /** @param doing the operation, worded to follow "could not" */
+  /** @param operation the operation, worded to follow "could not" */
   async function runLimited<T>(
-    doing: string,
+    operation: string,
     signal: AbortSignal | undefined,
     work: () => Promise<T>,
   ): Promise<T> {
@@ -31,7 +31,7 @@ export function createLocalStorage(tree: FileTree): Storage {
         return work();
       });
     } catch (error) {
-      throw translateSystemError(error, doing, tree.url);
+      throw translateSystemError(error, operation, tree.url);
     }
   }
 

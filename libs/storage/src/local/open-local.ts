@@ -55,9 +55,9 @@ export async function openLocal(
 ): Promise<Storage> {
   // Normalise the root, because it is compared with normalised paths.
   const root = path.normalize(folder);
-  let made = false;
+  let created = false;
   try {
-    if (create) made = await makeFolders(disk, root);
+    if (create) created = await makeFolders(disk, root);
     const tree = await openFileTree(root, disk, url);
     if (create) await assertHardLinks(tree);
     const cleanup = removeStaleTemporaryFiles(tree);
@@ -65,23 +65,23 @@ export async function openLocal(
     else await cleanup;
     return createLocalStorage(tree);
   } catch (error) {
-    if (made) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
-    const doing = create ? 'create or open the folder of the store' : 'open the folder of the store';
-    throw translateSystemError(error, doing, url);
+    if (created) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
+    const operation = create ? 'create or open the folder of the store' : 'open the folder of the store';
+    throw translateSystemError(error, operation, url);
   }
 }
 
 /** Creates a folder and its parents durably. Returns false if the folder already existed. */
 async function makeFolders(disk: Disk, folder: string): Promise<boolean> {
   const above = path.dirname(folder);
-  let made = await makeFolder(disk, folder);
-  if (made === 'nothing-above') {
+  let created = await makeFolder(disk, folder);
+  if (created === 'nothing-above') {
     await makeFolders(disk, above);
-    made = await makeFolder(disk, folder);
-    if (made === 'nothing-above') throw cannotCreateError(folder);
+    created = await makeFolder(disk, folder);
+    if (created === 'nothing-above') throw cannotCreateError(folder);
   }
   await syncIfPossible(disk, above);
-  return made === 'made';
+  return created === 'made';
 }
 
 async function makeFolder(disk: Disk, folder: string): Promise<'made' | 'exists' | 'nothing-above'> {

@@ -135,11 +135,11 @@ const meanings: Readonly<Record<string, ErrorDescription>> = {
  * Converts a system error into a `StorageError`. Storage errors, aborts and programming errors are returned
  * unchanged.
  *
- * @param doing the operation, worded to follow "could not", such as `put kloset.json`
+ * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
-export function translateSystemError(error: unknown, doing: string, url: string): unknown {
+export function translateSystemError(error: unknown, operation: string, url: string): unknown {
   const system = systemCode(error);
   if (system === undefined) return error;
   const meaning = meanings[system] ?? { ...failing, says: `the file system answered ${system}` };
-  return operationError(meaning, doing, url, { system }, error);
+  return operationError(meaning, operation, url, { system }, error);
 }

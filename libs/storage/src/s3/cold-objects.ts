@@ -22,10 +22,10 @@ export function createColdStorageAccess(s3: S3Connection): ColdObjects {
       });
     },
 
-    async thaw(name, wish, { signal, version } = {}) {
+    async thaw(name, parameters, { signal, version } = {}) {
       assertObjectName(name);
       return s3.request(`retrieve ${name}`, signal, 0, (abortSignal) =>
-        thaw(s3, name, version, wish, abortSignal),
+        thaw(s3, name, version, parameters, abortSignal),
       );
     },
   };

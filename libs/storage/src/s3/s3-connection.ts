@@ -54,8 +54,8 @@ export function connectS3(
   const place = trackActualEndpoint(client, address);
   const describeCurrentLocation = (): string =>
     describeLocation(address, place.isOverridden ? place.endpoint : undefined);
-  const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, doing) =>
-    translateS3Error(error, doing, address, describeCurrentLocation()),
+  const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, operation) =>
+    translateS3Error(error, operation, address, describeCurrentLocation()),
   );
   return {
     client,
@@ -73,8 +73,8 @@ export function connectS3(
       },
     },
     clock,
-    request: (doing, signal, bytes, work) =>
-      request(doing, signal, bytes, (either, allow) =>
+    request: (operation, signal, bytes, work) =>
+      request(operation, signal, bytes, (either, allow) =>
         retryAfterClockOrRegionCorrection(region, () => work(either, allow)),
       ),
     close: () => client.destroy(),
@@ -89,8 +89,8 @@ async function retryAfterClockOrRegionCorrection<T>(region: Region, work: () => 
   try {
     return await work();
   } catch (error) {
-    const learnt = (error as { $metadata?: { clockSkewCorrected?: boolean } } | undefined)?.$metadata;
-    if (learnt?.clockSkewCorrected !== true && !region.learnFrom(error)) throw error;
+    const metadata = (error as { $metadata?: { clockSkewCorrected?: boolean } } | undefined)?.$metadata;
+    if (metadata?.clockSkewCorrected !== true && !region.learnFrom(error)) throw error;
     return work();
   }
 }

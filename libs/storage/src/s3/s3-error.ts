@@ -134,18 +134,18 @@ const byS3Status: Readonly<Record<number, ErrorDescription | undefined>> = {
 /**
  * Converts an AWS SDK error into a `StorageError`. Storage errors and aborts are returned unchanged.
  *
- * @param doing the operation, worded to follow "could not", such as `put kloset.json`
+ * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function translateS3Error(
   error: unknown,
-  doing: string,
+  operation: string,
   address: S3Address,
   place = describeLocation(address),
 ): unknown {
   if (error instanceof StorageError || !isError(error)) return error;
   const meaning = classifyError(error, address);
   const context = { server: error.name, status: getHttpStatus(error) };
-  return meaning === undefined ? error : operationError(meaning, doing, place, context, error);
+  return meaning === undefined ? error : operationError(meaning, operation, place, context, error);
 }
 
 /** Returns undefined for a programming error. */

@@ -102,12 +102,12 @@ export function sftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAUL
       withConnection(async (connection) => {
         // Send lstat and open in one round trip. The server runs lstat first, so it cannot describe a newer
         // file.
-        const looking = lstatIfExists(connection, path);
+        const statting = lstatIfExists(connection, path);
         const opening = connection.request<Buffer>('open', (sftp, done) =>
           sftp.open(path, 'r', done as never),
         );
         opening.catch(() => undefined);
-        const stats = await looking;
+        const stats = await statting;
         if (stats === undefined) throw systemError('ENOENT', 'open');
         if (!stats.isFile()) {
           // Drop the connection: the open may have followed a link, or may block on a pipe and hold up all

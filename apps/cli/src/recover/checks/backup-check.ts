@@ -1,5 +1,5 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, isBackdatedId, listCluster, readSummary } from '@etcd-kloset/kloset';
+import { type Cluster, isBackdatedId, listClusterObjects, readSummary } from '@etcd-kloset/kloset';
 import { formatTime } from '../../output/format.ts';
 import { PROGRAM } from '../../version.ts';
 import { type Check, formatNameList } from './check-result.ts';
@@ -28,7 +28,7 @@ export async function checkBackups(
   if (etcdClusterId === undefined)
     return { name, status: 'skipped', detail: 'etcd did not report its cluster id' };
   try {
-    const { snapshots } = await listCluster(cluster);
+    const { snapshots } = await listClusterObjects(cluster);
     for (const id of snapshots
       .filter((each) => !isBackdatedId(each))
       .slice(-NEWEST)

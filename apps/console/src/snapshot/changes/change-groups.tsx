@@ -64,7 +64,7 @@ export function ChangeGroups({
               </Group>
             </Accordion.Control>
             <Accordion.Panel>
-              <Objects changes={group.changes} {...rest} />
+              <ChangedObjectList changes={group.changes} {...rest} />
             </Accordion.Panel>
           </Accordion.Item>
         );
@@ -75,7 +75,7 @@ export function ChangeGroups({
 
 const PAGE_SIZE = 100;
 
-function Objects({
+function ChangedObjectList({
   changes,
   selected,
   onSelect,

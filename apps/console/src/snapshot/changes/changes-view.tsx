@@ -17,10 +17,10 @@ import {
   NEWEST_WRITE,
   type ResolvedPoint,
   restorePointQuery,
-  readChoice,
+  parsePointChoice,
   comparePath,
   snapshotQuery,
-  useAccess,
+  useStorePermissions,
 } from '../restore-point.ts';
 import { ChangeGroups } from './change-groups.tsx';
 import { type Change, groupChanges, type Group as ChangeGroup } from './changes.ts';
@@ -45,7 +45,7 @@ export default function ChangesView({ cluster, store, choice }: ChangesViewProps
   });
   const chosen = isDefault
     ? undefined
-    : readChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
+    : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
   const fromChoice = chosen ?? previous.data;
   const from = useQuery({
     ...restorePointQuery(cluster, store, fromChoice ?? choice),
@@ -143,7 +143,7 @@ async function findPreviousSnapshot({
 
 function Changes({ comparison }: { readonly comparison: Comparison }) {
   const { from, to } = comparison;
-  const { canBrowse } = useAccess(to);
+  const { canBrowse } = useStorePermissions(to);
   const changes = useQuery({
     queryKey: ['diff', comparison],
     queryFn: ({ signal }) => readChanges(comparison, signal),
@@ -154,7 +154,7 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const term = useDeferredValue(search.trim().toLowerCase());
   const groups = useMemo(
-    () => groupChanges((changes.data ?? []).filter((change) => matches(change, term))),
+    () => groupChanges((changes.data ?? []).filter((change) => matchesSearchTerm(change, term))),
     [changes.data, term],
   );
   if (!canBrowse)
@@ -212,7 +212,7 @@ function Changes({ comparison }: { readonly comparison: Comparison }) {
   );
 }
 
-function matches({ key, kind }: Change, term: string): boolean {
+function matchesSearchTerm({ key, kind }: Change, term: string): boolean {
   return term === '' || (!key.base64 && key.text.toLowerCase().includes(term)) || kind.includes(term);
 }
 

@@ -39,7 +39,7 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value } = (event.target as HTMLElement).dataset;
-    const node = event.key === 'Enter' && value !== undefined ? find(data, value) : undefined;
+    const node = event.key === 'Enter' && value !== undefined ? findTreeNode(data, value) : undefined;
     if (node !== undefined) act(node);
   };
   return (
@@ -79,7 +79,7 @@ export function KeyTree({ point, range, shown, selected, onSelect, onOpen }: Key
                     act(node);
                   }}
                 >
-                  <Line
+                  <KeyTreeRow
                     node={node}
                     isExpanded={expanded}
                     isLoading={isLoading}
@@ -113,7 +113,7 @@ interface LineProps {
   readonly onToggle: (isOn: boolean) => void;
 }
 
-function Line({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: LineProps) {
+function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: LineProps) {
   const { is, key, keys, size, share } = node.nodeProps as TreeLine;
   if (is === 'more') return <span className="tree-more">{node.label}</span>;
   return (
@@ -142,9 +142,9 @@ function Line({ node, isExpanded, isLoading, isSelected, isCovered, onToggle }: 
   );
 }
 
-function find(nodes: readonly TreeNodeData[], value: string): TreeNodeData | undefined {
+function findTreeNode(nodes: readonly TreeNodeData[], value: string): TreeNodeData | undefined {
   for (const node of nodes) {
-    const found = node.value === value ? node : find(node.children ?? [], value);
+    const found = node.value === value ? node : findTreeNode(node.children ?? [], value);
     if (found !== undefined) return found;
   }
   return undefined;

@@ -6,13 +6,13 @@ import { useFilters } from '../../ui/filters.tsx';
 import { formatKey } from '../../ui/printable.ts';
 import { CliCommands } from '../cli-commands.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
-import { type RestorePoint, snapshotPath, useAccess } from '../restore-point.ts';
+import { type RestorePoint, snapshotPath, useStorePermissions } from '../restore-point.ts';
 import { KeyTree } from './key-tree.tsx';
 import { ObjectView } from './object-view.tsx';
 
 /** The key tree at a restore point, with the open object beside it. */
 export default function KeysView({ point }: { readonly point: RestorePoint }) {
-  const { canBrowse } = useAccess(point);
+  const { canBrowse } = useStorePermissions(point);
   const { get, set } = useFilters();
   const [prefix, key, base64] = [get('prefix'), get('key'), get('base64') === 'true'];
   const [search, setSearch] = useState(get('search'));

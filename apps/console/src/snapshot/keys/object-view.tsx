@@ -7,7 +7,7 @@ import { type Key, formatKey, isTooLong } from '../../ui/printable.ts';
 import { QueryResult } from '../../ui/query-result.tsx';
 import { KeyTooLong } from './key-too-long.tsx';
 import { RestoreDialog } from '../restore-dialog.tsx';
-import { type RestorePoint, useAccess } from '../restore-point.ts';
+import { type RestorePoint, useStorePermissions } from '../restore-point.ts';
 import { TextDiff } from '../text-diff.tsx';
 import { TextViewer } from '../text-viewer.tsx';
 import { formatValue, decodeBinaryValue } from './format-value.ts';
@@ -136,7 +136,7 @@ function Versions({ point, objectKey: key, withHistory = false }: Omit<ObjectVie
 }
 
 function MaskedNotice({ point, onReveal }: { readonly point: RestorePoint; readonly onReveal: () => void }) {
-  const { canShowSecrets } = useAccess(point);
+  const { canShowSecrets } = useStorePermissions(point);
   return (
     <Alert color="gray" variant="light" p="sm" flex="none">
       <Group justify="space-between" gap="sm">

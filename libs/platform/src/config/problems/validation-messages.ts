@@ -42,8 +42,8 @@ function isPrintableKey(key: string): boolean {
 }
 
 function describeUnknownKey(key: string, known: readonly string[]): string {
-  const meant = suggestClosestName(key, known);
-  if (meant !== undefined) return `is not a key here. Did you mean ${meant}?`;
+  const suggestion = suggestClosestName(key, known);
+  if (suggestion !== undefined) return `is not a key here. Did you mean ${suggestion}?`;
   return known.length === 0 ? 'is not a key here.' : `is not a key here; there are ${known.join(', ')}.`;
 }
 
