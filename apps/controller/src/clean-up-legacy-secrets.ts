@@ -11,14 +11,14 @@ import { readSecret, secretPath } from './secrets/read-secrets.ts';
  * the one that found its cluster migrated.
  */
 export class LegacySecrets {
-  readonly #kube: Pick<KubeClient, 'get' | 'replace'>;
+  readonly #kube: Pick<KubeClient, 'find' | 'replace'>;
   readonly #api: Pick<KlosetApi, 'clusters'>;
   readonly #namespace: string;
   readonly #names: readonly string[];
   #migrated: ReadonlySet<string> = new Set();
 
   constructor(
-    kube: Pick<KubeClient, 'get' | 'replace'>,
+    kube: Pick<KubeClient, 'find' | 'replace'>,
     api: Pick<KlosetApi, 'clusters'>,
     namespace: string,
     names: readonly string[],

@@ -1,14 +1,13 @@
 import { decodeText } from '@etcd-kloset/errors';
 import { type JsonObject, toManifest, toYaml } from '@etcd-kloset/kubernetes';
 import { type CredentialField, MAX_ATTACHMENT_BYTES } from '@etcd-kloset/platform';
-import { hasKubeStatus } from '../errors.ts';
 import { type KubeClient } from '../kube/kube-client.ts';
 import { type SecretObject } from '../kube/kube-object.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 import { listSecretReferences } from '../resources/target-schema.ts';
 import { TargetProblem } from '../target-problem.ts';
 
-type Kube = Pick<KubeClient, 'get'>;
+type Kube = Pick<KubeClient, 'find'>;
 
 /** `null` tells the API to remove a stored value. */
 export type TargetCredentials = Record<CredentialField, string | null>;
@@ -79,17 +78,8 @@ export async function readAttachedSecrets(
 }
 
 /** Secrets are read one by one, so that the controller needs no permission to list them. */
-export async function readSecret(
-  kube: Kube,
-  namespace: string,
-  name: string,
-): Promise<SecretObject | undefined> {
-  try {
-    return await kube.get<SecretObject>(secretPath(namespace, name));
-  } catch (error) {
-    if (hasKubeStatus(error, 404)) return undefined;
-    throw error;
-  }
+export function readSecret(kube: Kube, namespace: string, name: string): Promise<SecretObject | undefined> {
+  return kube.find<SecretObject>(secretPath(namespace, name));
 }
 
 export function secretPath(namespace: string, name: string): string {

@@ -41,12 +41,12 @@ interface Tracked {
 
 /** Detects changes in the Secrets of targets. It keeps digests only, so its memory does not depend on their size. */
 export class SecretTracker {
-  readonly #kube: Pick<KubeClient, 'get'>;
+  readonly #kube: Pick<KubeClient, 'find'>;
   readonly #digestKey: string;
   readonly #tracked = new Map<string, Tracked>();
 
   /** @param digestKey a secret that all controllers share, so that a tag cannot be used to guess a password */
-  constructor(kube: Pick<KubeClient, 'get'>, digestKey: string) {
+  constructor(kube: Pick<KubeClient, 'find'>, digestKey: string) {
     this.#kube = kube;
     this.#digestKey = digestKey;
   }

@@ -6,6 +6,7 @@ import { type Destination, type RestoreRun } from '../../resources/restore-run.t
 import { planKamajiTenantRestore } from '../../products/kamaji.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 import { mergeClients, readListedClients } from './etcd-clients.ts';
+import { chooseCredentials } from './choose-credentials.ts';
 
 /**
  * Inspects one tenant of a shared etcd. It changes nothing.
@@ -32,9 +33,8 @@ export async function inspectTenant(
       `The BackupTarget ${name} has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.`,
     );
   }
-  const { tls, auth } = ((into.tls ?? into.auth) === undefined ? target : into) as typeof into;
   return {
-    connection: { endpoints: target.endpoints, tls, auth },
+    connection: { endpoints: target.endpoints, ...chooseCredentials(into, target) },
     pauses: kamaji?.pauses ?? [],
     clients: mergeClients(
       kamaji?.clients ?? [],

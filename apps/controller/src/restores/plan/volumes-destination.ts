@@ -16,6 +16,7 @@ import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 import { createEndpointMatcher, findEtcdClients, mergeClients, readListedClients } from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
+import { chooseCredentials } from './choose-credentials.ts';
 
 /** Labels and annotations with which GitOps tools mark the objects that they manage. */
 const GITOPS_KEYS =
@@ -64,9 +65,7 @@ export async function inspectVolumes(
   for (const member of members) planned.push(await planMember(kube, set, member));
   await requireExclusiveClaims(kube, set, planned);
 
-  const { tls, auth } = (
-    (into.tls ?? into.auth) === undefined ? (target?.spec ?? product?.credentials ?? {}) : into
-  ) as typeof into;
+  const { tls, auth } = chooseCredentials(into, target?.spec ?? product?.credentials);
   const { uid, generation, labels, annotations } = set.metadata;
   const statefulSet = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
   const isGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
