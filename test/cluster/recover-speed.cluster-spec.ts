@@ -32,36 +32,58 @@ async function fill(cluster: TestCluster): Promise<void> {
   }
 }
 
+/** Prints an event with the seconds since the procedure began. */
+type Mark = (event: string) => void;
+
+function startStopwatch(procedure: string): Mark {
+  const start = performance.now();
+  process.stderr.write(`${procedure} (load ${loadavg()[0]!.toFixed(0)}):\n`);
+  return (event) =>
+    void process.stderr.write(`${((performance.now() - start) / 1000).toFixed(0).padStart(5)} s  ${event}\n`);
+}
+
 /** Scripted, with the snapshot file and etcdutl already on every host. Only etcdutl runs on one host after the other. */
-async function restoreByHand({ controlPlanes, workers }: TestCluster, bump: number): Promise<void> {
+async function restoreByHand(
+  { controlPlanes, workers }: TestCluster,
+  bump: number,
+  mark: Mark,
+): Promise<void> {
   const onAll = (hosts: readonly Host[], script: string): Promise<unknown> =>
     Promise.all(hosts.map((host) => host.sh(script)));
+  mark('stop the control plane');
   await onAll(
     controlPlanes,
     `mkdir -p held; mv /etc/kubernetes/manifests/* held/
     while ps -C kube-apiserver,etcd >/dev/null; do sleep 0.25; done`,
   );
+  mark('run etcdutl');
   const members = controlPlanes.map(({ name, address }) => `${name}=https://${address}:2380`).join(',');
   for (const host of controlPlanes) {
     await host.sh(`mv /var/lib/etcd /var/lib/etcd-${bump}
       /share/etcdutl snapshot restore /share/snapshot.db --data-dir /var/lib/etcd --name ${host.name} --initial-cluster ${members} \\
         --initial-cluster-token by-hand-${bump} --initial-advertise-peer-urls https://${host.address}:2380 --bump-revision ${bump} --mark-compacted`);
   }
+  mark('start etcd and the control plane');
   await onAll(controlPlanes, 'mv held/* /etc/kubernetes/manifests/');
   await onAll([...controlPlanes, ...workers], 'systemctl restart kubelet');
 }
 
-/** @returns the seconds from now until the restored cluster answers kubectl, and until it runs a new pod */
-async function measure(cluster: TestCluster): Promise<{ kubectl: number; pod: number }> {
-  const start = performance.now();
-  const elapsed = (): number => Math.round((performance.now() - start) / 1000);
+async function markAvailability(cluster: TestCluster, mark: Mark): Promise<void> {
   const isRestored = async (): Promise<boolean> =>
     (await cluster.kubectl("get configmap marker -o 'jsonpath={.data.value}'")) === 'backed up';
   await waitFor('the restored cluster', isRestored);
   await waitFor('the nodes', () => cluster.kubectl('get nodes'));
-  const kubectl = elapsed();
+  mark('kubectl get nodes answers');
   await cluster.runNewPod();
-  return { kubectl, pod: elapsed() };
+  mark('a new pod runs');
+}
+
+/** Marks each step that `recover` writes to its log, until `isDone`. */
+async function markSteps(log: string, mark: Mark, isDone: () => boolean): Promise<void> {
+  for (let marked = 0; !isDone(); await sleep(100)) {
+    const steps = readFileSync(log, 'utf8').match(/step \d+ of .*/g) ?? [];
+    for (; marked < steps.length; marked++) mark(steps[marked]!);
+  }
 }
 
 describe('the time of a recovery', () => {
@@ -78,8 +100,8 @@ describe('the time of a recovery', () => {
     copyFileSync((await requireEtcd('3.5')).etcdutl!, path.join(share, 'etcdutl'));
     const log = path.join(share, 'recover.log');
 
-    const procedures = {
-      'recover --ssh': async () => {
+    const procedures = [
+      async () => {
         rmSync(log, { force: true });
         const running = backups.run(`recover ${snapshot} --ssh cp1,cp2,cp3 --yes 2>/share/recover.log`);
         // The first step begins right after the confirmation.
@@ -88,22 +110,26 @@ describe('the time of a recovery', () => {
           () => Promise.resolve(existsSync(log) && readFileSync(log, 'utf8').includes('step 1 of')),
           20,
         );
-        const [times, result] = await Promise.all([measure(cluster), running]);
+        const mark = startStopwatch('recover --ssh');
+        let hasExited = false;
+        const [result] = await Promise.all([
+          running.finally(() => (hasExited = true)),
+          markSteps(log, mark, () => hasExited),
+          markAvailability(cluster, mark),
+        ]);
         expect(result).toMatchObject({ code: 0 });
-        return times;
       },
-      'by hand': async (round: number) =>
-        (await Promise.all([measure(cluster), restoreByHand(cluster, round * 100e9)]))[0],
-    };
+      async (round: number) => {
+        const mark = startStopwatch('by hand');
+        await Promise.all([markAvailability(cluster, mark), restoreByHand(cluster, round * 100e9, mark)]);
+      },
+    ];
     for (let round = 1; round <= ROUNDS; round++) {
-      for (const [name, procedure] of Object.entries(procedures)) {
+      for (const procedure of procedures) {
         await writeMarker(cluster, 'written since');
         // Clients forget their back-off from the previous outage after two minutes.
         await sleep(130_000);
-        const { kubectl, pod } = await procedure(round);
-        process.stderr.write(
-          `${name}: kubectl after ${kubectl} s, a new pod after ${pod} s (load ${loadavg()[0]!.toFixed(0)})\n`,
-        );
+        await procedure(round);
         await waitFor('all API servers', () =>
           Promise.all(
             cluster.controlPlanes.map((host) => host.sh('curl -fsSk https://localhost:6443/readyz')),
