@@ -4,7 +4,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkStore, listClusterIds, listClusterObjects, readPlainRecord, type Store } from '@etcd-kloset/kloset';
+import {
+  checkStore,
+  listClusterIds,
+  listClusterObjects,
+  readPlainRecord,
+  type Store,
+} from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import {
   describeWith,

@@ -32,7 +32,8 @@ export async function drillCluster(
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(name, 'decrypt');
   const cluster = clusterById(store, ring, folder);
-  const id = moment?.snapshot ?? (await findLatestIntact(cluster, await listClusterObjects(cluster, signal)))?.id;
+  const id =
+    moment?.snapshot ?? (await findLatestIntact(cluster, await listClusterObjects(cluster, signal)))?.id;
   if (id === undefined) return undefined;
   const recordedName = await readClusterName(cluster, id);
   const of = {

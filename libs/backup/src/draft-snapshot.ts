@@ -204,7 +204,10 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
   const facts = { ...buildSourceFacts(options), ...changes.facts, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
-  const drafted = await storeChangesAndDraftRecord({ ...recorded, cluster, read: parent, sink, facts }, changes);
+  const drafted = await storeChangesAndDraftRecord(
+    { ...recorded, cluster, read: parent, sink, facts },
+    changes,
+  );
   return { ...drafted, cluster, sink };
 }
 

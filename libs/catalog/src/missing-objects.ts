@@ -43,7 +43,8 @@ export async function listMissingObjects(
  * @throws StorageError
  */
 export async function findMissingObjectsWarning(cluster: Cluster, id: string): Promise<string | undefined> {
-  if ((await listMissingObjects(cluster, await listClusterObjects(cluster), id)).length === 0) return undefined;
+  if ((await listMissingObjects(cluster, await listClusterObjects(cluster), id)).length === 0)
+    return undefined;
   return (
     `Snapshot ${id} cannot be restored from this store, because objects are missing or truncated. ` +
     'Choose a store that has a copy, or an earlier snapshot. `etcd-kloset check` lists the affected snapshots.'

@@ -67,7 +67,10 @@ export async function listDrillReports(
   cluster: Cluster,
   limit: number,
 ): Promise<(Marker & DrillReport & { readonly id: string })[]> {
-  const ids = (await listClusterObjects(cluster)).markers.report.toSorted().reverse().slice(0, MAX_REPORTS_READ);
+  const ids = (await listClusterObjects(cluster)).markers.report
+    .toSorted()
+    .reverse()
+    .slice(0, MAX_REPORTS_READ);
   const reports = [];
   // Checks write reports too, so it is not known in advance how many must be read.
   for (let at = 0; at < ids.length && reports.length < limit; at += AT_ONCE) {

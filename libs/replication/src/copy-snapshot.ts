@@ -113,7 +113,15 @@ async function copyObjectsAndRecord(
     progress?.({ ...done, expectedBytes });
   };
   if (missing.length > 0) await renewRootCopyIfDue(target, listing);
-  const lost = await copyRequiredObjects(from, to, place, needed, lossMarkers, targetObjects, reportCopiedBytes);
+  const lost = await copyRequiredObjects(
+    from,
+    to,
+    place,
+    needed,
+    lossMarkers,
+    targetObjects,
+    reportCopiedBytes,
+  );
   await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
   await copyRecord(to, cluster, snapshot, record, isThere);
   if (!isThere) reportCopiedBytes(recordBytes);

@@ -154,7 +154,11 @@ export async function protectRequiredObjects(
   const seen = await protectFromPrune(target, look, [...needs, ...needed.needs], options);
   if (seen === look) return { ...look, needed };
   const targetObjects = createTargetObjectIndex(to, place.cluster, seen.listing, lossMarkers.replaced);
-  return { ...seen, targetObjects, needed: await findRequiredObjects(from, to, place, needs, lossMarkers, targetObjects) };
+  return {
+    ...seen,
+    targetObjects,
+    needed: await findRequiredObjects(from, to, place, needs, lossMarkers, targetObjects),
+  };
 }
 
 /** The rows in a replacement chunk. Replacement tables are always complete, so they all compare as equal. */

@@ -108,7 +108,14 @@ export class DiffService {
             });
           };
           const inside = place?.namespace ?? null;
-          const identity = { change, ...toTextOrBase64Field('key', key), group, resource, namespace: inside, name };
+          const identity = {
+            change,
+            ...toTextOrBase64Field('key', key),
+            group,
+            resource,
+            namespace: inside,
+            name,
+          };
           const values: JsonObject = keysOnly
             ? {}
             : { before: toValueDocument(was), after: toValueDocument(after) };

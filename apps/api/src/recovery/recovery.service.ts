@@ -45,7 +45,8 @@ export class RecoveryService {
     const summary = await readSummaryWithKeyCheck(point.cluster, id);
     const { cluster } = summary;
     const base = { cluster: point.cluster, summary };
-    const newer = (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
+    const newer =
+      (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
     const ambiguity = await findNameAmbiguity(base);
     const missing = await findMissingObjectsWarning(point.cluster, id);
     const { description, view } = await describeStore(opened, caller);
@@ -151,7 +152,9 @@ async function listOwnerKeys(storage: Storage): Promise<NonNullable<RecoveryStor
     return (await readKeyFiles(storage)).flatMap((file) => {
       const name = labelOfKeyFile(file.name);
       if (name === undefined || epochOfKeyFile(file.name) !== undefined) return [];
-      return [{ name, opensWith: readRecipientKinds(file).includes('passphrase') ? 'passphrase' : 'identity' }];
+      return [
+        { name, opensWith: readRecipientKinds(file).includes('passphrase') ? 'passphrase' : 'identity' },
+      ];
     });
   } catch (error) {
     if (!isKlosetError(error)) throw error;

@@ -57,7 +57,8 @@ export class RestorePlanService {
 
       const verification = await determineVerificationStatus(whole);
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
-      const newer = (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
+      const newer =
+        (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
       const state =
         prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
       return {

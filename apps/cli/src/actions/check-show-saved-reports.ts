@@ -43,7 +43,10 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
       const found: Reports[] = [];
       for (const { cluster, name } of await listClusters(store, ring)) {
         if (wanted !== undefined && name.normalize('NFC') !== wanted) continue;
-        const last = await readLastCheckReport(cluster, (await listClusterObjects(cluster, signal)).markers.report);
+        const last = await readLastCheckReport(
+          cluster,
+          (await listClusterObjects(cluster, signal)).markers.report,
+        );
         const reports = last === undefined ? [] : [last];
         if (wanted !== undefined) {
           for (const id of last?.earlier.slice(0, MAX_REPORTS_SHOWN - 1) ?? []) {

@@ -85,7 +85,9 @@ export const init: Action<typeof initOptions> = async (invocation) => {
         const warning = notPostQuantumWarning(createdOwners);
         if (warning !== undefined) report.warn(warning);
         warnIfNoConditionalWrites(storage, report);
-        report.done({ ...newStoreDocument(store, createdOwners), locks }, () => formatNewStore(store, createdOwners, locks));
+        report.done({ ...newStoreDocument(store, createdOwners), locks }, () =>
+          formatNewStore(store, createdOwners, locks),
+        );
         return 0;
       } catch (error) {
         if (identityFiles.length > 0) {

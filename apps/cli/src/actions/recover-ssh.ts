@@ -206,7 +206,9 @@ async function printDistributionProcedure(
     );
   }
   const { id, cluster } = snapshot.summary;
-  const procedure = (await buildDistributionProcedure(member!, snapshot.summary, (file) => run.hasFile(file)))!;
+  const procedure = (await buildDistributionProcedure(member!, snapshot.summary, (file) =>
+    run.hasFile(file),
+  ))!;
   const { data } = await run.inspectMember(member!);
   const highest = Math.max(
     await findRevisionToExceed(snapshot, options, signal),

@@ -130,7 +130,8 @@ async function planHandover(
   const procedure = (await buildDistributionProcedure(member, snapshot.summary, (file) =>
     existsOnHost(files, file),
   ))!;
-  const folder = member === 'talos' ? path.resolve(procedure.folder) : resolveHostPath(files, procedure.folder).here;
+  const folder =
+    member === 'talos' ? path.resolve(procedure.folder) : resolveHostPath(files, procedure.folder).here;
   const file = path.join(folder, procedure.file);
   const back =
     member === 'talos'

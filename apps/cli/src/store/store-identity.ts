@@ -37,7 +37,7 @@ export function buildStoreOpeningOptions(
     readonly environment: Expected['environment'];
     readonly report: Pick<Report, 'warn'>;
   },
-): Pick<OpenStoreOptions, 'warn' | 'meant'> {
+): Pick<OpenStoreOptions, 'warn' | 'expectedIds'> {
   return {
     warn: report.warn,
     expectedIds: async () => (storeId === undefined ? openKnownStores(environment).at(url) : [storeId]),

@@ -23,7 +23,8 @@ interface LayoutProps {
 export function Layout({ user, children }: LayoutProps) {
   const [address] = useLocation();
   const isAdmin = useHasRole('admin');
-  const pages = !useIsLimitedToClusters() && isAdmin ? [...PAGES, ['/notifications', 'Notifications'] as const] : PAGES;
+  const pages =
+    !useIsLimitedToClusters() && isAdmin ? [...PAGES, ['/notifications', 'Notifications'] as const] : PAGES;
   return (
     <>
       <a className="skip" href="#main" onClick={skipToMain}>

@@ -229,7 +229,13 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             ]}
             value={String(findRetentionPolicyIndex(policies, parseLabels(values.labels)))}
             onChange={(event) =>
-              change({ labels: replaceRetentionPolicyLabels(policies, Number(event.currentTarget.value), values.labels) })
+              change({
+                labels: replaceRetentionPolicyLabels(
+                  policies,
+                  Number(event.currentTarget.value),
+                  values.labels,
+                ),
+              })
             }
           />
         </SimpleGrid>

@@ -150,7 +150,8 @@ const HistoryRow = memo(function HistoryRow({
         )}
       </td>
       <td className="long">
-        <Status tone={tone}>{title}</Status> <span className="dim">{escapeInvisibleCharacters(text ?? '')}</span>
+        <Status tone={tone}>{title}</Status>{' '}
+        <span className="dim">{escapeInvisibleCharacters(text ?? '')}</span>
         {count !== undefined && ` (${formatCount(count)} times)`}
       </td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>

@@ -138,7 +138,13 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   );
 }
 
-function RecoveryProcedures({ recovery, point }: { readonly recovery: Recovery; readonly point: ResolvedPoint }) {
+function RecoveryProcedures({
+  recovery,
+  point,
+}: {
+  readonly recovery: Recovery;
+  readonly point: ResolvedPoint;
+}) {
   const { ways, remarks, certain, store } = recovery;
   const isNarrow = useMediaQuery('(max-width: 48em)');
   const { get, set } = useFilters();

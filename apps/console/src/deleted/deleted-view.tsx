@@ -13,7 +13,13 @@ import { NEWEST_WRITE, comparePath, useStorePermissions } from '../snapshot/rest
 import { useFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
-import { canBeInManifest, escapeInvisibleCharacters, toKey, formatKey, formatResource } from '../ui/printable.ts';
+import {
+  canBeInManifest,
+  escapeInvisibleCharacters,
+  toKey,
+  formatKey,
+  formatResource,
+} from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { formatTime, parseTime } from '../ui/time.ts';
 
@@ -176,11 +182,16 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
                     <span className="dim small">
                       {kind}
                       {object.namespace !== undefined && (
-                        <span className="mantine-hidden-from-sm"> in {escapeInvisibleCharacters(object.namespace)}</span>
+                        <span className="mantine-hidden-from-sm">
+                          {' '}
+                          in {escapeInvisibleCharacters(object.namespace)}
+                        </span>
                       )}
                     </span>
                   </td>
-                  <td className="long mantine-visible-from-sm">{escapeInvisibleCharacters(object.namespace ?? '')}</td>
+                  <td className="long mantine-visible-from-sm">
+                    {escapeInvisibleCharacters(object.namespace ?? '')}
+                  </td>
                   <td>
                     {object.timeIsExact ? '' : 'by '}
                     <time dateTime={object.deletedAt}>{formatTime(object.deletedAt)}</time>

@@ -11,7 +11,10 @@ import { channelsQuery } from '../api/notification-channels.ts';
 export function StoreAlerts() {
   const { data: stores = [] } = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const { data: channels = [] } = useQuery({ ...channelsQuery, enabled: !useIsLimitedToClusters() && isAdmin });
+  const { data: channels = [] } = useQuery({
+    ...channelsQuery,
+    enabled: !useIsLimitedToClusters() && isAdmin,
+  });
   const alerts = [
     ...stores.flatMap((store) =>
       listStoreFindings(store, undefined).map((finding) => ({

@@ -9,7 +9,12 @@ import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
 import { toKey, formatKey } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { CliCommands } from './cli-commands.tsx';
-import { snapshotPath, type RestorePoint, type SnapshotRecord, useStorePermissions } from './restore-point.ts';
+import {
+  snapshotPath,
+  type RestorePoint,
+  type SnapshotRecord,
+  useStorePermissions,
+} from './restore-point.ts';
 
 interface PrefixUsage {
   readonly prefix: string;

@@ -33,7 +33,8 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const { name, store } = cluster;
   const { get, set } = useFilters();
   const range = RANGES.includes(get('range')) ? get('range') : '24h';
-  const choice = get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
+  const choice =
+    get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
   const timeline = useQuery({
     queryKey: ['clusters', name, 'timeline', range],
     queryFn: () =>
@@ -92,7 +93,11 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               <Button
                 component={Link}
                 variant="default"
-                href={comparePath(found, choice.time === 'now' ? undefined : toPointChoice(found), NEWEST_WRITE)}
+                href={comparePath(
+                  found,
+                  choice.time === 'now' ? undefined : toPointChoice(found),
+                  NEWEST_WRITE,
+                )}
               >
                 {choice.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>

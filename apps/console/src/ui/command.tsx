@@ -35,7 +35,13 @@ function highlightPlaceholders(word: string) {
   return word.split(PLACEHOLDER).map((part, at) => (at % 2 === 0 ? part : <mark key={at}>{part}</mark>));
 }
 
-export function CopyToClipboardButton({ text, label = 'Copy' }: { readonly text: string; readonly label?: string }) {
+export function CopyToClipboardButton({
+  text,
+  label = 'Copy',
+}: {
+  readonly text: string;
+  readonly label?: string;
+}) {
   // Browsers offer the clipboard API only over HTTPS and on localhost.
   if (!('clipboard' in navigator)) return undefined;
   return (

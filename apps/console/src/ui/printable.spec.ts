@@ -2,7 +2,9 @@ import { truncateText, toKey, formatKey, escapeInvisibleCharacters } from './pri
 
 describe('printable text', () => {
   it('escapes control characters and right-to-left marks, and keeps other Unicode', () => {
-    expect(escapeInvisibleCharacters('a\u202egpj.exe\u0007\n\tb <b>"')).toBe('a\\u{202e}gpj.exe\\u{7}\n\tb <b>"');
+    expect(escapeInvisibleCharacters('a\u202egpj.exe\u0007\n\tb <b>"')).toBe(
+      'a\\u{202e}gpj.exe\\u{7}\n\tb <b>"',
+    );
     expect(escapeInvisibleCharacters('Zürich 東京 👍')).toBe('Zürich 東京 👍');
   });
 

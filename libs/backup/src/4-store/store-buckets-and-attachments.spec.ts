@@ -1,5 +1,10 @@
 import { hash } from 'node:crypto';
-import { ATTACHMENT_BLOCK_SIZE, decodeBlocksPayload, listClusterObjects, readChunk } from '@etcd-kloset/kloset';
+import {
+  ATTACHMENT_BLOCK_SIZE,
+  decodeBlocksPayload,
+  listClusterObjects,
+  readChunk,
+} from '@etcd-kloset/kloset';
 import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/pipeline';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
 import { storeAttachments } from './store-buckets-and-attachments.ts';

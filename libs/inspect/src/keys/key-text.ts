@@ -77,7 +77,10 @@ interface FolderDocument extends BytesField<'prefix'> {
 /**
  * Encodes bytes for JSON without loss: as text under `name` if they are UTF-8, or else under `nameBase64`.
  */
-export function toTextOrBase64Field<Name extends string>(name: Name, bytes: Uint8Array | string): BytesField<Name> {
+export function toTextOrBase64Field<Name extends string>(
+  name: Name,
+  bytes: Uint8Array | string,
+): BytesField<Name> {
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return { [name]: text } as BytesField<Name>;
   const buffer = typeof bytes === 'string' ? Buffer.from(bytes, 'latin1') : Buffer.from(bytes);
@@ -103,7 +106,9 @@ export function listingItemDocument({
   bytes,
   entry,
 }: ListingItem): KeyDocument | FolderDocument {
-  return entry === undefined ? { ...toTextOrBase64Field('prefix', latin1), keys, size: bytes } : keyDocument(entry);
+  return entry === undefined
+    ? { ...toTextOrBase64Field('prefix', latin1), keys, size: bytes }
+    : keyDocument(entry);
 }
 
 /** Formats a lease id as `etcdctl lease list` does. Returns undefined for 0, which means no lease. */

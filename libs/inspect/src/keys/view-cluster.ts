@@ -93,7 +93,8 @@ class LiveView implements ClusterView {
       if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
       const slash = key.indexOf('/', 1);
       const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slash + 1);
-      from = skippedPrefix === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(skippedPrefix, 'latin1') }).to!;
+      from =
+        skippedPrefix === '' ? `${key}\0` : toKeyBounds({ prefix: Buffer.from(skippedPrefix, 'latin1') }).to!;
     }
   }
 

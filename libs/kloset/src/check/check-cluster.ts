@@ -71,7 +71,8 @@ export async function checkCluster(
   { removed, listings, followed }: Pick<Survey, 'removed' | 'listings' | 'followed'>,
 ): Promise<void> {
   const listing = withDeletedObjects(
-    listings?.get(id) ?? (await listClusterObjects({ store: { storage, id: '', created: '' }, id }, options.signal)),
+    listings?.get(id) ??
+      (await listClusterObjects({ store: { storage, id: '', created: '' }, id }, options.signal)),
     id,
     removed,
   );

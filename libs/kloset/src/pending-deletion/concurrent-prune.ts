@@ -116,7 +116,11 @@ export async function listReusableObjects(
     if (+since - +written < graceMs - backupMs - settledMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiring.set(object.digest, object);
   }
-  return { since, listing: await listClusterObjects(folder, options.signal), expiring: [...expiring.values()] };
+  return {
+    since,
+    listing: await listClusterObjects(folder, options.signal),
+    expiring: [...expiring.values()],
+  };
 }
 
 /**

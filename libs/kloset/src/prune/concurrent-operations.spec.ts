@@ -207,6 +207,8 @@ describe('operations that overlap with a prune', () => {
     expect(await run()).toMatchObject({ freed: { objects: 0 } });
     advanceHours(2);
     expect(await run()).toMatchObject({ freed: { objects: 3 } });
-    expect((await listClusterObjects(cluster)).chunks.has(chunkName(cluster.id, old.needs[0]!.digest))).toBe(false);
+    expect((await listClusterObjects(cluster)).chunks.has(chunkName(cluster.id, old.needs[0]!.digest))).toBe(
+      false,
+    );
   });
 });

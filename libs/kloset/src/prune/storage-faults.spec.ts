@@ -50,8 +50,10 @@ async function runPrune(faults: Partial<Storage> = {}, pace?: Store['pace']): Pr
   return (await prune(store, ring, { now: () => clock.now })).clusters[0]!;
 }
 
-const listChunks = async (): Promise<string[]> => [...(await listClusterObjects(cluster)).chunks.keys()].sort();
-const hasOld = async (): Promise<boolean> => (await listClusterObjects(cluster)).snapshots.includes(old.summary.id);
+const listChunks = async (): Promise<string[]> =>
+  [...(await listClusterObjects(cluster)).chunks.keys()].sort();
+const hasOld = async (): Promise<boolean> =>
+  (await listClusterObjects(cluster)).snapshots.includes(old.summary.id);
 const isIntact = async (): Promise<boolean> =>
   (await checkStore(test.store, { ring: test.ring, readData: true, note: false })).sound;
 

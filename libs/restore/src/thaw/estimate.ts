@@ -52,7 +52,8 @@ export function estimateThaw(
     requests: asked.length,
     bytes,
     usual,
-    cost: refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, asked, parameters, prices),
+    cost:
+      refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, asked, parameters, prices),
   };
 }
 

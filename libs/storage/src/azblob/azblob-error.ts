@@ -117,7 +117,13 @@ export function translateAzureError(
   const meaning = classifyError(error);
   const isSkewed = meaning === refused && Math.abs(clockOffset ?? 0) > MAX_CLOCK_SKEW_MS;
   const context = { server: getErrorCode(error), status: getHttpStatus(error) };
-  return operationError(isSkewed ? CLOCK_SKEW : meaning, operation, describeLocation(address), context, error);
+  return operationError(
+    isSkewed ? CLOCK_SKEW : meaning,
+    operation,
+    describeLocation(address),
+    context,
+    error,
+  );
 }
 
 function classifyError(error: Error): ErrorDescription {
