@@ -1,4 +1,5 @@
 /* The two jobs of the Helm chart: `installer setup` and `installer smoke-test`. The chart's templates pass the options. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from '@etcd-kloset/client';
 import { formatFatalError } from '@etcd-kloset/platform';
@@ -23,10 +24,15 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
       'Run `installer setup`, or `installer smoke-test` with API_URL and API_KEY.',
     );
   const list = { type: 'string', multiple: true } as const;
-  const { cluster = [], webhook = [] } = parseArgs({
+  const {
+    cluster = [],
+    webhook = [],
+    delay = '0',
+  } = parseArgs({
     args,
-    options: { cluster: list, webhook: list },
+    options: { cluster: list, webhook: list, delay: { type: 'string' } },
   }).values;
+  await sleep(Number(delay) * 1000);
   return (await runSmokeTest(createClient({ url, key }), { clusters: cluster, webhooks: webhook, log }))
     ? 0
     : 1;

@@ -117,7 +117,7 @@ spec:
           {{- if eq $service "api" }}
           # The Service still sends requests for a few seconds after termination begins, so SIGTERM is delayed. The built-in
           # sleep action would need Kubernetes 1.30.
-          lifecycle: { preStop: { exec: { command: [sleep, '10'] } } }
+          lifecycle: { preStop: { exec: { command: [sleep, '{{ include "etcd-kloset.preStopSeconds" . }}'] } } }
           {{- end }}
           # A service that waits for Redis is alive but not ready. /readyz shows what it waits for.
           startupProbe:

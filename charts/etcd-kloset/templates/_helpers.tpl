@@ -127,6 +127,11 @@ spec:
 {{- regexFind ":[0-9]+$" $authority | trimPrefix ":" | default (get $defaults (regexFind "^[a-z]+://" .)) }}
 {{- end }}
 
+{{/* How long an API pod keeps running after its termination has begun. */}}
+{{- define "etcd-kloset.preStopSeconds" -}}
+10
+{{- end }}
+
 {{/* The `ports` of a network policy rule: the given `ports`, and those of `urls`. */}}
 {{- define "etcd-kloset.portsWithUrls" -}}
 {{- $ports := list }}

@@ -23,6 +23,8 @@ spec:
       args:
         - installer
         - smoke-test
+        {{- /* Helm finishes an upgrade while the old all-in-one pod is in its preStop hook, and still runs backups with the old values. */}}
+        - --delay={{ add (include "etcd-kloset.preStopSeconds" .) 2 }}
         {{- range $cluster, $_ := .Values.config.clusters }}
         - {{ printf "--cluster=%s" $cluster | quote }}
         {{- end }}

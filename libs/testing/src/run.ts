@@ -27,8 +27,11 @@ export class CommandFailedError extends Error {
     output: RunResult,
     cause?: unknown,
   ) {
-    const said = (output.stderr.trim() || output.stdout.trim()).slice(-2000);
-    super(`${command.join(' ')} ${how}${said === '' ? '' : `: ${said}`}`, { cause });
+    const tail = [output.stderr, output.stdout]
+      .map((text) => text.trim().slice(-2000))
+      .filter((text) => text !== '')
+      .join('\n');
+    super(`${command.join(' ')} ${how}${tail === '' ? '' : `: ${tail}`}`, { cause });
     this.name = 'CommandFailedError';
     this.command = command;
     this.exitCode = exitCode;
