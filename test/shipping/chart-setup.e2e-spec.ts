@@ -62,6 +62,12 @@ await describeWith(
       ]);
     });
 
+    it('delays `helm test` until the pod of the previous release has left its preStop hook', () => {
+      const [, preStop] = findPod(objects, 'api').spec.containers[0]!.lifecycle!.preStop!.exec!.command!;
+      const args = findPod(objects, 'smoke-test').spec.containers[0]!.args!;
+      expect(Number(/--delay=(\d+)/.exec(args.join(' '))![1])).toBeGreaterThan(Number(preStop));
+    });
+
     it('renames the job when its immutable pod template changes', async () => {
       const name = (all: readonly KubeObject[]): string => findPod(all, 'setup').name;
       expect(name(await render({ podLabels: { team: 'a' } }))).not.toBe(name(objects));
