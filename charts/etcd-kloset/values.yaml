@@ -233,9 +233,10 @@ serviceAccount:
 # The services. None has a CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
 api:
   replicaCount: 2
+  # Downloads, diffs and browsing need most of the limit. Without ownerKey.mountInApi, 512Mi is enough.
   resources:
     requests: { cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 512Mi, ephemeral-storage: 3200Mi }
+    limits: { memory: 1536Mi, ephemeral-storage: 3200Mi }
   spoolSize: 2Gi
 
 snapshotWorker:

@@ -72,6 +72,8 @@ export function listWorkloads(
     await body!.pipeTo(new WritableStream());
   }
 
+  const diff = (): Promise<void> => read('diff', `before=${snapshots[0]!}`);
+
   return [
     ['start', () => Promise.resolve()],
     ['first backup and its copy', backUp],
@@ -83,7 +85,11 @@ export function listWorkloads(
     ['drill', drill],
     ['key statistics', () => read('keys')],
     ['browsing', () => read('levels', 'prefix=/registry/')],
-    ['diff', () => read('diff', `before=${snapshots[0]!}`)],
-    ['two downloads at once', () => Promise.all([read('download'), read('download')])],
+    ['diff', diff],
+    // The API serves at most two downloads and two diffs at a time.
+    [
+      'backup, 2 downloads and 2 diffs',
+      () => Promise.all([backUp(), read('download'), read('download'), diff(), diff()]),
+    ],
   ];
 }
