@@ -117,7 +117,7 @@ spec:
           resources:
             limits:
               ephemeral-storage: 3200Mi
-              memory: 512Mi
+              memory: 1536Mi
             requests:
               cpu: 100m
               ephemeral-storage: 64Mi
