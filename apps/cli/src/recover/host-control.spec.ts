@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startEtcd, stopEtcdAndControlPlane } from './host-control.ts';
+import { startEtcd, stopEtcdAndControlPlane, startControlPlanePods } from './host-control.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 const MANIFESTS = '/etc/kubernetes/manifests';
@@ -49,4 +49,18 @@ it('starts etcd from a manifest with any name, but never without data', async ()
   await mkdir(path.join(root, 'var/lib/etcd/member'), { recursive: true });
   await startEtcd({ files: { root }, member, signal });
   expect(await readdir(path.join(root, MANIFESTS))).toEqual(['10-store.yaml']);
+});
+
+it('starts the controller manager only after the wait for the API server', async () => {
+  const names = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
+  for (const name of names) await writeFile(path.join(root, MANIFESTS, name), 'kind: Pod\n');
+  const manifests = [...names.map((name) => `${MANIFESTS}/${name}`), ...member.manifests];
+  const control = { files: { root }, member: { ...member, manifests }, signal };
+  await stopEtcdAndControlPlane(control);
+  let duringWait: string[] = [];
+  await startControlPlanePods(control, async () => {
+    duringWait = await readdir(path.join(root, MANIFESTS));
+  });
+  expect(duringWait).toEqual(['10-store.yaml', 'kube-apiserver.yaml', 'kube-scheduler.yaml']);
+  expect(await readdir(path.join(root, MANIFESTS))).toEqual(['10-store.yaml', ...names]);
 });

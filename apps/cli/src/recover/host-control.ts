@@ -109,12 +109,22 @@ export async function startEtcd({ files, member, signal }: HostContext): Promise
   if (member.unit !== undefined) await startUnit(files, member.unit, signal);
 }
 
-/** Starts the static pods that use etcd. */
-export async function startControlPlanePods({
-  files,
-  member,
-}: Pick<HostContext, 'files' | 'member'>): Promise<void> {
-  for (const manifest of member.manifests) await enableStaticPod(files, member, manifest);
+/**
+ * Starts the static pods that use etcd.
+ *
+ * @param waitForApiServer delays the controller manager. If that wins its election while the API server is still
+ * unhealthy, it exits after 10 s, and no controller runs until its lease has expired.
+ */
+export async function startControlPlanePods(
+  { files, member }: Pick<HostContext, 'files' | 'member'>,
+  waitForApiServer?: () => Promise<void>,
+): Promise<void> {
+  const { first = [], last = [] } = Object.groupBy(member.manifests, (manifest) =>
+    path.basename(manifest).includes('controller-manager') ? 'last' : 'first',
+  );
+  for (const manifest of first) await enableStaticPod(files, member, manifest);
+  if (last.length > 0) await waitForApiServer?.();
+  for (const manifest of last) await enableStaticPod(files, member, manifest);
 }
 
 export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {

@@ -25,6 +25,9 @@ import { planAttachmentRestore, restoreAttachedFiles, listFileRemovalSteps } fro
 import { saveMemberAsSnapshot } from './save-member-as-snapshot.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
 import { bumpPreRecoveryRevision } from './bump-revision-on-undo.ts';
+import { createHostProbes } from './checks/host-probes.ts';
+import { runsOnHostItself } from './run-on-host.ts';
+import { waitForApiServer } from './wait-for-api-server.ts';
 
 /** One idempotent step of a recovery or an undo. Its name is stored in the journal. */
 export interface Step {
@@ -135,7 +138,12 @@ export function recoverySteps(
               const { members, revision, bumpRevision } = parseJournalPlan(now);
               // With several members, the control plane of another host may still run.
               if (members.size === 1) await deleteStaleLeases(context, member, revision + bumpRevision);
-              return withoutJournalUpdate(startControlPlanePods(control));
+              await startControlPlanePods(control, async () => {
+                // Without a quorum, the API server stays unhealthy until more hosts are recovered.
+                if (now.isServing === true && runsOnHostItself(files))
+                  await waitForApiServer(createHostProbes(context), signal);
+              });
+              return {};
             },
           },
         ]
