@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 import { type NewestWrite } from '@etcd-kloset/catalog';
 import { toTextOrBase64Field, narrowToPrefix, formatKey, latin1 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
@@ -42,6 +41,7 @@ import {
   formatRestoredRevision,
 } from './restore-advice.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
+import { tuneGcForStreaming } from '../gc-tuning.ts';
 
 type RestoreInvocation = Invocation<typeof restoreOptions> & {
   /** Set once the store has been asked: see `findRevisionToExceed`. */
@@ -223,11 +223,7 @@ async function restoreSnapshotFile(
 ): Promise<void> {
   const { options, report, signal } = invocation;
   const { summary } = snapshot;
-  // The file streams through reused buffers. Without this flag, V8 counts them as new memory and spends most
-  // of its time in garbage collection.
-  setFlagsFromString('--external-memory-accounted-in-global-limit');
-  // There are few other objects, so the heap may grow by 300 % between full collections.
-  setFlagsFromString('--heap-growing-percent=300');
+  tuneGcForStreaming();
   const restored = await restoreToFile(snapshot, output, {
     bumpRevision: resolveSnapshotFileRevisionBump(snapshot, invocation),
     progress: report.progress,

@@ -3,6 +3,7 @@ import { type FileHandle, open, rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import { removeTree } from '@etcd-kloset/restore';
+import { tuneGcForStreaming } from '../../gc-tuning.ts';
 
 const BLOCK_BYTES = 4 * 1024 * 1024;
 /** Keeps a link with a long round trip busy. */
@@ -31,6 +32,7 @@ export function createFileOperations(): FileOperations {
   let incoming: { readonly file: string; readonly handle: FileHandle } | undefined;
   return {
     async beginFile({ file, mode }) {
+      tuneGcForStreaming();
       await removeTree(`${file}.new`);
       incoming = { file, handle: await open(`${file}.new`, 'wx', mode) };
     },
@@ -69,6 +71,7 @@ export async function sendFile(
     onProgress,
   }: { readonly mode?: number; readonly onProgress?: (bytes: number) => void } = {},
 ): Promise<void> {
+  tuneGcForStreaming();
   await Promise.all(destinations.map(({ host, file }) => host.beginFile({ file, mode })));
   const send = async ({ offset, bytes }: Block): Promise<void> => {
     const block = await compress(bytes);
