@@ -80,9 +80,10 @@ async function markAvailability(cluster: TestCluster, mark: Mark): Promise<void>
 
 /** Marks each step that `recover` writes to its log, until `isDone`. */
 async function markSteps(log: string, mark: Mark, isDone: () => boolean): Promise<void> {
-  for (let marked = 0; !isDone(); await sleep(100)) {
+  for (let marked = 0; !isDone();) {
     const steps = readFileSync(log, 'utf8').match(/step \d+ of .*/g) ?? [];
     for (; marked < steps.length; marked++) mark(steps[marked]!);
+    await sleep(100);
   }
 }
 

@@ -15,13 +15,10 @@ export async function waitForApiServer(
 ): Promise<void> {
   const server = (await probes.findKubernetes())?.local;
   if (server === undefined) return;
-  for (
-    const until = Date.now() + timeoutMs;
-    Date.now() < until;
-    await sleep(POLL_MS, undefined, { signal })
-  ) {
+  for (const until = Date.now() + timeoutMs; Date.now() < until;) {
     const { ok, text } = await probes.getFromApiServer({ server, path: '/healthz' });
     // The certificate in the admin kubeconfig may have expired.
     if (ok || text.startsWith('HTTP 401')) return;
+    await sleep(POLL_MS, undefined, { signal });
   }
 }
