@@ -10,7 +10,7 @@ const data = { revision: 1_000_144_705, writtenAt: new Date('2026-12-20T10:05:00
 const summary = { id: '7f3a9c', time: '2026-12-20T10:00:00Z', revision: 144_725, proof: 'proven' };
 
 async function menu(differences: object | undefined, others: readonly string[] = []): Promise<string> {
-  const told: string[] = [];
+  const explanations: string[] = [];
   const asked = chooseRecoverySource({
     requested: undefined,
     situation: { data, differences, cluster: undefined } as unknown as SourceChoice['situation'],
@@ -19,10 +19,10 @@ async function menu(differences: object | undefined, others: readonly string[] =
     others,
     commands: { member: 'recover --from-member', snapshot: 'recover 7f3a9c' },
     ask: undefined,
-    explain: (text) => told.push(text),
+    explain: (text) => explanations.push(text),
   });
   await expect(asked).rejects.toMatchObject({ code: 'recover.not-agreed' });
-  return told.join('\n');
+  return explanations.join('\n');
 }
 
 describe('the comparison of the member with the snapshot', () => {
@@ -44,16 +44,16 @@ describe('the comparison of the member with the snapshot', () => {
 });
 
 describe('an etcd that serves below the revision of its snapshot', () => {
-  const told: string[] = [];
+  const explanations: string[] = [];
   const choice = {
     situation: { data: { ...data, revision: 364 }, cluster: { quorum: true, members: [] } },
     ...{ summary, others: [], commands: { snapshot: 'recover 7f3a9c' } },
-    tell: (text: string) => told.push(text),
+    explain: (text: string) => explanations.push(text),
   } as unknown as SourceChoice;
 
   it('is reported as data loss, and an interactive recovery chooses the snapshot', async () => {
     expect(await chooseRecoverySource({ ...choice, ask: () => Promise.resolve('') })).toBe('snapshot');
-    expect(told).toEqual([expect.stringContaining('it started empty after the snapshot')]);
+    expect(explanations).toEqual([expect.stringContaining('it started empty after the snapshot')]);
   });
 
   it('is not overwritten by a script that names no snapshot', async () => {
@@ -67,7 +67,7 @@ it('warns about the alarms that a running etcd reports, and otherwise about thos
   const warnings: string[] = [];
   const report = { warn: (text: string) => warnings.push(text), note: () => undefined };
   const state = { alarms: [{ memberId: '0', alarm: 'NOSPACE' }], authEnabled: false };
-  const tell = async (cluster: object | undefined): Promise<string> => {
+  const readWarnings = async (cluster: object | undefined): Promise<string> => {
     await warnAboutRestoredState(
       'member',
       undefined,
@@ -76,9 +76,10 @@ it('warns about the alarms that a running etcd reports, and otherwise about thos
     );
     return warnings.splice(0).join('\n');
   };
-  expect(await tell({ alarms: [{ memberId: '0', type: 'CORRUPT' }] })).toMatch(
+  expect(await readWarnings({ alarms: [{ memberId: '0', type: 'CORRUPT' }] })).toMatch(
     /^the member contains the alarm CORRUPT/,
   );
-  expect(await tell({ alarms: [] })).toBe('');
-  for (const silent of [undefined, { alarms: undefined }]) expect(await tell(silent)).toContain('NOSPACE');
+  expect(await readWarnings({ alarms: [] })).toBe('');
+  for (const silent of [undefined, { alarms: undefined }])
+    expect(await readWarnings(silent)).toContain('NOSPACE');
 });
