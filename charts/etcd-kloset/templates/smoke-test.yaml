@@ -23,7 +23,7 @@ spec:
       args:
         - installer
         - smoke-test
-        {{- /* Helm finishes an upgrade while the old all-in-one pod is in its preStop hook, and still runs backups with the old values. */}}
+        {{- /* Helm finishes an upgrade while the old all-in-one pod is in its preStop hook. That pod would run the test's backup with the old values. */}}
         - --delay={{ add (include "etcd-kloset.preStopSeconds" .) 2 }}
         {{- range $cluster, $_ := .Values.config.clusters }}
         - {{ printf "--cluster=%s" $cluster | quote }}

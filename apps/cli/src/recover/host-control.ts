@@ -112,8 +112,8 @@ export async function startEtcd({ files, member, signal }: HostContext): Promise
 /**
  * Starts the static pods that use etcd.
  *
- * @param waitForApiServer delays the controller manager. If that wins its election while the API server is still
- * unhealthy, it exits after 10 s, and no controller runs until its lease has expired.
+ * @param waitForApiServer delays the controller manager. A controller manager that becomes the leader while its API
+ * server is still unhealthy exits after 10 s, and no controller runs until its lease has expired.
  */
 export async function startControlPlanePods(
   { files, member }: Pick<HostContext, 'files' | 'member'>,

@@ -56,7 +56,7 @@ interface Leaf {
   readonly sub: number;
   readonly position: number;
   readonly bytes: number;
-  /** The page id, or 0 for an inline bucket. */
+  /** The bbolt page id, or 0 if the bucket is so small that bbolt stores it inside its parent's page. */
   readonly id: number;
 }
 
@@ -216,7 +216,7 @@ export class DatabaseFile {
 
 type RowsIndex = Pick<FileIndex, 'chunks' | 'lastRevision' | 'kubernetes'>;
 
-/** Encodes rows, in file order, as index sections that each cover a few MiB of rows. Values are discarded. */
+/** Builds a key index from rows in file order, one section for every 8 MiB of rows. It keeps no values. */
 class RowBatch {
   readonly #chunks: IndexedChunk[] = [];
   #bytes = Buffer.allocUnsafe(BATCH_BYTES);
