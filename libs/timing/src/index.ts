@@ -6,6 +6,7 @@ export {
   mapInOrder,
 } from './concurrency.ts';
 export { parseDuration, parseFutureTime, parsePastTime, parseTargetTime } from './parse-time.ts';
+export { type PollOptions, type PollTimeout, pollUntil, type Probe } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';
 export { unlessAborted, withTimeout, withTimeoutOr } from './timeouts.ts';
 export { formatDuration } from './format-duration.ts';
