@@ -1,3 +1,4 @@
+import { defineUnrunnableTest } from './needs.ts';
 import { ToolUnavailableError } from './tool-unavailable.ts';
 
 /**
@@ -13,28 +14,16 @@ export async function describeWith<Tool>(
   title: string,
   suite: (tool: Tool) => void,
 ): Promise<void> {
-  let had: Tool;
+  let provided: Tool;
   try {
-    had = await tool;
+    provided = await tool;
   } catch (error) {
-    if (error instanceof ToolUnavailableError && process.env['CI'] !== 'true')
-      defineSkippedSuite(title, error);
-    else defineFailingSuite(title, error);
+    if (error instanceof ToolUnavailableError) defineUnrunnableTest(title, `a program: ${error.message}`);
+    else
+      it(title, () => {
+        throw error;
+      });
     return;
   }
-  describe(title, () => suite(had));
-}
-
-function defineSkippedSuite(title: string, reason: ToolUnavailableError): void {
-  describe(title, () => {
-    it.skip(`needs a program: ${reason.message}`, () => undefined);
-  });
-}
-
-function defineFailingSuite(title: string, reason: unknown): void {
-  describe(title, () => {
-    it('has the programs it needs', () => {
-      throw reason;
-    });
-  });
+  describe(title, () => suite(provided));
 }
