@@ -42,6 +42,8 @@ export { temporaryFolder } from './temporary-folder.ts';
 export { type Reaper, startReaper } from './reaper.ts';
 export { compareWithReleased, flattenSchema } from './compare-with-released.ts';
 export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
+export { MinioServer } from './s3/minio-server.ts';
+export { type S3Keys, S3Server } from './s3/s3-server.ts';
 export { MotoServer } from './s3/moto-server.ts';
 export { ServerProcess } from './server-process.ts';
 export { VersityServer } from './s3/versity-server.ts';
@@ -66,6 +68,7 @@ export {
   requireKubeApiserver,
   requireKubeControllerManager,
   requireRedis,
+  requireMinio,
   requireMoto,
   requireRclone,
   requireRestic,

@@ -51,6 +51,7 @@ export const requireAzurite = programResolver('azurite');
 export const requireChromium = programResolver('chromium');
 export const requireKubeApiserver = programResolver('kube-apiserver');
 export const requireKubeControllerManager = programResolver('kube-controller-manager');
+export const requireMinio = programResolver('minio');
 export const requireMoto = programResolver('moto');
 export const requireRclone = programResolver('rclone');
 export const requireRedis = programResolver('redis');

@@ -204,6 +204,15 @@ export const TOOLS = {
     ],
     howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
   },
+  minio: {
+    programs: ['minio'],
+    sources: [
+      { kind: 'path', version: { args: ['--version'], pattern: /RELEASE\.20(2[5-9]|[3-9]\d)-/ } },
+      { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
+      { kind: 'go', folder: pinnedFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
+    ],
+    howToGetIt: 'Put minio of 2025 or later on PATH, or install micromamba or Go.',
+  },
   // A second, independent S3 implementation.
   versitygw: {
     programs: ['versitygw'],

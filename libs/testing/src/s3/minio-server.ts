@@ -1,0 +1,76 @@
+import { createCipheriv, pbkdf2Sync, randomBytes } from 'node:crypto';
+import path from 'node:path';
+import { freePorts } from '../free-ports.ts';
+import { type S3Keys, S3Server } from './s3-server.ts';
+
+const ADMIN_API = '/minio/admin/v3';
+
+/** MinIO with one drive. It has versioning, Object Lock, users, policies and quotas. */
+export class MinioServer extends S3Server {
+  /**
+   * Starts the server and waits until it responds. `program` is the result of `requireMinio`.
+   *
+   * @param drive the folder for the objects. Default: one in the server's folder.
+   */
+  static async start(program: string, drive?: string): Promise<MinioServer> {
+    const port = (await freePorts(1))[0]!;
+    const server = new MinioServer('minio', port);
+    const env = {
+      HOME: server.folder,
+      MINIO_ROOT_USER: server.credentials.AWS_ACCESS_KEY_ID,
+      MINIO_ROOT_PASSWORD: server.credentials.AWS_SECRET_ACCESS_KEY,
+      MINIO_BROWSER: 'off',
+      MINIO_UPDATE: 'off',
+      // Allows a drive on the root file system, and reserves 256 MiB less memory.
+      MINIO_CI_CD: 'on',
+    };
+    const args = ['server', '--address', `127.0.0.1:${port}`, drive ?? path.join(server.folder, 'drive')];
+    await server.launch(program, args, `${server.endpoint}/minio/health/cluster`, { env });
+    await server.pollUntil(() => server.isServing());
+    return server;
+  }
+
+  /** Adds a user and returns the environment variables for it. Without an IAM `policy`, the user may read and write. */
+  async addUser(name: string, policy?: object): Promise<S3Keys> {
+    const secretKey = `${name}-secret`;
+    const user = encryptForAdminApi(this.credentials.AWS_SECRET_ACCESS_KEY, { secretKey, status: 'enabled' });
+    await this.request('PUT', `${ADMIN_API}/add-user?accessKey=${name}`, user);
+    if (policy !== undefined)
+      await this.request('PUT', `${ADMIN_API}/add-canned-policy?name=${name}`, JSON.stringify(policy));
+    const query = `policyName=${policy === undefined ? 'readwrite' : name}&userOrGroup=${name}&isGroup=false`;
+    await this.request('PUT', `${ADMIN_API}/set-user-or-group-policy?${query}`);
+    return { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secretKey };
+  }
+
+  /** Deletes a user, which revokes its credentials. */
+  async removeUser(name: string): Promise<void> {
+    await this.request('DELETE', `${ADMIN_API}/remove-user?accessKey=${name}`);
+  }
+
+  /**
+   * Sets a bucket's quota, or removes it with 0. MinIO rejects an upload if its size and the bucket's usage together
+   * reach the quota, but it measures the usage only about once a minute.
+   */
+  async setQuota(bucket: string, bytes: number): Promise<void> {
+    const quota = JSON.stringify({ quota: bytes, size: bytes, quotatype: 'hard' });
+    await this.request('PUT', `${ADMIN_API}/set-bucket-quota?bucket=${bucket}`, quota);
+  }
+}
+
+/** The algorithm id of PBKDF2 with AES-256-GCM. */
+const PBKDF2_AES_GCM = 2;
+const LAST_FRAGMENT = 0x80;
+
+/** Encrypts a request that contains a secret, in the format of MinIO's `madmin.EncryptData`, as a single fragment. */
+function encryptForAdminApi(rootSecret: string, request: object): Buffer<ArrayBuffer> {
+  const [salt, nonce] = [randomBytes(32), randomBytes(8)];
+  const key = pbkdf2Sync(rootSecret, salt, 8192, 32, 'sha256');
+  const encrypt = (sequence: number, text: string, associatedData: Buffer): Buffer => {
+    const cipher = createCipheriv('aes-256-gcm', key, Buffer.from([...nonce, sequence, 0, 0, 0]));
+    cipher.setAAD(associatedData);
+    return Buffer.concat([cipher.update(text), cipher.final(), cipher.getAuthTag()]);
+  };
+  const header = Buffer.from([LAST_FRAGMENT, ...encrypt(0, '', Buffer.alloc(0))]);
+  const fragment = encrypt(1, JSON.stringify(request), header);
+  return Buffer.concat([salt, Buffer.from([PBKDF2_AES_GCM]), nonce, fragment]);
+}
