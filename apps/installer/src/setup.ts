@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
-import { loadConfiguration, openConfiguredStorage } from '@etcd-kloset/platform';
+import { configuredStorageOptions, loadConfiguration } from '@etcd-kloset/platform';
+import { openStorageWithRetry } from '@etcd-kloset/storage';
 import { InstallerError } from './errors.ts';
 import { initializeStore } from './initialize-store.ts';
 import { type SecretData, type Secrets } from './secrets-client.ts';
@@ -17,6 +18,9 @@ const OPTIONS = {
   'keeper-secret': text,
   'journal-secret': text,
 } as const;
+
+/** Shorter than Helm's default timeout of five minutes, so that the job's own error is reported. */
+const RETRY_TIMEOUT_MS = 60_000;
 
 /** Creates whatever is missing of the services' Secrets and the store. Running it again changes nothing. */
 export async function setUp(
@@ -51,7 +55,11 @@ export async function setUp(
       'installer.usage',
       `The configuration has no store named ${requireOption('store')}.`,
     );
-  const storage = await openConfiguredStorage(store, { create: true });
+  const storage = await openStorageWithRetry(
+    store.url,
+    { ...configuredStorageOptions(store), create: true },
+    { giveUpAfterMs: RETRY_TIMEOUT_MS, onRetry: ({ error }) => log(`${error.message} Trying again.`) },
+  );
   try {
     await initializeStore(storage, secrets, {
       recipients: values.recipient ?? [],

@@ -76,7 +76,7 @@ export { probeRedisWrite } from './service/readiness-checks.ts';
 export { reloadOnChange } from './service/reload-configuration.ts';
 export { startService, combineModules } from './service/start-service.ts';
 export { logStartup } from './service/startup-checks.ts';
-export { openConfiguredStorage } from './stores/configured-storage.ts';
+export { configuredStorageOptions } from './stores/configured-storage.ts';
 export { type FullStore, FullStores, probeWrite } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeHangsError } from './stores/pooled-store.ts';

@@ -2,8 +2,9 @@ import path from 'node:path';
 import { openFileUrl, openLocal } from './local/open-local.ts';
 import { redactUrl } from './addresses.ts';
 import { recogniseOtherToolAddress } from './other-tool-addresses.ts';
-import { type OpenOptions, type Storage } from './storage.ts';
+import { type OpenOptions, type RequestOptions, type Storage } from './storage.ts';
 import { StorageError } from './storage-error.ts';
+import { createRetryRunner, type RetryPolicy, withRetry } from './storage-wrappers.ts';
 
 interface Backend {
   /** An example address, for the message that lists the supported schemes. */
@@ -65,6 +66,18 @@ export async function openStorage(url: string, options: OpenOptions = {}): Promi
     );
   }
   return backend.open(url, options);
+}
+
+/**
+ * Opens a storage the way that programs use it: temporary failures are retried, both in every request and while
+ * opening, which is when SFTP connects. `options.signal` aborts only the opening.
+ */
+export async function openStorageWithRetry(
+  url: string,
+  options: OpenOptions & RequestOptions = {},
+  policy: RetryPolicy = {},
+): Promise<Storage> {
+  return withRetry(await createRetryRunner(policy)('open', options, () => openStorage(url, options)), policy);
 }
 
 function formatExampleUrls(): string {

@@ -1,11 +1,9 @@
 import {
-  createRetryRunner,
-  openStorage,
+  openStorageWithRetry,
   type RetryPolicy,
   describeEndpointOverride,
   type Storage,
   type StorageServer,
-  withRetry,
 } from '@etcd-kloset/storage';
 import { type Report } from '../output/report.ts';
 
@@ -44,11 +42,7 @@ export async function withStoragePromise<T>(
     },
   };
   const ended = new AbortController();
-  const whileWanted: RetryPolicy = { ...policy, signal: AbortSignal.any([signal, ended.signal]) };
-  // Opening is retried too, because SFTP connects at this point. Other backends send no request yet.
-  const opening = createRetryRunner(whileWanted)('open', {}, () => openStorage(url, { create })).then(
-    (opened) => withRetry(opened, policy),
-  );
+  const opening = openStorageWithRetry(url, { create, signal: ended.signal }, policy);
   opening.catch(() => undefined);
   try {
     return await work(opening);

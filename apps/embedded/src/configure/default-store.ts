@@ -17,7 +17,7 @@ import {
   writeIdentityFile,
   type MasterBundle,
 } from '@etcd-kloset/kloset';
-import { openStorage, type Storage } from '@etcd-kloset/storage';
+import { openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
 import { EmbeddedError } from '../errors.ts';
 import { type StateFolder } from '../state/state-folder.ts';
 
@@ -36,7 +36,7 @@ export async function openOrCreateDefaultStore(state: StateFolder): Promise<OwnS
   const folder = state.file('store');
   const identityFile = state.file('identity.txt');
   const writerKeyFile = state.file('writer.key');
-  const storage = await openStorage(folder, { create: true });
+  const storage = await openStorageWithRetry(folder, { create: true });
   try {
     const isNew = (await storage.stat(STORE_FILE)) === undefined && !(await hasClusters(storage));
     const bundle = isNew

@@ -9,7 +9,7 @@ import {
   parseSigningKey,
   listUnsignedDefinitions,
 } from '@etcd-kloset/platform/definitions';
-import { openStorage } from '@etcd-kloset/storage';
+import { openStorageWithRetry } from '@etcd-kloset/storage';
 import { type StateFolder } from '../state/state-folder.ts';
 import { type OwnStore } from './default-store.ts';
 
@@ -88,7 +88,7 @@ export async function readOrCreateDefinitionKeys(
   if (!existsSync(signingKeyFile)) await writeSecretFile(signingKeyFile, newDefinitionKeys().signingKey);
   const key = parseSigningKey(await readFile(signingKeyFile, 'utf8'));
   const known = createPublicKey(key);
-  const storage = await openStorage(ownStore.folder);
+  const storage = await openStorageWithRetry(ownStore.folder);
   try {
     const store = await openStore(storage);
     const ring = await openCredentialFile(store, ownStore.writerKeyFile, 'writer', () => undefined);

@@ -5,14 +5,20 @@ import {
   type RecoveredObject,
   type Store,
 } from '@etcd-kloset/kloset';
-import { redactUrl, describeEndpointOverride, type Storage, withRetry } from '@etcd-kloset/storage';
+import {
+  redactUrl,
+  describeEndpointOverride,
+  openStorage,
+  type Storage,
+  withRetry,
+} from '@etcd-kloset/storage';
 import { describeError } from '@etcd-kloset/errors';
 import { withTimeout } from '@etcd-kloset/timing';
 import { type StoreConfig } from '../config/configuration.ts';
 import { PlatformError } from '../errors.ts';
 import { observedStorage } from './observed-storage.ts';
 import { reopeningStorage } from './reopening-storage.ts';
-import { openConfiguredStorage } from './configured-storage.ts';
+import { configuredStorageOptions } from './configured-storage.ts';
 import { StoreKeys } from './store-keys-and-credentials.ts';
 import { type OpenedStore, type StoreNeed, type StorePoolOptions } from './store-pool.ts';
 
@@ -131,7 +137,7 @@ export class PooledStore {
   }
 
   async #openStorage(): Promise<Storage> {
-    const storage = await openConfiguredStorage(this.config);
+    const storage = await openStorage(this.config.url, configuredStorageOptions(this.config));
     if (this.#id === undefined) return storage;
     try {
       await this.#openStore(storage);

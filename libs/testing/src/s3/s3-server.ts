@@ -19,7 +19,7 @@ export class S3Server extends ServerProcess {
 
   /** Creates a bucket. Object Lock also enables versioning. */
   async makeBucket(name: string, { objectLock = false } = {}): Promise<void> {
-    const headers = objectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
+    const headers: Record<string, string> = objectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
     await this.request('PUT', `/${name}`, undefined, headers);
   }
 
