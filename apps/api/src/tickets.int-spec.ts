@@ -136,6 +136,17 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     expect(await listKeys(await download(ticket))).toEqual(['/a/first', '/b/first']);
   });
 
+  it('show a team the labels of its own unregistered snapshots only', async () => {
+    const read = (cluster: string): CallOptions => plan({ cluster }, 'latest', 'red-operator');
+    expect((await call(api, 'readSnapshot', 200, read('shop'))).body.labels).toEqual({ team: 'red' });
+    await call(api, 'readSnapshot', 404, read('bank'));
+  });
+
+  it('refuse a ticket with the users of another team’s snapshot', async () => {
+    const body = { cluster: 'shop', usersFrom: { cluster: 'bank', snapshot: ids.bank } };
+    await call(api, 'createTicket', 404, { key: 'red-operator', params: { snapshot: ids.shop }, body });
+  });
+
   it('hide the snapshots of another team, also under the name of an own cluster', async () => {
     const key = 'red-operator';
     for (const [snapshot, cluster] of [

@@ -3,6 +3,8 @@ import { KlosetError } from '@etcd-kloset/errors';
 type CliErrorCode =
   /** etcd rejects the credentials with which a RestoreRun would verify the restored cluster. */
   | 'restore-job.no-access'
+  /** A RestoreRun would turn authentication off, or revert the users that it should keep. */
+  | 'restore-job.other-users'
   /** The Job of a RestoreRun could not download its restore point. */
   | 'restore-job.download-failed'
   /** The data that the Job of a RestoreRun wrote or checked is not the planned one. */

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { type EtcdAccess, type FillVolumeTask, type RestoreTask } from '@etcd-kloset/kubernetes';
-import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, requireEtcd, ROOT } from '@etcd-kloset/testing';
 import { buildProgram, type Program } from './testing/program.ts';
 
 await describeWith(requireEtcd(), 'restore-job', (tools) => {
@@ -13,6 +13,8 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
   let shared: EtcdCluster;
   let api: Server;
   let snapshot: Buffer;
+  /** Further snapshot files, by their tickets. */
+  const files = new Map<string, Buffer>();
   const at = (name: string): string => path.join(shared.folder, name);
   const read = async (cluster = shared): Promise<string[]> =>
     (await cluster.etcdctl(['get', '--prefix', '/'])).stdout.trim().split('\n');
@@ -29,6 +31,7 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
     // The ticket selects the response.
     api = createServer(({ headers }, response) => {
       const ticket = String(headers['x-kloset-ticket']);
+      if (files.has(ticket)) return void response.end(files.get(ticket));
       if (ticket === 'whole') return void response.end(snapshot);
       if (ticket === 'short') return void response.end(snapshot.subarray(0, -32));
       if (ticket === 'corrupt')
@@ -92,14 +95,73 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
       expect(existsSync(at('refused/member'))).toBe(false);
     });
 
-    it('shares all folders with an unknown etcd user, also in the second attempt of a Job', async () => {
+    it('shares the files with the group of an unknown etcd user and with no other user, also in the second attempt of a Job', async () => {
       const task = { dataDir: at('shared/data'), shareFiles: true };
       expect(await fill(task, 'snapshot.not-found')).toMatch(/^FAILED .*It is snapshot\.not-found/s);
       expect(await fill(task)).toContain('created');
       const modes = ['', 'data', 'data/member/wal', 'data/member/snap/db'].map(
         (name) => statSync(at(`shared/${name}`)).mode & 0o777,
       );
-      expect(modes).toEqual([0o777, 0o777, 0o777, 0o666]);
+      expect(modes).toEqual([0o770, 0o770, 0o770, 0o660]);
+    });
+  });
+
+  describe('fill-volume for an etcd with authentication', () => {
+    const NEW = { name: 'root', password: 'the-new-password' };
+    let live: EtcdCluster;
+    let attempts = 0;
+    const access = ({ name, password }: typeof NEW, endpoints = live.endpoints): EtcdAccess => {
+      writeFileSync(at(password), password, { mode: 0o600 });
+      return { endpoints, auth: { user: name, passwordFile: at(password) } };
+    };
+    const fillFrom = (ticket: string, etcd: EtcdAccess, users: FillVolumeTask['users']): Promise<string> =>
+      fill({ dataDir: at(`auth-${attempts++}`), etcd, users }, ticket);
+
+    beforeAll(async () => {
+      live = await EtcdCluster.start({ auth: true });
+      await live.etcdctl(['snapshot', 'save', at('old-password.db')]);
+      await live.etcdctl(['user', 'passwd', 'root', '--interactive=false'], { input: NEW.password });
+      await live.etcdctl(['snapshot', 'save', at('new-password.db')], { user: NEW });
+      for (const name of ['old-password', 'new-password']) files.set(name, readFileSync(at(`${name}.db`)));
+    });
+    afterAll(() => live.stop());
+
+    it('turns authentication off only if the task says so', async () => {
+      expect(await fillFrom('whole', access(NEW), 'snapshot')).toMatch(/^FAILED .*authentication off/s);
+      // An etcd that rejects the password has authentication enabled too.
+      expect(await fillFrom('whole', access(ROOT), 'current')).toMatch(/^FAILED .*authentication off/s);
+      expect(await fillFrom('whole', access(NEW), 'none')).toContain('created');
+    });
+
+    it('needs the password of the restored database, and not that of the live cluster', async () => {
+      expect(await fillFrom('old-password', access(NEW), 'snapshot')).toMatch(/^FAILED .*another password/s);
+      expect(await fillFrom('old-password', access(ROOT), 'snapshot')).toContain('created');
+    });
+
+    it('checks the credentials while etcd is down', async () => {
+      const endpoints = [`http://127.0.0.1:${(api.address() as AddressInfo).port}`];
+      const reader = { name: 'reader', password: 'any' };
+      expect(await fillFrom('new-password', access(reader, endpoints), 'current')).toMatch(
+        /^FAILED .*role root/s,
+      );
+      expect(await fillFrom('new-password', access(NEW, endpoints), 'current')).toContain('created');
+    });
+
+    it('keeps the current users only if the database has all of them', async () => {
+      expect(await fillFrom('new-password', access(NEW), 'current')).toContain('created');
+      await live.etcdctl(['user', 'add', 'tenant', '--no-password'], { user: NEW });
+      expect(await fillFrom('new-password', access(NEW), 'current')).toMatch(/^FAILED .*have changed/s);
+    });
+
+    it('is not verified again and again with a password that etcd rejects', async () => {
+      const identity = { initialCluster: 'one=http://127.0.0.1:2380', initialClusterToken: 'restore-1' };
+      const task = {
+        task: 'verify-cluster',
+        etcd: access(ROOT),
+        timeoutSeconds: 86_400,
+        ...identity,
+      } as const;
+      expect(await runJob(task)).toMatch(/^FAILED .*rejected the user name or password.*into\.auth/s);
     });
   });
 

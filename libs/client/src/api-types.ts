@@ -5190,6 +5190,41 @@ export interface components {
       /** @description When this procedure applies. */
       when: string;
     };
+    RestoreAuthentication: {
+      /** @description Whether the restored cluster has authentication enabled. It is absent for an opaque snapshot. */
+      enabled?: boolean;
+      /**
+       * @description Authentication in the cluster `into`.
+       * @enum {string}
+       */
+      live: 'enabled' | 'disabled' | 'unknown';
+      /** @description True if no snapshot has the live users yet. Back the cluster `into` up, and plan again. */
+      needsBackup: boolean;
+      /** @description Why the restore must not run with this choice of `users`. */
+      refusal?: string;
+      summary: string;
+      /** @description The value for the ticket. It is absent if the base snapshot keeps its users. */
+      usersFrom?:
+        | 'none'
+        | {
+            /**
+             * @description The name of a cluster.
+             * @example prod-1
+             */
+            cluster?: string;
+            /**
+             * @description The id of a snapshot.
+             * @example 20261124t193145123z-9f86d081
+             */
+            snapshot: string;
+            /**
+             * @description The store to use if several have the snapshot. Default: the first reachable one in the configuration.
+             * @example main
+             */
+            store?: string;
+          };
+      warnings: string[];
+    };
     RestoreManifest: {
       included: components['schemas']['IncludedObject'][];
       leftOut: components['schemas']['OmittedObject'][];
@@ -5223,15 +5258,27 @@ export interface components {
       store?: string;
     };
     RestorePlan: {
+      /** @description It is absent with `prefix`. */
+      authentication?: components['schemas']['RestoreAuthentication'];
       /** @description The revision bump that lifts the restored cluster above every known revision. */
       bumpRevision: number;
       /** @description The size of the snapshot file. */
       bytes: number;
+      /** @description With `prefix` and `into`: how many keys of the live cluster the restore would change now. */
+      changes?: {
+        created: number;
+        deleted: number;
+        overwritten: number;
+      };
       /**
        * @description The name of a cluster.
        * @example prod-1
        */
       cluster: string;
+      /** @description The labels of the base snapshot. */
+      labels: {
+        [key: string]: string;
+      };
       revision: number;
       /**
        * @description The base snapshot of the restore point.
@@ -5896,6 +5943,26 @@ export interface components {
        * @example main
        */
       store?: string;
+      /** @description Replaces the users, roles and authentication setting by those of another snapshot, or removes them. It has no effect with `prefix`. */
+      usersFrom?:
+        | 'none'
+        | {
+            /**
+             * @description The name of a cluster.
+             * @example prod-1
+             */
+            cluster?: string;
+            /**
+             * @description The id of a snapshot.
+             * @example 20261124t193145123z-9f86d081
+             */
+            snapshot: string;
+            /**
+             * @description The store to use if several have the snapshot. Default: the first reachable one in the configuration.
+             * @example main
+             */
+            store?: string;
+          };
     };
     Timeline: {
       /** @description Counts from the change log. `deletions` includes the routine ones, such as events, leases and pods. */
@@ -11437,6 +11504,8 @@ export interface operations {
         /** @description A revision that the cluster has reached, although the store may not know of it. */
         aboveRevision?: number;
         cluster?: string;
+        /** @description The registered cluster to compare the restore point with. */
+        into?: string;
         /** @description Only keys with this prefix. */
         prefix?: string;
         /** @description The revision to restore. */
@@ -11445,6 +11514,8 @@ export interface operations {
         store?: string;
         /** @description The point in time to restore, instead of `revision`. */
         time?: string;
+        /** @description Whether to keep the users of the cluster `into`, restore those of the snapshot (the default), or remove all. */
+        users?: 'current' | 'snapshot' | 'none';
       };
       header?: never;
       path: {

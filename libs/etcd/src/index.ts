@@ -3,6 +3,7 @@
  * `writeIf`, `grantLease`, `disarm` and the membership calls modify a cluster.
  */
 
+export { type AuthUser, decodeAuthUser } from './client/auth-status.ts';
 export { rankSnapshotSources } from './client/choose-members.ts';
 export { type EtcdClient } from './client/client.ts';
 export { connectEtcd } from './client/connect-etcd.ts';

@@ -75,7 +75,12 @@ export {
   skipChangedKeys,
   type WriteBackPlan,
 } from './write-back/plan-write-back.ts';
-export { replacePrefix } from './write-back/replace-prefix.ts';
+export {
+  countChanges,
+  countPrefixChanges,
+  type PrefixChanges,
+  replacePrefix,
+} from './write-back/replace-prefix.ts';
 export {
   leaseTtl,
   withShortTtlsForMissingLeases,

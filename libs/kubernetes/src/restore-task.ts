@@ -35,12 +35,14 @@ interface NewCluster {
 export interface FillVolumeTask extends NewCluster {
   readonly task: 'fill-volume';
   readonly source: TicketSource;
-  /** Only used to find out early whether etcd rejects the credentials. */
+  /** The live cluster, and the credentials that will verify the restored one. */
   readonly etcd: EtcdAccess;
+  /** Which users the database must have. Only `none` may turn authentication off. Default: `snapshot`. */
+  readonly users?: 'current' | 'snapshot' | 'none';
   readonly name: string;
   readonly dataDir: string;
   readonly bumpRevision: number;
-  /** Set if etcd's user id is unknown. The files are then accessible to every user of the volume. */
+  /** Set if etcd's user id is unknown. The files are then accessible to the pod's `fsGroup`. */
   readonly shareFiles: boolean;
 }
 

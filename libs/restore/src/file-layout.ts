@@ -9,6 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { REVISION_KEY_SIZE, StatusHash, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { AUTH_BUCKETS } from './authentication/auth-state.ts';
 import {
   bumpedRevision,
   bumpedRow,
@@ -23,16 +24,6 @@ const KEY_BUCKET = Buffer.from('key');
 
 export function isKeyBucket(name: Uint8Array): boolean {
   return KEY_BUCKET.equals(name);
-}
-
-const AUTH_BUCKETS = ['auth', 'authUsers', 'authRoles'].map((name) => Buffer.from(name));
-
-/**
- * Whether this is an authentication bucket. A restore of one prefix omits the users and roles of the whole
- * cluster.
- */
-function isAuthBucket(name: Uint8Array): boolean {
-  return AUTH_BUCKETS.some((each) => each.equals(name));
 }
 
 /** The layout of the restored file, computed before any chunk of rows is read. */
@@ -63,7 +54,7 @@ export async function planFileLayout(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<FileLayout> {
-  const { summary, map, below, whole } = snapshot;
+  const { summary, map, below, whole, authRows } = snapshot;
   const sequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
   const stored = [...others, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
     Buffer.compare(a.name, b.name),
@@ -97,7 +88,9 @@ export async function planFileLayout(
       const compacted = bumped ?? findLaterCompactRevision(snapshot);
       if (compacted !== undefined && isMetaBucket(name)) rows = withScheduledCompaction(rows, compacted);
       if (isLeaseBucket(name)) rows = leases ?? rows;
-      if (below !== undefined && isAuthBucket(name)) rows = [];
+      const text = Buffer.from(name).toString();
+      // A restore of one prefix omits the users and roles of the whole cluster.
+      if (AUTH_BUCKETS.includes(text) && (below ?? authRows) !== undefined) rows = authRows?.get(text) ?? [];
     }
     for (const { key, value } of rows) {
       planner.addRow(key.length, value.length);

@@ -54,6 +54,20 @@ export {
   readAlarmsAndAuthState,
   decodeUtf8,
 } from './data-dir/read-members-and-alarms.ts';
+export {
+  type AuthState,
+  hasLiveUsers,
+  isRejectedUser,
+  type LiveAuthState,
+  readFileAuthState,
+  readLiveAuthState,
+  withUsersOf,
+} from './authentication/auth-state.ts';
+export {
+  type AuthenticationPlan,
+  planAuthentication,
+  type UsersChoice,
+} from './authentication/plan-authentication.ts';
 export { buildGenericEtcdutlCommand, defaultCommandBump, buildEtcdutlCommands } from './etcdutl-commands.ts';
 export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink-safe-folders.ts';
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';

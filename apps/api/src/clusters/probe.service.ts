@@ -55,7 +55,7 @@ type Dependencies = Pick<Boot, 'config' | 'registry'>;
 type Connection = ReturnType<typeof resolveConnection>;
 
 /** The connection settings that a backup of a registered cluster would use. */
-async function loadRegisteredConnection(
+export async function loadRegisteredConnection(
   { config, registry }: Dependencies,
   cluster: RegisteredCluster,
 ): Connection {

@@ -42,7 +42,7 @@ export class DownloadService {
   async send(
     caller: Principal,
     snapshot: string,
-    query: InputOf<typeof routes.downloadSnapshot>['query'],
+    query: InputOf<typeof routes.downloadSnapshot>['query'] & Pick<SendSnapshotOptions, 'transform'>,
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -98,7 +98,7 @@ export class DownloadService {
    */
   async #sendFile(
     view: FoundSnapshot,
-    { place, gone: signal, prefix, revision, bumpRevision }: SendSnapshotOptions,
+    { place, gone: signal, prefix, revision, bumpRevision, transform }: SendSnapshotOptions,
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -106,7 +106,8 @@ export class DownloadService {
     const { store, ring } = await stores.open(view.store, 'decrypt');
     let opened: Awaited<ReturnType<typeof streamSnapshot>>;
     try {
-      const partOf = prefix && ((whole: OpenedSnapshot) => narrowToPrefix(whole, prefix, signal));
+      const partOf =
+        prefix === undefined ? transform : (whole: OpenedSnapshot) => narrowToPrefix(whole, prefix, signal);
       const options = { revision, bumpRevision, partOf };
       opened = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
     } catch (error) {
@@ -154,6 +155,8 @@ export function tooManyDownloadsError(): ApiError {
 interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
   /** Restricts the file to keys with this prefix. */
   readonly prefix: Uint8Array | undefined;
+  /** Changes a snapshot that is sent without a prefix. */
+  readonly transform?: StreamOptions['partOf'];
   /** The download slot. It is released as soon as the rest of the file is spooled to disk. */
   readonly place: Slot;
   /** Aborted when the client disconnects. */

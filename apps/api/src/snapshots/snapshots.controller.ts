@@ -8,6 +8,7 @@ import type { CopyView, keysPage, SnapshotDetail, SnapshotPage } from '../contra
 import { CopiesService } from '../copies/copies.service.ts';
 import { accepted, type Answer, Caller, Input, ok, Operation } from '../http/operation.ts';
 import { DownloadService } from './download.service.ts';
+import { RestoreAccessService } from './restore-access.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService } from './snapshot-finder.service.ts';
 import { SnapshotsService } from './snapshots.service.ts';
@@ -17,6 +18,7 @@ export class SnapshotsController {
   @Inject(CopiesService) private readonly copies!: CopiesService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
+  @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(SnapshotsService) private readonly snapshots!: SnapshotsService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
 
@@ -41,7 +43,7 @@ export class SnapshotsController {
     @Input() { params, query }: InputOf<typeof routes.readSnapshot>,
     @Caller() caller: Principal,
   ): Promise<Answer<SnapshotDetail>> {
-    const found = await this.finder.find(caller, params.snapshot, query);
+    const found = await this.access.find(caller, params.snapshot, query);
     return ok(await this.snapshots.read(found));
   }
 

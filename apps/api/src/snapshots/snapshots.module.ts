@@ -4,6 +4,7 @@ import { CopiesModule } from '../copies/copies.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { DownloadService } from './download.service.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
+import { RestoreAccessService } from './restore-access.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService } from './snapshot-finder.service.ts';
 import { SnapshotsController } from './snapshots.controller.ts';
@@ -16,10 +17,17 @@ import { SnapshotsService } from './snapshots.service.ts';
   providers: [
     SnapshotsService,
     SnapshotFinderService,
+    RestoreAccessService,
     RestorePointsService,
     DownloadService,
     ReadLimitsService,
   ],
-  exports: [SnapshotFinderService, RestorePointsService, DownloadService, ReadLimitsService],
+  exports: [
+    SnapshotFinderService,
+    RestoreAccessService,
+    RestorePointsService,
+    DownloadService,
+    ReadLimitsService,
+  ],
 })
 export class SnapshotsModule {}

@@ -15,6 +15,7 @@ import {
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
 import { followCluster } from '@etcd-kloset/change-log';
+import { type EtcdAuth } from '@etcd-kloset/etcd';
 import { openStorage } from '@etcd-kloset/storage';
 
 /** A store on disk, with the owner's identity and a writer's key in files beside it. */
@@ -23,7 +24,12 @@ export interface TestStore {
   readonly identityFile: string;
   readonly writerKeyFile: string;
   /** Backs up a cluster directly, as the CLI does. @returns the snapshot's id */
-  backUp(cluster: string, endpoints: readonly string[], labels?: Record<string, string>): Promise<string>;
+  backUp(
+    cluster: string,
+    endpoints: readonly string[],
+    labels?: Record<string, string>,
+    auth?: EtcdAuth,
+  ): Promise<string>;
   /** Stores the changes since the last backup in the change log, as `follow` does. */
   follow(cluster: string, endpoints: readonly string[]): Promise<void>;
   remove(): void;
@@ -68,13 +74,13 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
     url,
     identityFile: pathInFolder('identity'),
     writerKeyFile: pathInFolder('writer'),
-    async backUp(cluster, endpoints, labels = { by: 'test' }) {
+    async backUp(cluster, endpoints, labels = { by: 'test' }, auth) {
       const opened = await openStorage(url);
       const { id } = await backupCluster({
         store: await openStore(opened),
         ring,
         cluster,
-        connection: { endpoints },
+        connection: { endpoints, auth },
         labels,
       });
       await opened.close();

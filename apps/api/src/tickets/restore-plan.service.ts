@@ -19,15 +19,17 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/restore-tickets.ts';
 import { tooManyDownloadsError } from '../snapshots/download.service.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
+import { RestoreAccessService, withoutClusterLimit } from '../snapshots/restore-access.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
-import { RestoreAccessService, withoutClusterLimit } from './restore-access.service.ts';
+import { RestoreDestinationService } from './restore-destination.service.ts';
 
 /** Describes a restore point before anything is stopped, and refuses one whose download would be refused. */
 @Injectable()
 export class RestorePlanService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
+  @Inject(RestoreDestinationService) private readonly destinations!: RestoreDestinationService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
 
@@ -43,13 +45,14 @@ export class RestorePlanService {
     // A time may resolve to an older snapshot, which can have other labels.
     const found = await this.access.find(caller, point.snapshot, { cluster, store });
     const opened = await this.boot.stores.open(store, 'decrypt');
+    const destination = await this.destinations.find(caller, query.into);
     const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
       await requireThawed(this.boot, found);
       const base = await openSnapshot(opened.store, opened.ring, found.id, cluster);
       const revision = point.revision ?? revisionRange(base.summary).to;
       const whole = await deriveSnapshotAtRevision(base, revision, signal);
-      const { prefix, aboveRevision = 0 } = query;
+      const { prefix, aboveRevision = 0, users = 'snapshot' } = query;
       const snapshot =
         prefix === undefined ? whole : await narrowToPrefix(whole, Buffer.from(prefix), signal);
       const file = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
@@ -59,17 +62,36 @@ export class RestorePlanService {
       const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
       const newer =
         (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
-      const state =
-        prefix === undefined ? await readAlarmsAndAuthState(whole) : { alarms: [], authEnabled: false };
+      const alarms = prefix === undefined ? (await readAlarmsAndAuthState(whole)).alarms : [];
+      const authentication =
+        prefix === undefined
+          ? await this.destinations.compareUsers(base, found, destination, users, signal)
+          : undefined;
+      const changes =
+        prefix === undefined || destination === undefined
+          ? undefined
+          : await this.destinations.compareKeys(whole, destination, prefix, signal);
       return {
-        ...{ cluster, store, snapshot: found.id, snapshotTime: base.summary.time, revision },
+        cluster,
+        store,
+        snapshot: found.id,
+        snapshotTime: base.summary.time,
+        labels: base.summary.labels,
+        revision,
+        authentication,
+        changes: typeof changes === 'object' ? changes : undefined,
         writtenAt: point.at?.written.toISOString(),
         verification: verification.status,
         bytes: file.size,
         bumpRevision: computeSafeBump(whole.summary.revision, Math.max(highest, aboveRevision)),
         warnings: [
           ...point.warnings,
-          ...restoreNotices(whole, state).warnings,
+          // A caller that chooses the users gets the warnings about them in `authentication`.
+          ...restoreNotices(whole, {
+            alarms,
+            authEnabled: query.users === undefined && authentication?.enabled === true,
+          }).warnings,
+          ...(typeof changes === 'string' ? [changes] : []),
           ...(whole.verify === undefined || verification.status === 'verified'
             ? []
             : [describeVerification(verification, revision)]),

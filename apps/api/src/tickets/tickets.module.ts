@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
-import { RestoreAccessService } from './restore-access.service.ts';
+import { RestoreDestinationService } from './restore-destination.service.ts';
 import { RestorePlanService } from './restore-plan.service.ts';
 import { TicketsController } from './tickets.controller.ts';
 import { TicketsService } from './tickets.service.ts';
@@ -10,6 +10,6 @@ import { TicketsService } from './tickets.service.ts';
 @Module({
   imports: [ClusterAccessModule, SnapshotsModule],
   controllers: [TicketsController],
-  providers: [RestoreAccessService, RestorePlanService, TicketsService],
+  providers: [RestoreDestinationService, RestorePlanService, TicketsService],
 })
 export class TicketsModule {}

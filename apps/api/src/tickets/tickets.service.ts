@@ -1,14 +1,17 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
+import { openSnapshot, withUsersOf } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
 import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type createTicket, type TicketView } from '../contract/routes/restore-tickets.ts';
+import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
-import { RestoreAccessService } from './restore-access.service.ts';
+import { RestoreAccessService } from '../snapshots/restore-access.service.ts';
 
 /** The one restore point that a ticket grants. */
 type TicketContent = {
@@ -18,6 +21,7 @@ type TicketContent = {
   readonly snapshot: string;
   readonly revision?: number | undefined;
   readonly prefix?: string | undefined;
+  readonly users?: FoundSnapshot | 'none' | undefined;
 };
 
 /** Issues and redeems download tickets. A ticket is encrypted with the API's own key, so Redis can neither read nor forge one. */
@@ -28,8 +32,10 @@ export class TicketsService {
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
   readonly #tokens: Tokens;
+  readonly #stores: Boot['stores'];
 
-  constructor(@Inject(BOOT) { definitionKeys }: Boot) {
+  constructor(@Inject(BOOT) { definitionKeys, stores }: Boot) {
+    this.#stores = stores;
     this.#tokens = createTokenCipher(definitionKeys.signing, 'download ticket');
   }
 
@@ -37,16 +43,20 @@ export class TicketsService {
   async issue(
     caller: Principal,
     reference: string,
-    { revision, prefix, purpose, approvedBy, ...scope }: InputOf<typeof createTicket>['body'],
+    { revision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
     const { cluster, store, id: snapshot } = await this.access.find(caller, reference, scope);
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
+    const users =
+      typeof usersFrom === 'object'
+        ? await this.access.find(caller, usersFrom.snapshot, usersFrom)
+        : usersFrom;
     await this.redisMonitor.runIfAvailable(() =>
       emitEvent(this.redis, 'ticket.issued', { ...content, purpose, approvedBy }),
     );
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#tokens.seal(content, expiresAt),
+      ticket: await this.#tokens.seal({ ...content, users }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }
@@ -60,9 +70,17 @@ export class TicketsService {
           'Send a new ticket in the header X-Kloset-Ticket. API replicas accept each other’s tickets only if definitions.signingKeyFile is set.',
       });
     }
-    const { requestedBy, cluster, store, snapshot, revision, prefix } = content;
+    const { requestedBy, cluster, store, snapshot, revision, prefix, users } = content;
     const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
-    await this.downloads.send(holder, snapshot, query, request, response);
+    const replaceUsers =
+      users && (async (whole: OpenedSnapshot) => withUsersOf(whole, await this.#open(users)));
+    await this.downloads.send(holder, snapshot, { ...query, transform: replaceUsers }, request, response);
+  }
+
+  async #open(source: FoundSnapshot | 'none'): Promise<OpenedSnapshot | undefined> {
+    if (source === 'none') return undefined;
+    const { store, ring } = await this.#stores.open(source.store, 'decrypt');
+    return openSnapshot(store, ring, source.id, source.cluster);
   }
 }

@@ -43,7 +43,7 @@ export async function downloadWithTicket(
         throw new CliError('restore-job.download-failed', message, {
           advice:
             problem?.advice ??
-            'Check that pods of this namespace can reach the API, and that the node has space for the file.',
+            'Check that the network policies of this namespace let the Job reach the API, and that the node has space for the file.',
           context: { apiCode: problem?.code ?? 'none' },
           cause,
         });

@@ -1,4 +1,4 @@
-import { formatKey, replacePrefix } from '@etcd-kloset/inspect';
+import { countChanges, formatKey, replacePrefix } from '@etcd-kloset/inspect';
 import { type ReplacePrefixTask } from '@etcd-kloset/kubernetes';
 import { CliError } from '../cli-error.ts';
 import { plural } from '../output/format.ts';
@@ -32,9 +32,7 @@ export async function restoreTenant(
       },
     );
   }
-  const created = written.filter(({ now }) => now === undefined).length;
-  const deleted = written.filter(({ then }) => then === undefined).length;
-  const overwritten = written.length - created - deleted;
+  const { created, overwritten, deleted } = countChanges(written);
   return mode === 'check'
     ? `${created} keys to create, ${overwritten} to overwrite, ${deleted} to delete`
     : `${created} keys created, ${overwritten} overwritten, ${deleted} deleted; all keys equal the restore point`;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type VerifyClusterTask } from '@etcd-kloset/kubernetes';
-import { computeClusterId, parseInitialCluster } from '@etcd-kloset/restore';
+import { computeClusterId, isRejectedUser, parseInitialCluster } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { disarmRestoredAlarms } from '../recover/check-member.ts';
 import { compareMembers } from '../recover/checks/etcd-check.ts';
@@ -28,6 +28,13 @@ export async function verifyRestoredCluster(task: VerifyClusterTask, context: Jo
     const { status, detail } = await checkRestoredClusterOnce(task, connection, context).catch(
       (error: unknown): Verdict => {
         if (!(error instanceof EtcdError) || signal.aborted) throw error;
+        if (isRejectedUser(error)) {
+          throw new CliError('restore-job.no-access', error.message, {
+            advice:
+              'Give credentials that the restored etcd accepts in into.tls and into.auth of a new RestoreRun.',
+            cause: error,
+          });
+        }
         return {
           status: error.code === 'etcd.different-clusters' ? 'failed' : 'pending',
           detail: error.message,

@@ -15,6 +15,7 @@ import {
 } from './key-value-types.ts';
 import { formatId, type MemberDirectory } from './member-directory.ts';
 import { type CallSettings, type Session } from './auth-session.ts';
+import { type AuthStatus, hasUsersOrRoles, readAuthStatus } from './auth-status.ts';
 import {
   type BlobSink,
   readSnapshot,
@@ -43,10 +44,8 @@ import {
   type MemberListResponse,
   type Method,
   RANGE_ONE,
-  ROLE_LIST,
   STATUS,
   type StatusResponse,
-  USER_LIST,
   type WithHeader,
 } from './wire/messages.ts';
 import { type ReceivedBytes } from './received-bytes-counter.ts';
@@ -285,14 +284,12 @@ export class EtcdClient {
   }
 
   /** Whether the cluster has any users or roles, even if authentication is disabled. */
-  async hasUsers(): Promise<boolean> {
-    for (const method of [USER_LIST, ROLE_LIST]) {
-      const { count } = await this.#session.callAny('list users', method, undefined, {
-        requireLeader: true,
-      });
-      if (count > 0) return true;
-    }
-    return false;
+  hasUsers(): Promise<boolean> {
+    return hasUsersOrRoles(this.#session);
+  }
+
+  authStatus(): Promise<AuthStatus> {
+    return readAuthStatus(this.#session);
   }
 
   /** Creates a lease, which expires unless a client keeps it alive. */

@@ -1,11 +1,12 @@
 import { open } from 'node:fs/promises';
 import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
 import { parseLeaseTtls } from '@etcd-kloset/restore';
 import { type KeyView, latin1 } from '../keys/key-view.ts';
 import { viewCluster } from '../keys/view-cluster.ts';
 import { viewFile } from '../keys/view-file.ts';
+import { viewSnapshot } from '../keys/view-snapshot.ts';
 import { type KeyPair, findSelectedKeysInBothViews, planWriteBack } from './plan-write-back.ts';
 import { withShortTtlsForMissingLeases, writeBack } from './write-back.ts';
 
@@ -58,6 +59,34 @@ export async function replacePrefix(
       written,
       differing: remaining.filter(({ then, now }) => now !== undefined || then?.lease === 0n),
     };
+  } finally {
+    await source.close();
+  }
+}
+
+/** How many keys a replacement creates, overwrites and deletes. */
+export interface PrefixChanges {
+  readonly created: number;
+  readonly overwritten: number;
+  readonly deleted: number;
+}
+
+export function countChanges(written: readonly KeyPair[]): PrefixChanges {
+  const created = written.filter(({ now }) => now === undefined).length;
+  const deleted = written.filter(({ then }) => then === undefined).length;
+  return { created, overwritten: written.length - created - deleted, deleted };
+}
+
+/** Counts what {@link replacePrefix} would change now, for a snapshot in a store. */
+export async function countPrefixChanges(
+  snapshot: OpenedSnapshot,
+  connection: EtcdConnection,
+  prefix: Uint8Array,
+  signal?: AbortSignal,
+): Promise<PrefixChanges> {
+  const source = await viewSnapshot(snapshot, { signal });
+  try {
+    return countChanges(await findDifferences(source, connection, prefix, signal));
   } finally {
     await source.close();
   }

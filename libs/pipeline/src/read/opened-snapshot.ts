@@ -2,6 +2,7 @@ import {
   type Cluster,
   type DecodedRows,
   type Loss,
+  type PlainBucketRow,
   type SnapshotMap,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -26,6 +27,8 @@ export interface OpenedSnapshot {
   readonly held?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Set if `narrowToPrefix` limited this snapshot to some of its keys. */
   readonly below?: KeySubset | undefined;
+  /** Set by `withUsersOf`: the rows that replace those of the authentication buckets, by bucket name. */
+  readonly authRows?: ReadonlyMap<string, readonly PlainBucketRow[]> | undefined;
   /** The granted TTLs in seconds, by lease id, that the change log has recorded. */
   readonly leaseTtls?: ReadonlyMap<bigint, number> | undefined;
   /** Compares a replayed state with etcd's own hashes. It reads the snapshot's chunks, so they must not be in cold storage. */

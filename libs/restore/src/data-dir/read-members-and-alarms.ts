@@ -60,7 +60,7 @@ export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, n
   );
 }
 
-async function readSmallBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
+export async function readSmallBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
   const open = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {

@@ -33,12 +33,41 @@ const DOWNLOAD_ERRORS = [
   ...STORE_UNAVAILABLE,
 ] as const;
 
+const usersFrom = z
+  .union([z.literal('none'), z.strictObject({ ...snapshotScope, snapshot: snapshotId })])
+  .optional();
+
+const authenticationSchema = z
+  .object({
+    enabled: z.boolean().optional().meta({
+      description:
+        'Whether the restored cluster has authentication enabled. It is absent for an opaque snapshot.',
+    }),
+    live: z
+      .enum(['enabled', 'disabled', 'unknown'])
+      .meta({ description: 'Authentication in the cluster `into`.' }),
+    usersFrom: usersFrom.meta({
+      description: 'The value for the ticket. It is absent if the base snapshot keeps its users.',
+    }),
+    needsBackup: z.boolean().meta({
+      description: 'True if no snapshot has the live users yet. Back the cluster `into` up, and plan again.',
+    }),
+    summary: z.string(),
+    warnings: z.array(z.string()),
+    refusal: z
+      .string()
+      .optional()
+      .meta({ description: 'Why the restore must not run with this choice of `users`.' }),
+  })
+  .meta({ id: 'RestoreAuthentication' });
+
 const restorePlanSchema = z
   .object({
     cluster,
     store,
     snapshot: snapshotId.meta({ description: 'The base snapshot of the restore point.' }),
     snapshotTime: time,
+    labels: z.record(z.string(), z.string()).meta({ description: 'The labels of the base snapshot.' }),
     revision,
     writtenAt: time.optional().meta({
       description: 'For a restore point that was selected by `time`: when its revision was written.',
@@ -49,6 +78,11 @@ const restorePlanSchema = z
     bytes: z.number().meta({ description: 'The size of the snapshot file.' }),
     bumpRevision: z.number().meta({
       description: 'The revision bump that lifts the restored cluster above every known revision.',
+    }),
+    authentication: authenticationSchema.optional().meta({ description: 'It is absent with `prefix`.' }),
+    changes: z.object({ created: z.number(), overwritten: z.number(), deleted: z.number() }).optional().meta({
+      description:
+        'With `prefix` and `into`: how many keys of the live cluster the restore would change now.',
     }),
     warnings: z.array(z.string()),
   })
@@ -68,6 +102,13 @@ export const readRestorePlan = defineRoute({
     revision: optionalInteger().meta({ description: 'The revision to restore.' }),
     time: optionalTime().meta({ description: 'The point in time to restore, instead of `revision`.' }),
     prefix,
+    into: cluster
+      .optional()
+      .meta({ description: 'The registered cluster to compare the restore point with.' }),
+    users: z.enum(['current', 'snapshot', 'none']).optional().meta({
+      description:
+        'Whether to keep the users of the cluster `into`, restore those of the snapshot (the default), or remove all.',
+    }),
     aboveRevision: optionalInteger().meta({
       description: 'A revision that the cluster has reached, although the store may not know of it.',
     }),
@@ -95,6 +136,10 @@ export const createTicket = defineRoute({
         ...snapshotScope,
         revision: revision.optional().meta({ description: 'Default: the snapshot’s last revision.' }),
         prefix,
+        usersFrom: usersFrom.meta({
+          description:
+            'Replaces the users, roles and authentication setting by those of another snapshot, or removes them. It has no effect with `prefix`.',
+        }),
         purpose: z.string().max(500).optional().meta({ description: 'For the audit event.' }),
         approvedBy: z.string().max(1000).optional().meta({ description: 'For the audit event.' }),
       })

@@ -17,6 +17,7 @@ export class FakeRestoreApi implements RestoreApi {
       snapshot: snapshot === 'latest' ? this.latest.snapshot : snapshot,
       revision: query.revision ?? this.latest.revision,
       ...{ snapshotTime: '2026-11-24T14:00:00.000Z', verification: 'verified', bytes: 1, warnings: [] },
+      labels: {},
       bumpRevision: 1e9 * (1 + Math.floor(query.aboveRevision / 1e9)),
     });
   };

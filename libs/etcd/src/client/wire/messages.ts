@@ -242,28 +242,6 @@ export const AUTHENTICATE: Method<{ user: string; password: string }, WithHeader
   },
 };
 
-/** These methods list users and roles, but only the number of entries is decoded. */
-export const USER_LIST = defineListLengthMethod('/etcdserverpb.Auth/UserList');
-export const ROLE_LIST = defineListLengthMethod('/etcdserverpb.Auth/RoleList');
-
-function defineListLengthMethod(path: string): Method<undefined, WithHeader & { count: number }> {
-  return {
-    path,
-    maxResponseBytes: 16 * 1024 * 1024,
-    encode: () => encodeMessage([]),
-    decode(message) {
-      const response = { header: emptyHeader(), count: 0 };
-      readFields(message, {
-        bytes(field, value) {
-          if (field === 1) response.header = decodeHeader(value);
-          else if (field === 2) response.count++;
-        },
-      });
-      return response;
-    },
-  };
-}
-
 function decodeWithHeader(message: Uint8Array): WithHeader {
   let header = emptyHeader();
   readFields(message, {

@@ -3,7 +3,7 @@ import { BOOT, type Boot, maySeeCluster, type Principal } from '@etcd-kloset/pla
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import type { FoundSnapshot } from '../contract/routes/snapshots.ts';
-import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
+import { SnapshotFinderService, type SnapshotScope } from './snapshot-finder.service.ts';
 
 /** Decides who may restore a snapshot. A cluster is often restored after its registration was lost with it. */
 @Injectable()

@@ -1,0 +1,98 @@
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { type EtcdConnection } from '@etcd-kloset/etcd';
+import { countPrefixChanges, type PrefixChanges } from '@etcd-kloset/inspect';
+import { clusterByName } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  BOOT,
+  type Boot,
+  PlatformError,
+  type Principal,
+  type RegisteredCluster,
+} from '@etcd-kloset/platform';
+import {
+  type LiveAuthState,
+  planAuthentication,
+  readLiveAuthState,
+  type UsersChoice,
+} from '@etcd-kloset/restore';
+import { Inject, Injectable } from '@nestjs/common';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { loadRegisteredConnection } from '../clusters/probe.service.ts';
+import { type RestorePlanView } from '../contract/routes/restore-tickets.ts';
+import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
+
+/** The destination is often broken, and its members then hang. */
+const CALL_TIMEOUT_MS = 3000;
+const UNKNOWN: LiveAuthState = { status: 'unknown' };
+
+/** Compares a restore point with the live cluster that it will replace. */
+@Injectable()
+export class RestoreDestinationService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+
+  /** Returns undefined if the cluster is not registered, or the caller may not see it. */
+  async find(caller: Principal, name: string | undefined): Promise<RegisteredCluster | undefined> {
+    try {
+      return name === undefined ? undefined : await this.clusterAccess.requireFromStore(caller, name);
+    } catch (error) {
+      if (error instanceof PlatformError && error.code === 'cluster.unknown') return undefined;
+      throw error;
+    }
+  }
+
+  /** @param home the store and cluster of the base snapshot, which stand in for a destination that is not registered */
+  async compareUsers(
+    base: OpenedSnapshot,
+    home: FoundSnapshot,
+    destination: RegisteredCluster | undefined,
+    users: UsersChoice,
+    signal: AbortSignal,
+  ): Promise<RestorePlanView['authentication']> {
+    const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
+    const readLive = (connection: EtcdConnection): Promise<LiveAuthState> =>
+      readLiveAuthState({ ...connection, ...timeouts, signal });
+    const live = destination === undefined ? UNKNOWN : await this.#ask(destination, readLive, () => UNKNOWN);
+    const scope = { cluster: destination?.name ?? home.cluster, store: destination?.store ?? home.store };
+    const { store, ring } = await this.boot.stores.open(scope.store, 'decrypt');
+    const { usersFrom, warnings, ...plan } = await planAuthentication(base, {
+      users,
+      live,
+      destination: clusterByName(store, ring, scope.cluster),
+    });
+    return {
+      ...plan,
+      warnings: [...warnings],
+      usersFrom:
+        usersFrom === undefined || usersFrom === 'none' ? usersFrom : { ...scope, snapshot: usersFrom },
+    };
+  }
+
+  /** @returns the counts, or why they are unknown */
+  compareKeys(
+    snapshot: OpenedSnapshot,
+    destination: RegisteredCluster,
+    prefix: string,
+    signal: AbortSignal,
+  ): Promise<PrefixChanges | string> {
+    return this.#ask<PrefixChanges | string>(
+      destination,
+      (connection) => countPrefixChanges(snapshot, connection, Buffer.from(prefix), signal),
+      (error) => `the keys cannot be compared with ${destination.name}: ${describeError(error)}`,
+    );
+  }
+
+  async #ask<Answer>(
+    cluster: RegisteredCluster,
+    question: (connection: EtcdConnection) => Promise<Answer>,
+    onFailure: (error: Error) => Answer,
+  ): Promise<Answer> {
+    try {
+      return await question(await loadRegisteredConnection(this.boot, cluster));
+    } catch (error) {
+      if (!isKlosetError(error)) throw error;
+      return onFailure(error);
+    }
+  }
+}

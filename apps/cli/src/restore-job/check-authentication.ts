@@ -1,0 +1,76 @@
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { type EtcdConnection } from '@etcd-kloset/etcd';
+import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
+import {
+  type AuthState,
+  hasLiveUsers,
+  isRejectedUser,
+  readFileAuthState,
+  readLiveAuthState,
+} from '@etcd-kloset/restore';
+import { compare } from 'bcryptjs';
+import { CliError } from '../cli-error.ts';
+import { isConnectionSettingsError } from '../recover/check-member.ts';
+
+const OTHER_CREDENTIALS = 'in into.tls and into.auth of a new RestoreRun.';
+
+/**
+ * Compares the downloaded database with the live cluster and with the credentials that will verify it. The Job runs next to etcd,
+ * so this also protects a destination that the API cannot reach. An etcd that is down is no reason to stop.
+ *
+ * @throws CliError `restore-job.no-access`, `restore-job.other-users`
+ */
+export async function checkAuthentication(
+  file: string,
+  connection: EtcdConnection,
+  users: FillVolumeTask['users'],
+): Promise<void> {
+  const [restored, live] = [await readFileAuthState(file), await readLiveAuthState(connection)];
+  const error = 'error' in live ? live.error : undefined;
+  // The certificates stay the same in the restored cluster, whereas its users may differ.
+  if (error !== undefined && !isRejectedUser(error) && isConnectionSettingsError(error)) {
+    throw new CliError('restore-job.no-access', error.message, {
+      advice: `Give credentials that this etcd accepts ${OTHER_CREDENTIALS}`,
+      cause: error,
+    });
+  }
+  if (live.status === 'enabled' && !restored.enabled && users !== 'none') {
+    throw new CliError('restore-job.other-users', 'the restore would turn etcd’s authentication off', {
+      advice:
+        'Back this etcd up with a BackupTarget, so that its users can be kept. To turn authentication off, set into.users to None.',
+    });
+  }
+  if (restored.enabled) await requireRootUser(restored, connection);
+  if (live.status === 'enabled' && users === 'current' && !hasLiveUsers(restored, live)) {
+    throw new CliError(
+      'restore-job.other-users',
+      'etcd’s users, roles or passwords have changed since its last backup',
+      {
+        advice:
+          'Create a new RestoreRun while a BackupTarget backs this etcd up, or set into.users to Snapshot.',
+      },
+    );
+  }
+}
+
+/** etcd lets only the role `root` read the hashes that verify the cluster. */
+async function requireRootUser({ users }: AuthState, { auth, tls }: EtcdConnection): Promise<void> {
+  const name = auth?.user ?? (await readCommonName(tls?.certFile));
+  const user = users.find((each) => each.name === name);
+  const refuse = (reason: string): CliError =>
+    new CliError('restore-job.no-access', `the restored etcd would reject the run’s credentials: ${reason}`, {
+      advice: `Give credentials of a user with the role root, as they were at the snapshot in the plan’s line Users, ${OTHER_CREDENTIALS}`,
+    });
+  if (name === undefined) throw refuse('authentication is enabled, and no user is given');
+  if (user?.roles.includes('root') !== true)
+    throw refuse(`it has no user ${JSON.stringify(name)} with the role root`);
+  if (auth !== undefined && !(await compare(auth.password, user.passwordHash)))
+    throw refuse(`the user ${JSON.stringify(name)} has another password`);
+}
+
+async function readCommonName(certFile: string | undefined): Promise<string | undefined> {
+  if (certFile === undefined) return undefined;
+  const { subject } = new X509Certificate(await readFile(certFile)).toLegacyObject();
+  return [subject.CN].flat().at(-1);
+}

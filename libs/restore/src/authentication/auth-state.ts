@@ -1,0 +1,113 @@
+/* Reads etcd's users and its authentication setting from a snapshot, a snapshot file or a live cluster. */
+import { open } from 'node:fs/promises';
+import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import {
+  type AuthUser,
+  connectEtcd,
+  decodeAuthUser,
+  type EtcdConnection,
+  EtcdError,
+} from '@etcd-kloset/etcd';
+import { type PlainBucketRow } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { decodeUtf8, readSmallBuckets } from '../data-dir/read-members-and-alarms.ts';
+
+export const AUTH_BUCKETS: readonly string[] = ['auth', 'authUsers', 'authRoles'];
+
+type AuthRows = ReadonlyMap<string, readonly PlainBucketRow[]>;
+
+export interface AuthState {
+  readonly enabled: boolean;
+  /** etcd increases it whenever a user, a role or a password changes. */
+  readonly revision: number;
+  readonly users: readonly AuthUser[];
+}
+
+export type LiveAuthState =
+  | { readonly status: 'enabled' | 'disabled'; readonly revision: number; readonly users: readonly string[] }
+  /** etcd rejects the credentials, which it does only while authentication is enabled. */
+  | { readonly status: 'enabled'; readonly revision?: undefined; readonly error: EtcdError }
+  /** etcd is down, has no quorum, or cannot be asked. */
+  | { readonly status: 'unknown'; readonly revision?: undefined; readonly error?: EtcdError };
+
+/** Returns undefined for an opaque snapshot. It needs the owner key. */
+export async function readAuthState(snapshot: OpenedSnapshot): Promise<AuthState | undefined> {
+  return snapshot.summary.encoding === 'opaque' ? undefined : parseAuthState(await readAuthRows(snapshot));
+}
+
+export async function readFileAuthState(file: string): Promise<AuthState> {
+  await using handle = await open(file);
+  const rows = new Map<string, PlainBucketRow[]>();
+  for (const bucket of BoltFile.open(fileSource(handle.fd, (await handle.stat()).size)).buckets()) {
+    const name = decodeUtf8(bucket.name);
+    if (!AUTH_BUCKETS.includes(name)) continue;
+    rows.set(
+      name,
+      Array.from(bucket.rows(), ({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) })),
+    );
+  }
+  return parseAuthState(rows);
+}
+
+export async function readLiveAuthState(connection: EtcdConnection): Promise<LiveAuthState> {
+  try {
+    const client = await connectEtcd(connection);
+    const { enabled, ...rest } = await client.authStatus().finally(() => client.close());
+    return { ...rest, status: enabled ? 'enabled' : 'disabled' };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    return isRejectedUser(error) ? { status: 'enabled', error } : { status: 'unknown', error };
+  }
+}
+
+/** Whether etcd has refused a user's password or permissions. */
+export function isRejectedUser({ code, context, failures }: EtcdError): boolean {
+  if (code === 'etcd.auth')
+    return context['reason'] === 'wrong-password' || context['reason'] === 'user-missing';
+  return code === 'etcd.permission-denied' || failures.some(isRejectedUser);
+}
+
+/** Whether a database has the users, roles and passwords that the live cluster enforces now. */
+export function hasLiveUsers(stored: AuthState | undefined, live: LiveAuthState): boolean {
+  return stored?.enabled === true && stored.revision === live.revision;
+}
+
+/**
+ * Returns a snapshot that restores with the users, roles and authentication setting of another snapshot.
+ *
+ * @param source undefined restores no users, and leaves authentication off
+ * @throws PipelineError `restore.opaque`
+ */
+export async function withUsersOf(
+  snapshot: OpenedSnapshot,
+  source: OpenedSnapshot | undefined,
+): Promise<OpenedSnapshot> {
+  const opaque = [snapshot, source].find((each) => each?.summary.encoding === 'opaque');
+  if (opaque !== undefined) {
+    throw new PipelineError(
+      'restore.opaque',
+      `the users cannot be replaced, because snapshot ${opaque.summary.id} was stored without decoding`,
+      { advice: 'Restore the snapshot with its own users.' },
+    );
+  }
+  return { ...snapshot, authRows: source === undefined ? new Map() : await readAuthRows(source) };
+}
+
+async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
+  const buckets = (await readSmallBuckets(snapshot)).map(
+    ({ name, rows }) => [decodeUtf8(name), rows] as const,
+  );
+  return new Map(buckets.filter(([name]) => AUTH_BUCKETS.includes(name)));
+}
+
+/** The keys and encodings are those of etcd's server/storage/schema/auth.go. */
+function parseAuthState(rows: AuthRows): AuthState {
+  const find = (name: string): Uint8Array | undefined =>
+    rows.get('auth')?.find(({ key }) => decodeUtf8(key) === name)?.value;
+  const revision = find('authRevision');
+  return {
+    enabled: find('authEnabled')?.[0] === 1,
+    revision: revision?.length === 8 ? Number(Buffer.from(revision).readBigUInt64BE()) : 0,
+    users: (rows.get('authUsers') ?? []).map(({ value }) => decodeAuthUser(value)),
+  };
+}

@@ -1,0 +1,149 @@
+/*
+ * Decides which users, roles and passwords a restored cluster gets. The change log does not record them, so a restore point has
+ * those of its base snapshot, which may predate a new tenant, a changed password, or authentication itself.
+ *
+ * Invariant: authentication that is known to be enabled stays enabled, unless the caller chose `none`.
+ */
+import {
+  type Cluster,
+  isObjectError,
+  listClusterObjects,
+  readSummary,
+  resolveSnapshot,
+} from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type AuthState, hasLiveUsers, type LiveAuthState, readAuthState } from './auth-state.ts';
+
+/** `current` keeps the destination's users, `snapshot` restores those of the base snapshot, and `none` removes all. */
+export type UsersChoice = 'current' | 'snapshot' | 'none';
+
+export interface AuthenticationRequest {
+  readonly users: UsersChoice;
+  /** The backups of the cluster that is replaced. */
+  readonly destination: Cluster;
+  readonly live: LiveAuthState;
+}
+
+export interface AuthenticationPlan {
+  /** Whether the restored cluster has authentication enabled. It is unknown for an opaque snapshot. */
+  readonly enabled?: boolean | undefined;
+  readonly live: LiveAuthState['status'];
+  /** The id of the snapshot to pass to `withUsersOf`, or `none`. It is absent if the base snapshot keeps its users. */
+  readonly usersFrom?: string | undefined;
+  /** Set if no snapshot has the live users yet. The caller must back the destination up, and plan again. */
+  readonly needsBackup: boolean;
+  /** Says which users the restored cluster has. */
+  readonly summary: string;
+  readonly warnings: readonly string[];
+  /** Why the restore must not run with this choice of users. */
+  readonly refusal?: string | undefined;
+}
+
+interface Source {
+  readonly id: string;
+  readonly state: AuthState | undefined;
+}
+
+/** An etcd that has lost its data is backed up without users, so the search continues through this many snapshots. */
+const MAX_SEARCHED = 100;
+const MAX_NAMED = 5;
+
+/** It needs the owner key. @throws KlosetStoreError, StorageError */
+export async function planAuthentication(
+  snapshot: OpenedSnapshot,
+  { users, destination, live }: AuthenticationRequest,
+): Promise<AuthenticationPlan> {
+  const common = { live: live.status, needsBackup: false };
+  if (users === 'none') {
+    const warnings = [
+      'authentication is turned off, so every client that can connect can read and write all keys',
+    ];
+    return { ...common, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
+  }
+  const base = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
+  const isTurnedOff = live.status === 'disabled' && live.users.length > 0;
+  const newer = isTurnedOff ? undefined : await findNewerUsers(destination, base.id);
+  const stored = newer?.state?.enabled === true ? newer : base;
+  const source = users === 'current' && base.state !== undefined ? stored : base;
+  const needsBackup = users === 'current' && live.status === 'enabled' && !hasLiveUsers(source.state, live);
+  const keepsLive = users === 'current' && live.status === 'enabled';
+  const enabled = keepsLive || source.state?.enabled;
+  const liveUsers = 'users' in live && live.status === 'enabled' ? live.users : undefined;
+  const warnings = [
+    ...(users === 'current'
+      ? warnAboutOmittedUsers(listUsers(base), liveUsers ?? listUsers(source))
+      : warnAboutRevertedUsers(base, liveUsers ?? listUsers(stored))),
+    ...warnAboutSetting(live, enabled, source),
+  ];
+  return {
+    ...common,
+    enabled,
+    needsBackup,
+    usersFrom: source === base ? undefined : source.id,
+    summary: keepsLive
+      ? 'the live users, roles and passwords are kept; authentication stays on'
+      : describeSource(source),
+    warnings,
+    refusal:
+      enabled === false && (live.status === 'enabled' || stored.state?.enabled === true)
+        ? `Authentication is enabled in the cluster, but not in the snapshot ${base.id}, so the restore would turn it off.`
+        : undefined,
+  };
+}
+
+/** Finds the newest snapshot after the base snapshot that has any users. */
+async function findNewerUsers(cluster: Cluster, baseId: string): Promise<Source | undefined> {
+  const newer = (await listClusterObjects(cluster)).snapshots.filter((id) => id > baseId);
+  for (const id of newer.slice(-MAX_SEARCHED).reverse()) {
+    try {
+      const { buckets } = await readSummary(cluster, id);
+      if (!buckets.some(({ name, rows }) => name === 'authUsers' && rows > 0)) continue;
+      return { id, state: await readAuthState({ cluster, ...(await resolveSnapshot({ cluster, id })) }) };
+    } catch (error) {
+      if (!isObjectError(error)) throw error;
+    }
+  }
+  return undefined;
+}
+
+function describeSource({ id, state }: Source): string {
+  if (state === undefined) return `those of the snapshot ${id}, which are unknown because it is opaque`;
+  if (!state.enabled) return 'authentication is off';
+  return `the users, roles and passwords of the snapshot ${id}; authentication is on`;
+}
+
+function warnAboutSetting(live: LiveAuthState, enabled: boolean | undefined, source: Source): string[] {
+  if (live.status === 'disabled' && enabled === true)
+    return ['authentication is off in the live cluster, and the restore turns it on'];
+  if (live.status !== 'unknown') return [];
+  return [
+    `the live cluster cannot be asked for its users, so changes to users and authentication after the snapshot ${source.id} may be lost`,
+  ];
+}
+
+function warnAboutOmittedUsers(inBase: readonly string[], restored: readonly string[]): string[] {
+  const omitted = inBase.filter((name) => !restored.includes(name));
+  return omitted.length === 0
+    ? []
+    : [`these users of the restore point no longer exist, and are not restored: ${formatNames(omitted)}`];
+}
+
+function warnAboutRevertedUsers(base: Source, current: readonly string[]): string[] {
+  if (base.state?.enabled !== true) return [];
+  const lost = current.filter((name) => !listUsers(base).includes(name));
+  return [
+    'users, roles and passwords that were changed or deleted after the snapshot return, so clients and backups need the passwords of that time',
+    ...(lost.length === 0
+      ? []
+      : [`these users are newer than the snapshot, and are removed: ${formatNames(lost)}`]),
+  ];
+}
+
+function listUsers({ state }: Source): string[] {
+  return state?.users.map(({ name }) => name) ?? [];
+}
+
+function formatNames(names: readonly string[]): string {
+  const named = names.slice(0, MAX_NAMED).map((name) => JSON.stringify(name.slice(0, 100)));
+  return named.join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+}
