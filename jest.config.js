@@ -46,7 +46,7 @@ export default {
       ...common,
       displayName: 'chaos',
       testMatch: [
-        '<rootDir>/{libs,test}/**/*.chaos-spec.ts',
+        '<rootDir>/{apps,libs,test}/**/*.chaos-spec.ts',
         // `npm test` interrupts a recovery between two steps. Here, it is killed (see `runUntilOutput`).
         '<rootDir>/test/e2e/{recover,recover-one-host}.e2e-spec.ts',
       ],

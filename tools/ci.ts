@@ -6,7 +6,7 @@
 import { requireChromium, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from './run-command.ts';
 import { runProjects, runTests } from './test-run/run-tests.ts';
-import { type Counts, formatClosingLine, ONE_FAILURE } from './test-run/test-summary.ts';
+import { addCounts, type Counts, formatClosingLine, ONE_FAILURE } from './test-run/test-summary.ts';
 
 /** A missing browser is a failure, so that CI cannot pass without the browser tests. */
 async function runBrowserTests(): Promise<Counts> {
@@ -23,9 +23,7 @@ async function runBrowserTests(): Promise<Counts> {
 const failedChecks = ['lint', 'typecheck'].filter(
   (script) => !runCommand(script, 'npm', ['run', '--silent', script]),
 );
-const runs = [await runTests([]), await runBrowserTests()];
-const sum = (field: keyof Counts): number => runs.reduce((total, run) => total + run[field], 0);
-const counts = { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
+const counts = addCounts([await runTests([]), await runBrowserTests()]);
 for (const script of failedChecks)
   console.log(`CI FAILED: \`npm run ${script}\` reported errors (see above).`);
 console.log(formatClosingLine(counts));

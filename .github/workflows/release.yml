@@ -10,6 +10,12 @@ permissions:
   contents: read
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  campaigns:
+    uses: ./.github/workflows/campaigns.yml
+
   packages:
     runs-on: ubuntu-24.04
     steps:
@@ -21,8 +27,7 @@ jobs:
         with: { version: v3.19.0 }
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
-      - name: Lint, build and test
-        run: .ci/run
+      - run: npm ci
       - name: Build the packages and the chart
         run: |
           mkdir "$RUNNER_TEMP/release"
@@ -42,7 +47,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: packages
+    needs: [ci, campaigns, packages]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

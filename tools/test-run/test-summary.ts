@@ -38,6 +38,11 @@ export function countTests(report: JestReport | undefined): Counts {
   return { passed, failed: hasOtherFailure ? 1 : failed, skipped };
 }
 
+export function addCounts(runs: readonly Counts[]): Counts {
+  const sum = (field: keyof Counts): number => runs.reduce((total, run) => total + run[field], 0);
+  return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
+}
+
 /** CI systems parse this line, so its format must not change. */
 export function formatClosingLine({ passed, failed, skipped }: Counts): string {
   return `${passed} passed, ${failed} failed${skipped === 0 ? '' : `, ${skipped} skipped`}`;

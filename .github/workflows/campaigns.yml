@@ -1,0 +1,75 @@
+# Runs every part of the long test campaigns in a job of its own. tools/test-run/campaigns.ts defines the parts.
+name: Campaigns
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    outputs:
+      hosted: ${{ steps.parts.outputs.hosted }}
+      cluster: ${{ steps.parts.outputs.cluster }}
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v4
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - id: parts
+        run: |
+          parts=$(node tools/campaign.ts --list)
+          echo "hosted=$(jq -c 'map(select(.campaign != "cluster"))' <<< "$parts")" >> "$GITHUB_OUTPUT"
+          echo "cluster=$(jq -c 'map(select(.campaign == "cluster"))' <<< "$parts")" >> "$GITHUB_OUTPUT"
+
+  hosted:
+    name: ${{ matrix.campaign }} ${{ matrix.part }}
+    needs: list
+    runs-on: ubuntu-24.04
+    # The limit leaves time to build the servers when the cache is empty.
+    timeout-minutes: 90
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.list.outputs.hosted) }}
+    steps:
+      - uses: actions/checkout@v4
+        # The upgrade tests build earlier releases.
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.campaign }}-${{ matrix.part }}
+      - run: npm run "test:$CAMPAIGN" -- --part "$PART"
+        env:
+          CAMPAIGN: ${{ matrix.campaign }}
+          PART: ${{ matrix.part }}
+
+  # GitHub's runners have only cgroup v2, so the test hosts need a machine as in test/cluster/README.md.
+  cluster:
+    name: cluster ${{ matrix.part }}
+    needs: list
+    runs-on: [self-hosted, linux, x64]
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      max-parallel: 1
+      matrix:
+        include: ${{ fromJSON(needs.list.outputs.cluster) }}
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: actions/setup-node@v4
+        with: { node-version: 24 }
+      - run: npm run test:cluster -- --part "$PART"
+        env:
+          PART: ${{ matrix.part }}
