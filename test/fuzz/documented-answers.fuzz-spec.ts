@@ -44,7 +44,7 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
   it.each(who)(
     'does what its document says, for %s',
     async (key) => {
-      const document = await restrictToExistingResources(fuzzed, key);
+      const document = await restrictToExistingResources(fuzzed, key, seed + who.indexOf(key));
       const phases = ['coverage', 'fuzzing', 'stateful'] as const;
       const common = { url: fuzzed.url, document, seed, ...keyFor(key) };
       const { tested, requests, accepted } = await fuzz(schemathesis, {
@@ -56,14 +56,15 @@ await describeWith(tools, `the API, seed ${seed}`, ([schemathesis]) => {
       requested += requests;
       expect(tested).toBe(listOperations(document).length);
       const name = key ?? 'nobody';
-      if (!(name in allowed)) return;
-      const words = allowed[name];
-      const may = listOperationLabels(
-        document,
-        ({ security, description = '' }) =>
-          security?.length === 0 || (words !== undefined && description.includes(words)),
-      );
-      expect(accepted).toEqual(may.sort());
+      if (name in allowed) {
+        const words = allowed[name];
+        const may = listOperationLabels(
+          document,
+          ({ security, description = '' }) =>
+            security?.length === 0 || (words !== undefined && description.includes(words)),
+        );
+        expect(accepted).toEqual(may.sort());
+      }
     },
     HOUR_MS,
   );

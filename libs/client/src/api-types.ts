@@ -1544,6 +1544,7 @@ export interface components {
       requireProof?: boolean;
       schedule?: {
         /**
+         * Format: cron
          * @description minute, hour, day of the month, month, day of the week
          * @example 17 * * * *
          */
@@ -1553,6 +1554,7 @@ export interface components {
         /** @default false */
         paused?: boolean;
         /**
+         * Format: time-zone
          * @description IANA time zone
          * @default UTC
          * @example Europe/Berlin
@@ -1754,6 +1756,7 @@ export interface components {
       requireProof?: boolean;
       schedule?: {
         /**
+         * Format: cron
          * @description minute, hour, day of the month, month, day of the week
          * @example 17 * * * *
          */
@@ -1763,6 +1766,7 @@ export interface components {
         /** @default false */
         paused?: boolean;
         /**
+         * Format: time-zone
          * @description IANA time zone
          * @default UTC
          * @example Europe/Berlin
@@ -4977,6 +4981,7 @@ export interface components {
       requireProof?: boolean;
       schedule?: {
         /**
+         * Format: cron
          * @description minute, hour, day of the month, month, day of the week
          * @example 17 * * * *
          */
@@ -4986,6 +4991,7 @@ export interface components {
         /** @default false */
         paused?: boolean;
         /**
+         * Format: time-zone
          * @description IANA time zone
          * @default UTC
          * @example Europe/Berlin

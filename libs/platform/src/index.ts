@@ -22,7 +22,13 @@ export {
   clusterDefinitionSchema,
   type ClusterRequest,
   clusterRequestSchema,
+  cronSchema,
+  endpointPatternSchema,
+  endpointSchema,
   labelsSchema,
+  MAX_LABELS,
+  nameSchema,
+  timeZoneSchema,
 } from './config/definition-schema.ts';
 export {
   CREDENTIAL_FIELDS,
@@ -101,4 +107,3 @@ export {
   type StoreQueues,
 } from './workers/store-queues.ts';
 export { QueueProcessor, runWorkers, monitorWorker, startQueueWorker } from './workers/queue-processor.ts';
-export { cronSchema, timeZoneSchema } from './config/definition-schema.ts';

@@ -39,7 +39,8 @@ const MILLISECONDS = /^[1-9]\d{12}$/;
  * `10m ago`.
  */
 export function parsePastTime(given: string): Date {
-  const text = given.trim();
+  // `date` and systemd write a Unix timestamp with a leading @.
+  const text = given.trim().replace(/^@(?=\d+$)/, '');
   const [, words] = /^(.+) ago$/i.exec(text) ?? [];
   const ago = words
     ?.replace(/^an? /i, '1 ')

@@ -82,11 +82,11 @@ export function optionalInteger() {
     .meta({ override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999, pattern: undefined } });
 }
 
-/** An optional time in any format of the CLI's `--time`. */
+/** A time in any form of the CLI's `--time`. */
+export const targetTimeText = z.string().max(100);
+
 export function optionalTime() {
-  return z
-    .string()
-    .max(100)
+  return targetTimeText
     .transform((text, context) => {
       try {
         // An unencoded `+` before the UTC offset arrives as a space.
@@ -97,7 +97,7 @@ export function optionalTime() {
       }
     })
     .optional()
-    .meta({ 'x-syntax': 'time', examples: ['2026-11-24T14:05:00Z', '10m ago', 'now'] });
+    .meta({ examples: ['2026-11-24T14:05:00Z', '10m ago', 'now'] });
 }
 
 /** The response header of a request for a point in time. */

@@ -1,5 +1,6 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiResponseObject } from 'zod-openapi';
 import * as z from 'zod';
+import { describeRefinements, FORMATS } from './refinements.ts';
 import { type ProblemCode, PROBLEMS, problemSchema, type ProblemStatus, TITLES } from './problems.ts';
 import { listProblemCodes, type AnswerShape, type NamedRoute, type Route } from './route.ts';
 import { ROUTES } from './route-table.ts';
@@ -19,8 +20,11 @@ export function openApiDocument(version: string): OpenApiDocument {
       info: {
         title: 'etcd-kloset',
         version,
-        description:
+        description: [
           'Verified backups and point-in-time recovery for etcd. Every error is an RFC 9457 problem with a stable `code`. Lists are paginated: pass `limit`, and pass the `next` value of a page as `cursor` to get the following page.',
+          'Strings can have these formats besides the standard ones:',
+          ...Object.entries(FORMATS).map(([format, meaning]) => `- \`${format}\`: ${meaning}.`),
+        ].join('\n\n'),
         license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       },
       servers: [{ url: '/' }],
@@ -39,7 +43,7 @@ export function openApiDocument(version: string): OpenApiDocument {
         schemas: { CloudEvent: cloudEventSchema },
       },
     },
-    { reused: 'inline' },
+    { reused: 'inline', override: describeRefinements },
   );
 }
 

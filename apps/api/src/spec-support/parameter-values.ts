@@ -5,8 +5,6 @@ export interface ParameterSchema {
   readonly enum?: readonly string[];
   readonly examples?: readonly string[];
   readonly format?: string;
-  /** Names a syntax that JSON Schema cannot describe. Only the examples are known to be valid. */
-  readonly 'x-syntax'?: string;
   readonly pattern?: string;
   readonly minimum?: number;
   readonly maximum?: number;
@@ -54,7 +52,7 @@ export function listTestValues(schema: ParameterSchema): Values {
     };
   }
   const matchesSchema = (text: string): boolean =>
-    (schema.format ?? schema['x-syntax']) === undefined &&
+    schema.format === undefined &&
     text.length >= (minLength ?? 0) &&
     text.length <= (maxLength ?? Infinity) &&
     (pattern === undefined || new RegExp(pattern, 'u').test(text));

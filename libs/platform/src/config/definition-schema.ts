@@ -31,6 +31,8 @@ export const endpointSchema = z
 export const ENDPOINT_PATTERN_RULE =
   'is not a host name (such as *.shop.svc), an IP address or a CIDR range, with an optional :PORT';
 
+export const endpointPatternSchema = z.string().max(300).refine(isEndpointPattern, ENDPOINT_PATTERN_RULE);
+
 export const cronSchema = z
   .string()
   .max(100)
@@ -42,6 +44,8 @@ export const timeZoneSchema = z
   .max(60)
   .check(toZodCheck(timeZoneProblem))
   .meta({ description: 'IANA time zone', examples: ['Europe/Berlin'] });
+
+export const MAX_LABELS = 50;
 
 const LABEL_KEY_RULE =
   'is not a valid label key: up to 100 letters, digits, ".", "_", "/" and "-", with a letter or a digit at both ends';
@@ -58,7 +62,7 @@ export const labelsSchema = z
       .regex(/^[^\u0000-\u001f\u007f-\u009f]*$/, 'has characters that cannot be printed')
       .refine((value) => value.isWellFormed(), 'has an unpaired surrogate'),
   )
-  .refine((labels) => Object.keys(labels).length <= 50, 'has more than 50 labels');
+  .refine((labels) => Object.keys(labels).length <= MAX_LABELS, `has more than ${MAX_LABELS} labels`);
 
 const fileName = z.string().min(1).max(500);
 
@@ -71,15 +75,10 @@ export const clusterDefinitionSchema = z.strictObject({
   store: storeName,
   endpoints: z.array(endpointSchema).min(1).max(50),
   onlyEndpoints: z.boolean().default(false),
-  allowedEndpoints: z
-    .array(z.string().max(300).refine(isEndpointPattern, ENDPOINT_PATTERN_RULE))
-    .min(1)
-    .max(200)
-    .optional()
-    .meta({
-      description:
-        'The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address.',
-    }),
+  allowedEndpoints: z.array(endpointPatternSchema).min(1).max(200).optional().meta({
+    description:
+      'The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address.',
+  }),
   tls: z
     .strictObject({
       caFile: fileName.optional(),

@@ -1,4 +1,6 @@
-import { type Document, type Parameter, fetchOpenApiDocument } from './document.ts';
+import fc from 'fast-check';
+import { FORMAT_VALUES } from '@etcd-kloset/api/testing';
+import { type Document, fetchOpenApiDocument, type Parameter, type Schema } from './document.ts';
 import { type FuzzSystem } from './fuzz-system.ts';
 
 /** Error codes that the API must never return for a request that conforms to the document. */
@@ -16,12 +18,15 @@ const PAST_EVENTS = ['backup.requested', 'backup.committed'];
  * reach nothing else.
  *
  * @param key the API key whose jobs and snapshots are used as values
+ * @param seed chooses the values of the API's own string formats, which the fuzzer cannot generate
  */
 export async function restrictToExistingResources(
   fuzzed: Pick<FuzzSystem, 'url' | 'keys' | 'endpoints'>,
   key: keyof FuzzSystem['keys'] = 'admin',
+  seed = 1,
 ): Promise<Document> {
   const document = await fetchOpenApiDocument(fuzzed, (code) => !MALFORMED.includes(code));
+  replaceFormatsByValues(document, seed);
   for (const name of ['NewCluster', 'ClusterChange', 'ConnectionTest'])
     restrictClusterSchema(document, name, fuzzed.endpoints);
   const known = await listExistingValues(fuzzed, key);
@@ -31,6 +36,7 @@ export async function restrictToExistingResources(
       for (const content of Object.values(operation.requestBody?.content ?? {})) delete content.example;
       // A list with a single page has no valid cursor.
       const cursors: Values = next === undefined ? {} : { 'query cursor': [next] };
+      removeExclusiveParameters(operation.parameters ?? [], seed);
       restrictParameters(operation.parameters ?? [], { ...known, ...cursors });
     }
   }
@@ -46,10 +52,35 @@ function restrictClusterSchema({ components }: Document, name: string, endpoints
     endpoints: { type: 'array', minItems: 1, maxItems: 2, items: { enum: endpoints } },
   });
   const { schedule } = properties!;
-  Object.assign(schedule!.properties!, {
-    cron: { enum: ['0 3 1 7 *', '15 4 1 1 *'] },
-    timeZone: { enum: ['UTC', 'Europe/Berlin', 'Asia/Kathmandu'] },
-  });
+  // A schedule that fires during the run would start backups.
+  Object.assign(schedule!.properties!, { cron: { enum: ['0 3 1 7 *', '15 4 1 1 *'] } });
+}
+
+const VALUES_PER_FORMAT = 10;
+
+function replaceFormatsByValues(part: unknown, seed: number): void {
+  if (typeof part !== 'object' || part === null) return;
+  const schema = part as Schema;
+  const [, values] = Object.entries(FORMAT_VALUES).find(([format]) => format === schema['format']) ?? [];
+  if (values !== undefined) {
+    schema['enum'] = [...new Set(fc.sample(values.valid, { seed, numRuns: VALUES_PER_FORMAT }))];
+    delete schema['format'];
+  }
+  for (const child of Object.values(schema)) replaceFormatsByValues(child, seed);
+}
+
+/** Pairs of parameters that cannot be combined, which OpenAPI can say only in their descriptions. */
+const EXCLUSIVE = [
+  ['revision', 'time'],
+  ['beforeRevision', 'beforeTime'],
+];
+
+/** Keeps one parameter of each pair. Consecutive seeds keep different ones. */
+function removeExclusiveParameters(parameters: Parameter[], seed: number): void {
+  for (const pair of EXCLUSIVE) {
+    const positions = pair.map((name) => parameters.findIndex((parameter) => parameter.name === name));
+    if (!positions.includes(-1)) parameters.splice(positions[seed % 2]!, 1);
+  }
 }
 
 /** Allowed values, keyed by the location and name of a parameter, such as `path job`. */

@@ -39,8 +39,8 @@ export const previewSchedule = defineRoute({
   summary: 'Validate a cron expression and list its next runs',
   role: 'viewer',
   query: z.strictObject({
-    cron: cronSchema.optional().meta({ 'x-syntax': 'cron', examples: ['17 * * * *'] }),
-    timeZone: timeZoneSchema.optional().meta({ 'x-syntax': 'time-zone', examples: ['Europe/Berlin'] }),
+    cron: cronSchema.optional(),
+    timeZone: timeZoneSchema.optional(),
   }),
   answers: {
     200: {
