@@ -2,6 +2,7 @@ import nx from '@nx/eslint-plugin';
 import prettier from 'eslint-config-prettier';
 import hooks from 'eslint-plugin-react-hooks';
 import tseslint from 'typescript-eslint';
+import { absentTextExists } from './tools/lint/absent-text-exists.ts';
 import { noFolderCycle } from './tools/lint/no-folder-cycle.ts';
 
 /** Services and queues stay out of the engine: it must run in one process without Redis. */
@@ -25,6 +26,9 @@ const testFiles = [
   '**/conformance/**',
   '**/bench/**',
 ];
+/** Selects the function body in `it(…)`, `it.each(…)(…)` and `needs(…).it(…)`. */
+const testBody =
+  "CallExpression:matches([callee.name='it'], [callee.callee.object.name='it'], [callee.property.name='it']) > :function > BlockStatement";
 /** The feature libraries, lowest first. Each one may import only those before it. */
 const features = [
   'pipeline',
@@ -145,9 +149,13 @@ export default tseslint.config(
   {
     files: ['**/*.{ts,tsx}'],
     languageOptions: { parserOptions: { project: './tsconfig.json', tsconfigRootDir: import.meta.dirname } },
-    plugins: { '@nx': nx, house: { rules: { 'no-folder-cycle': noFolderCycle } } },
+    plugins: {
+      '@nx': nx,
+      house: { rules: { 'no-folder-cycle': noFolderCycle, 'absent-text-exists': absentTextExists } },
+    },
     rules: {
       'house/no-folder-cycle': 'error',
+      'house/absent-text-exists': 'error',
       '@nx/enforce-module-boundaries': [
         'error',
         { depConstraints: layers, enforceBuildableLibDependency: false, banTransitiveDependencies: false },
@@ -179,6 +187,16 @@ export default tseslint.config(
           selector:
             "ImportDeclaration[source.value='zod'][importKind='value'] ImportSpecifier[importKind='value']",
           message: "Write `import * as z from 'zod'`: else a bundle has all of its languages.",
+        },
+        {
+          selector:
+            'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo)$/]',
+          message:
+            'Declare prerequisites with `needs` or `describeWith`, which fail in CI instead of skipping.',
+        },
+        {
+          selector: `${testBody} > IfStatement ReturnStatement:not(${testBody} :function ReturnStatement)`,
+          message: 'A test that returns early passes without checking. Declare prerequisites with `needs`.',
         },
       ],
       eqeqeq: 'error',

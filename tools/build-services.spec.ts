@@ -33,9 +33,10 @@ describe('the bundle of a service', () => {
     const { stderr } = await promisify(execFile)(process.execPath, [path.join(dist, 'main.js')]);
     expect(stderr).toBe('said by OddError');
     // Nest and its large dependencies are bundled. Small packages stay external.
-    expect(
-      [...packages].filter((name) => /^(@nestjs\/(common|core)|rxjs|reflect-metadata)(\/|$)/.test(name)),
-    ).toEqual([]);
+    const bundled = ['@nestjs/common', '@nestjs/core', 'rxjs', 'reflect-metadata'];
+    expect([...packages].filter((name) => bundled.some((each) => `${name}/`.startsWith(`${each}/`)))).toEqual(
+      [],
+    );
     expect(packages).toContain('fast-safe-stringify');
     expect(existsSync(path.join(dist, 'pipeline-thread.js'))).toBe(false);
   });

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { clusterByName, listSegmentObjects, putSegment } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { backupCluster } from '@etcd-kloset/backup';
-import { EtcdCluster, requireEtcd, RestoredEtcd, run } from '@etcd-kloset/testing';
+import { EtcdCluster, needs, requireEtcd, RestoredEtcd, run } from '@etcd-kloset/testing';
 import { makeTestStore, type TestStore } from '../e2e/support/test-store.ts';
 import { buildEarlierRelease } from './support/earlier-release.ts';
 
@@ -14,7 +14,7 @@ const BEFORE = ['f7ee213e', 'a04feeb7'];
 
 for (const release of BEFORE) {
   const before = await buildEarlierRelease(release);
-  const suite = before === undefined ? describe.skip : describe;
+  const suite = needs({ description: 'the full Git history', isMet: before !== undefined }).describe;
 
   suite(`the CLI of ${release}, with a store that has a change log`, () => {
     let at: TestStore;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { bodyOf, type components } from '@etcd-kloset/client';
 import { newDefinitionKeys } from '@etcd-kloset/platform';
-import { EtcdCluster, requireRedis } from '@etcd-kloset/testing';
+import { EtcdCluster, needs, requireRedis } from '@etcd-kloset/testing';
 import { runJson } from '../e2e/support/command.ts';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { type ServiceProcess } from '../e2e/support/services/service-process.ts';
@@ -14,7 +14,7 @@ import { buildEarlierRelease } from './support/earlier-release.ts';
 const OLD = 'd27b61a4';
 
 const old = await buildEarlierRelease(OLD);
-const suite = old === undefined ? describe.skip : describe;
+const suite = needs({ description: 'the full Git history', isMet: old !== undefined }).describe;
 
 suite(`stored credentials while a snapshot worker of ${OLD} runs`, () => {
   let folder: string;

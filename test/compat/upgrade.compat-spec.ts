@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backupsQueue, openQueue } from '@etcd-kloset/jobs';
 import { type ServiceName } from '@etcd-kloset/platform';
-import { EtcdCluster, requireRedis } from '@etcd-kloset/testing';
+import { EtcdCluster, needs, requireRedis } from '@etcd-kloset/testing';
 import { runJson } from '../e2e/support/command.ts';
 import { callApi, committed } from '../e2e/support/services/api-calls.ts';
 import { type ServiceProcess } from '../e2e/support/services/service-process.ts';
@@ -15,7 +15,7 @@ const FIRST = '724c6f4';
 const WORKERS = ['snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 
 const first = await buildEarlierRelease(FIRST);
-const suite = first === undefined ? describe.skip : describe;
+const suite = needs({ description: 'the full Git history', isMet: first !== undefined }).describe;
 
 suite(`the services of ${FIRST} and of this version, with queued jobs`, () => {
   let cluster: EtcdCluster;

@@ -124,7 +124,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     expect(await page.locator('pre', { hasText: 'kind: RestoreRun' }).innerText()).toContain(
       `snapshot: "${declared.snapshot}"`,
     );
-    expect(await page.getByRole('main').innerText()).not.toContain('You need the store’s');
+    expect(await page.getByRole('main').innerText()).not.toContain('You need ');
   });
 
   it('come with a warning when the store has lost objects of the snapshot', async () => {

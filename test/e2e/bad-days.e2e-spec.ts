@@ -2,14 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { describeWith, EtcdCluster, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, needs, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson, startCommand } from './support/command.ts';
 
 const folder = temporaryFolder();
-
-/** The full-disk tests mount a small tmpfs, which requires root on Linux. */
-const CAN_MOUNT =
-  process.platform === 'linux' && process.getuid?.() === 0 && spawnSync('mount', ['--version']).status === 0;
 
 await describeWith(requireEtcd('3.5'), 'the CLI with a full disk or an interruption', () => {
   let cluster: EtcdCluster;
@@ -53,7 +49,7 @@ await describeWith(requireEtcd('3.5'), 'the CLI with a full disk or an interrupt
     mounts.push(place);
     return place;
   }
-  const withMounts = CAN_MOUNT ? it : it.skip;
+  const withMounts = needs('mount').it;
   const ca = () => ['--cacert', cluster.certificates!.ca];
 
   withMounts('reports a full spool folder before reading etcd, and leaves the folder empty', async () => {

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
   freePorts,
+  needs,
   type Reaper,
   requireEtcd,
   startReaper,
@@ -18,7 +19,7 @@ import {
   startCommand,
 } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
-import { HAS_TERMINAL, runInTerminal } from './support/terminal.ts';
+import { TERMINAL, runInTerminal } from './support/terminal.ts';
 
 const folder = temporaryFolder();
 
@@ -93,7 +94,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
 
   const QUESTION = 'Restore point (1 or 2) [1]: ';
 
-  (HAS_TERMINAL ? it : it.skip)('does not roll back a serving cluster on the default answer', async () => {
+  needs(TERMINAL).it('does not roll back a serving cluster on the default answer', async () => {
     // Below the revision of the restore point, the cluster would count as having lost data.
     for (const value of ['later', 'still later']) await host.put('a', value);
     const { code, output } = await runInTerminal(
@@ -104,7 +105,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     expect([code, output]).toEqual([1, expect.stringMatching(/this cluster is serving[^]*--time=now/)]);
   });
 
-  (HAS_TERMINAL ? describe : describe.skip)('in a terminal, after etcd has lost its data', () => {
+  needs(TERMINAL).describe('in a terminal, after etcd has lost its data', () => {
     const answer = (choice: string): ReturnType<typeof runInTerminal> =>
       runInTerminal(['recover', ...owner, '--host-root', host.root], host.environment, [
         [QUESTION, choice],

@@ -321,7 +321,9 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect((await recover(fresh, 'latest', '--drop-other-members', '--dry-run', '--yes')).code).toBe(0);
     expect(readdirSync(path.join(root))).not.toContain('etc');
 
-    expect(await recovered(fresh, 'latest', '--drop-other-members')).not.toContain('runs on other hosts');
+    expect(await recovered(fresh, 'latest', '--drop-other-members')).not.toContain(
+      'such as API servers, run on other hosts',
+    );
     expect(readFileSync(path.join(root, 'etc/kubernetes/pki/ca.key'), 'utf8')).toBe(
       'ca.key of the cluster\n',
     );

@@ -81,6 +81,7 @@ await describeWith(
         expect.arrayContaining(['patch persistentvolumes', 'delete persistentvolumeclaims']),
       );
       expect(
+        // eslint-disable-next-line house/absent-text-exists -- `listPermissions` joins a verb and a resource.
         granted.filter((each) => /^approve |\*|^delete persistentvolumes$|^list secrets/.test(each)),
       ).toEqual([]);
     });

@@ -13,7 +13,7 @@ import {
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { CommandFailedError, run } from '@etcd-kloset/testing';
+import { CommandFailedError, needs, run } from '@etcd-kloset/testing';
 import { transform } from 'esbuild';
 import { inRepository, text } from './support/repository.ts';
 
@@ -59,8 +59,8 @@ describe('the npm package of the CLI', () => {
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  (older === undefined ? it.skip : it)(
-    `uses the Node that npm installed with it when PATH has an older one: ${older ?? 'none found'}`,
+  needs({ description: 'Node 18 to 23 on PATH', isMet: older !== undefined }).it(
+    'uses the Node that npm installed with it when PATH has an older one',
     async () => {
       mkdirSync(path.join(folder, 'bin'));
       // npm creates the same link.

@@ -1,7 +1,7 @@
-import { cpSync, existsSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { run } from '@etcd-kloset/testing';
+import { needs, run } from '@etcd-kloset/testing';
 import { parseAllDocuments } from 'yaml';
 import { findCommands } from './support/commands.ts';
 import { type KubeObject } from './support/kube-object.ts';
@@ -87,9 +87,7 @@ describe('the units in the archive', () => {
       expect(known).toContain(`backup ${variable}=`);
   });
 
-  it('pass systemd-analyze, if it is installed', async () => {
-    const analyze = ['/usr/bin/systemd-analyze', '/bin/systemd-analyze'].find(existsSync);
-    if (analyze === undefined) return;
+  needs({ program: 'systemd-analyze' }).it('pass systemd-analyze', async () => {
     const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-units-'));
     try {
       cpSync(inRepository(units), folder, { recursive: true });
@@ -97,7 +95,7 @@ describe('the units in the archive', () => {
       const unit = text(units, 'etcd-backup.service').replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true');
       writeFileSync(path.join(folder, 'etcd-backup.service'), unit);
       const files = ['service', 'timer'].map((kind) => path.join(folder, `etcd-backup.${kind}`));
-      expect(await run(analyze, ['verify', ...files])).toEqual({ stdout: '', stderr: '' });
+      expect(await run('systemd-analyze', ['verify', ...files])).toEqual({ stdout: '', stderr: '' });
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }

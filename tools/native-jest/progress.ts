@@ -1,8 +1,10 @@
+import path from 'node:path';
 import type { AggregatedResult } from '@jest/test-result';
+import { SKIP_MARKER } from '../../libs/testing/src/tools/needs.ts';
 
 const INTERVAL_MS = 30_000;
 
-/** A reporter that prints progress at intervals, because Jest's status display needs a terminal. */
+/** A reporter that prints progress at intervals, because Jest's status display needs a terminal, and lists skipped tests. */
 export default class Progress {
   #startedAt = 0;
   #printedAt = 0;
@@ -21,6 +23,14 @@ export default class Progress {
     console.log(
       `test: ${ended} of ${totals.numTotalTestSuites} files after ${minutes} min: ${totals.numPassedTests} tests passed, ${totals.numFailedTests} failed`,
     );
+  }
+
+  /** Jest only counts skipped tests, and shows a file whose tests were all skipped as passed. */
+  onRunComplete(_contexts: unknown, { testResults: files }: AggregatedResult): void {
+    for (const { testFilePath, testResults } of files)
+      for (const { status, title } of testResults)
+        if (status === 'pending' && title.includes(SKIP_MARKER))
+          console.log(`test: SKIPPED in ${path.relative('.', testFilePath)}: ${title}`);
   }
 
   getLastError(): undefined {

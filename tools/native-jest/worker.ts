@@ -9,6 +9,7 @@ import { ModuleMocker } from 'jest-mock';
 import './hooks.ts';
 import { startCoverage, takeCoverage } from './coverage.ts';
 import { expect } from './quick-expect.ts';
+import { closeForgottenRedisClients } from './redis-clients.ts';
 import { type FileAnswer, type FileToRun, MALLOC_SETTINGS, MAX_WORKER_RSS } from './runner.ts';
 import { toTestResult } from './test-result.ts';
 
@@ -77,7 +78,12 @@ async function runFile(file: FileToRun): Promise<FileAnswer> {
     await import(pathToFileURL(file.path).href);
     const { testResults, unhandledErrors } = await run();
     await setImmediate();
-    const strayErrors = [...unhandledErrors, ...thrown.splice(0), ...rejected.values()];
+    const strayErrors = [
+      ...unhandledErrors,
+      ...thrown.splice(0),
+      ...rejected.values(),
+      ...closeForgottenRedisClients(),
+    ];
     rejected.clear();
     const result = toTestResult(file.path, testResults, strayErrors.map(formatError), start);
     if (file.collectCoverage) result.v8Coverage = await takeCoverage();

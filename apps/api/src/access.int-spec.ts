@@ -268,7 +268,7 @@ await describeWith(tools, 'access', ([program]) => {
     const shown = async (key: KeyName): Promise<string> =>
       JSON.stringify((await call(api, 'readCluster', 200, { key, params })).body);
     expect(await shown('admin')).toMatch(/ca\.pem.*k\.pem.*password/);
-    expect(await shown('operator')).not.toMatch(/\.pem|"passwordFile"/);
+    expect(await shown('operator')).not.toMatch(/\.pem|passwordFile/);
     await call(api, 'deleteCluster', 204, { params });
   });
 

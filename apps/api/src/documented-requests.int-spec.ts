@@ -74,7 +74,7 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
     signing.remove();
   });
   afterEach(() => {
-    expect(api.lines.filter((line) => line.includes('"level":"error"'))).toEqual([]);
+    expect(api.lines.filter((line) => (JSON.parse(line) as { level: string }).level === 'error')).toEqual([]);
   });
 
   /**

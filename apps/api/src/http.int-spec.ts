@@ -241,6 +241,7 @@ await describeWith(requireRedis(), 'HTTP', (program) => {
     const page = await fetch(`${api.url}/docs`);
     const html = await page.text();
     expect(page.headers.get('content-security-policy')).toContain("script-src 'self'");
+    // eslint-disable-next-line house/absent-text-exists -- These are HTML's ways to include inline code.
     expect(html).not.toMatch(/https?:|<script>|style=|onload=/);
     const assets = [...html.matchAll(/(?:src|href)="([^"]+)"/g)].map(([, name]) => name!);
     expect(assets.length).toBeGreaterThan(3);

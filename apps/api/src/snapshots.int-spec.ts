@@ -117,9 +117,10 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     // The metrics use the cluster list from the last request.
     await call(api, 'listClusters', 200);
     const metrics = await api.boot.telemetry.metricsText();
-    expect(metrics).toMatch(/kloset_backup_age_seconds\{cluster="prod",store="main"\} \d/);
+    const ages = metrics.match(/^kloset_backup_age_seconds.*/gm)?.join('\n');
+    expect(ages).toMatch(/\{cluster="prod",store="main"\} \d/);
+    expect(ages).not.toContain('never');
     expect(metrics).toMatch(/kloset_backup_objective_seconds\{cluster="never",store="main"\} 3600/);
-    expect(metrics).not.toMatch(/kloset_backup_age_seconds\{cluster="never"/);
     expect(metrics).toMatch(/kloset_snapshot_mismatch\{cluster="prod"\} 0/);
   });
 

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { cacheFolder, describeWith, requireEtcd, run } from '@etcd-kloset/testing';
+import { cacheFolder, describeWith, needs, requireEtcd, run } from '@etcd-kloset/testing';
 import { runProcess } from './testing/program.ts';
 import { saveSnapshotFiles } from './testing/snapshot-files.ts';
 import { version } from './version.ts';
@@ -98,67 +98,72 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
     }
   });
 
-  it('includes valid systemd template units for hosts with several clusters', async () => {
-    const units = path.join(folder, 'a place', `etcd-kloset-${version}-linux-${process.arch}`, 'systemd');
-    const analyze = ['/usr/bin/systemd-analyze', '/bin/systemd-analyze'].find(existsSync);
-    for (const [name, words] of [
-      ['etcd-backup', 'backup --require-proof'],
-      ['etcd-follow', 'follow'],
-    ]) {
-      const service = readFileSync(path.join(units, `${name}@.service`), 'utf8');
-      expect(service).toContain('\nEnvironmentFile=/etc/etcd-kloset/%i/backup.env\n');
-      expect(service).toContain(`\nExecStart=/opt/etcd-kloset/etcd-kloset ${words}\n`);
-      expect(service.includes('\nType=oneshot\n')).toBe(name === 'etcd-backup');
-      expect(service.replaceAll('/etc/etcd-kloset/%i/', '')).not.toContain('/etc/etcd-kloset/');
-      if (analyze === undefined) continue;
-      const checked = path.join(folder, `${name}@prod.service`);
-      writeFileSync(checked, service.replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true'));
-      expect(await run(analyze, ['verify', checked])).toEqual({ stdout: '', stderr: '' });
-    }
-  });
+  needs({ program: 'systemd-analyze' }).it(
+    'includes valid systemd templates for several clusters',
+    async () => {
+      const units = path.join(folder, 'a place', `etcd-kloset-${version}-linux-${process.arch}`, 'systemd');
+      for (const [name, words] of [
+        ['etcd-backup', 'backup --require-proof'],
+        ['etcd-follow', 'follow'],
+      ]) {
+        const service = readFileSync(path.join(units, `${name}@.service`), 'utf8');
+        expect(service).toContain('\nEnvironmentFile=/etc/etcd-kloset/%i/backup.env\n');
+        expect(service).toContain(`\nExecStart=/opt/etcd-kloset/etcd-kloset ${words}\n`);
+        expect(service.includes('\nType=oneshot\n')).toBe(name === 'etcd-backup');
+        expect(service.replaceAll('/etc/etcd-kloset/%i/', '')).not.toContain('/etc/etcd-kloset/');
+        const checked = path.join(folder, `${name}@prod.service`);
+        writeFileSync(checked, service.replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true'));
+        expect(await run('systemd-analyze', ['verify', checked])).toEqual({ stdout: '', stderr: '' });
+      }
+    },
+  );
 
-  it('installs as a Debian package, and purging leaves only the files of the administrator', async () => {
-    const dpkg = ['/usr/bin/dpkg', '/bin/dpkg'].find(existsSync);
-    if (dpkg === undefined) return;
-    const system = path.join(folder, 'system');
-    const state = path.join(system, 'var/lib/dpkg');
-    for (const each of ['info', 'updates']) mkdirSync(path.join(state, each), { recursive: true });
-    writeFileSync(path.join(state, 'status'), '');
-    const force = ['not-root', 'depends', 'script-chrootless'].map((each) => `--force-${each}`);
-    const call = (...words: string[]) =>
-      run(dpkg, [`--root=${system}`, '--log=/dev/null', ...force, ...words]);
+  needs({ program: 'dpkg' }).it(
+    'installs as a Debian package, and purging leaves only the files of the administrator',
+    async () => {
+      const system = path.join(folder, 'system');
+      const state = path.join(system, 'var/lib/dpkg');
+      for (const each of ['info', 'updates']) mkdirSync(path.join(state, each), { recursive: true });
+      writeFileSync(path.join(state, 'status'), '');
+      const force = ['not-root', 'depends', 'script-chrootless'].map((each) => `--force-${each}`);
+      const call = (...words: string[]) =>
+        run('dpkg', [`--root=${system}`, '--log=/dev/null', ...force, ...words]);
 
-    const [debian] = globSync('*.deb', { cwd: archives });
-    expect(debian).toBe(`etcd-kloset_${version}_${process.arch === 'x64' ? 'amd64' : 'arm64'}.deb`);
-    await call('--install', path.join(archives, debian!));
-    launcher = path.join(system, 'usr/bin/etcd-kloset');
-    expect(await kloset('--version')).toMatchObject({ code: 0, stdout: `etcd-kloset ${version}\n` });
-    const unit = readFileSync(path.join(system, 'usr/lib/systemd/system/etcd-backup.service'), 'utf8');
-    expect(unit).toContain('\nExecStart=/usr/bin/etcd-kloset backup ');
-    const licences = readFileSync(path.join(system, 'usr/lib/etcd-kloset/THIRD-PARTY-LICENSES.txt'), 'utf8');
-    for (const name of ['Node.js', '@node-rs/crc32', 'commander'])
-      expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
-    const completion = path.join(system, 'usr/share/bash-completion/completions/etcd-kloset');
-    const asked = 'COMP_WORDS=(etcd-kloset keys wr) COMP_CWORD=2; _etcd_kloset; echo "${COMPREPLY[@]}"';
-    const { stdout } = await run('bash', ['-c', `source "$0"; ${asked}`, completion]);
-    expect(stdout).toBe('writer\n');
+      const [debian] = globSync('*.deb', { cwd: archives });
+      expect(debian).toBe(`etcd-kloset_${version}_${process.arch === 'x64' ? 'amd64' : 'arm64'}.deb`);
+      await call('--install', path.join(archives, debian!));
+      launcher = path.join(system, 'usr/bin/etcd-kloset');
+      expect(await kloset('--version')).toMatchObject({ code: 0, stdout: `etcd-kloset ${version}\n` });
+      const unit = readFileSync(path.join(system, 'usr/lib/systemd/system/etcd-backup.service'), 'utf8');
+      expect(unit).toContain('\nExecStart=/usr/bin/etcd-kloset backup ');
+      const licences = readFileSync(
+        path.join(system, 'usr/lib/etcd-kloset/THIRD-PARTY-LICENSES.txt'),
+        'utf8',
+      );
+      for (const name of ['Node.js', '@node-rs/crc32', 'commander'])
+        expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
+      const completion = path.join(system, 'usr/share/bash-completion/completions/etcd-kloset');
+      const asked = 'COMP_WORDS=(etcd-kloset keys wr) COMP_CWORD=2; _etcd_kloset; echo "${COMPREPLY[@]}"';
+      const { stdout } = await run('bash', ['-c', `source "$0"; ${asked}`, completion]);
+      expect(stdout).toBe('writer\n');
 
-    // Create the links and caches that an enabled timer and a backup leave behind.
-    for (const [target, unit] of [
-      ['timers', 'etcd-backup@prod.timer'],
-      ['multi-user', 'etcd-follow.service'],
-    ] as const) {
-      const [name] = unit.split(/\.(?=\w+$)/);
-      const [wants, cache] = [`etc/systemd/system/${target}.target.wants`, `var/cache/private/${name}`];
-      for (const each of [wants, cache]) mkdirSync(path.join(system, each), { recursive: true });
-      symlinkSync('/nowhere', path.join(system, wants, unit));
-      symlinkSync(`private/${name}`, path.join(system, `var/cache/${name}`));
-    }
-    writeFileSync(path.join(system, 'etc/writer.key'), 'of the administrator');
-    await call('--purge', 'etcd-kloset');
-    const left = globSync('**', { cwd: system, withFileTypes: true })
-      .filter((entry) => !entry.isDirectory() && !entry.parentPath.startsWith(state))
-      .map(({ name }) => name);
-    expect(left).toEqual(['writer.key']);
-  });
+      // Create the links and caches that an enabled timer and a backup leave behind.
+      for (const [target, unit] of [
+        ['timers', 'etcd-backup@prod.timer'],
+        ['multi-user', 'etcd-follow.service'],
+      ] as const) {
+        const [name] = unit.split(/\.(?=\w+$)/);
+        const [wants, cache] = [`etc/systemd/system/${target}.target.wants`, `var/cache/private/${name}`];
+        for (const each of [wants, cache]) mkdirSync(path.join(system, each), { recursive: true });
+        symlinkSync('/nowhere', path.join(system, wants, unit));
+        symlinkSync(`private/${name}`, path.join(system, `var/cache/${name}`));
+      }
+      writeFileSync(path.join(system, 'etc/writer.key'), 'of the administrator');
+      await call('--purge', 'etcd-kloset');
+      const left = globSync('**', { cwd: system, withFileTypes: true })
+        .filter((entry) => !entry.isDirectory() && !entry.parentPath.startsWith(state))
+        .map(({ name }) => name);
+      expect(left).toEqual(['writer.key']);
+    },
+  );
 });

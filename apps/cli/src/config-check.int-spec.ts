@@ -195,11 +195,11 @@ webhooks:
     ]);
     const refused = await runCli(words, {
       ...environment,
-      REDIS_URL: redis.url.replace('of-redis', 'wrong'),
+      REDIS_URL: redis.url.replace('of-redis', 'mistyped'),
     });
     expect(refused.stdout).toMatch(/^FAILED {2}redis: /m);
     expect(refused.stdout).toMatch(/^ok {6}store main$/m);
-    expect(refused.stdout).not.toContain('wrong@');
+    expect(refused.stdout).not.toContain('mistyped');
   });
 
   it('reports a writer key that is limited to one cluster', async () => {

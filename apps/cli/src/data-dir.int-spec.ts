@@ -12,7 +12,14 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describeWith, EtcdCluster, type EtcdTools, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  type EtcdTools,
+  needs,
+  requireEtcd,
+  RestoredEtcd,
+} from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
 import { saveSnapshotFiles } from './testing/snapshot-files.ts';
@@ -176,7 +183,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
   });
 
   const canMount = spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'none', tmpdir()]).status === 0;
-  (canMount ? it : it.skip)(
+  needs({ description: 'the permission to mount in a new namespace', isMet: canMount }).it(
     'restores into a mount point in place, and empties it after a failure',
     async () => {
       const spoiled = `#!/bin/sh

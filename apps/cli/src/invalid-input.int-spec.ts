@@ -175,7 +175,7 @@ describe('invalid input', () => {
     expect(ended).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(sentence) as string });
     expect(ended.stderr).not.toContain('unexpected error');
     // Node prints its version after a crash, which could follow the expected message.
-    expect(ended.stderr).not.toContain('Node.js v');
+    expect(ended.stderr).not.toContain(`Node.js ${process.version}`);
   });
 
   it('is reported as JSON on standard error with --json', async () => {

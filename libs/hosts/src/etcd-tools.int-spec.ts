@@ -1,6 +1,6 @@
 import { chmodSync, copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { describeWith, requireEtcd } from '@etcd-kloset/testing';
+import { describeWith, needs, requireEtcd } from '@etcd-kloset/testing';
 import { findTools } from './etcd-tools.ts';
 import { createTestHost } from './spec-support/test-host.ts';
 
@@ -73,11 +73,16 @@ await describeWith(requireEtcd(), 'the etcd programs on a host', (etcd) => {
     ]);
   });
 
-  it('must be executable binaries that only root can modify', async () => {
+  it('must be executable binaries', async () => {
     using host = createTestHost({ '/usr/bin/etcdctl': '#!/bin/sh\ntouch /tmp/was-run\n' });
     chmodSync(path.join(host.root, '/usr/bin/etcdctl'), 0o755);
     put(host.root, etcd.etcdutl!, '/usr/bin/etcdutl', 0o644);
-    if (process.getuid!() === 0) put(host.root, etcd.etcd, '/usr/bin/etcd', 0o757);
+    expect(await findTools(host, undefined)).toEqual([]);
+  });
+
+  needs('root').it('must not be writable by other users when root runs them', async () => {
+    using host = createTestHost({});
+    put(host.root, etcd.etcd, '/usr/bin/etcd', 0o757);
     expect(await findTools(host, undefined)).toEqual([]);
   });
 });

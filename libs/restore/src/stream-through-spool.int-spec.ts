@@ -1,13 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { mountSmallDisk, type SmallDisk } from '@etcd-kloset/testing';
+import { mountSmallDisk, needs, type SmallDisk } from '@etcd-kloset/testing';
 import { streamThroughSpool } from './stream-through-spool.ts';
 
-const probe = mountSmallDisk(1);
-probe?.remove();
-const describeDisk = probe === undefined ? describe.skip : describe;
-const skipped = probe === undefined ? ' [skipped: mounting needs root]' : '';
-
-describeDisk(`spooling a snapshot to a disk that is too small${skipped}`, () => {
+needs('mount').describe('spooling a snapshot to a disk that is too small', () => {
   let disk: SmallDisk;
   beforeEach(() => (disk = mountSmallDisk(1)!));
   afterEach(() => disk.remove());

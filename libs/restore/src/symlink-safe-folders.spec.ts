@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type FileHandle, open } from 'node:fs/promises';
 import { jest } from '@jest/globals';
+import { needs } from '@etcd-kloset/testing';
 import { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink-safe-folders.ts';
 
 let root: string;
@@ -49,8 +50,7 @@ describe('a folder that is held open', () => {
     expect(readdirSync(at('outside'))).toEqual(['precious']);
   });
 
-  const isRoot = process.getuid?.() === 0;
-  (isRoot ? it : it.skip)('changes the owner of symbolic links, not of their targets', async () => {
+  needs('root').it('changes the owner of symbolic links, not of their targets', async () => {
     await chownContents(at('data'), { uid: 12345, gid: 54321 });
     expect(
       ['data/inner', 'data/inner/link', 'data/inner/file'].map((name) => lstatSync(at(name)).uid),

@@ -54,6 +54,7 @@ export function defineConformanceSuite(
           if (missing === undefined) {
             it(check.title, () => runCheck(check, factory, capabilities), timeoutMs);
           } else {
+            // eslint-disable-next-line no-restricted-syntax -- The check does not apply to this backend.
             it.skip(`${check.title} (not claimed: ${missing})`, () => undefined);
           }
         }

@@ -55,7 +55,7 @@ export { DISK_TMPDIR } from './disk-tmpdir.ts';
 export { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 export { buildOnce, cacheFolder } from './tools/cache-folder.ts';
 export { describeWith } from './tools/describe-with.ts';
-export { findProgram, needs, type Prerequisite, SKIP_MARKER } from './tools/needs.ts';
+export { findProgram, needs, type Prerequisite } from './tools/needs.ts';
 export { type ProvidedTool, provideTool, type ProgressLogger } from './tools/provide-tool.ts';
 export {
   ETCD_VERSIONS,

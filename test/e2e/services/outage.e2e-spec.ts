@@ -8,6 +8,7 @@ import {
   describeWith,
   EtcdCluster,
   mountSmallDisk,
+  needs,
   requireEtcd,
   requireRedis,
   type SmallDisk,
@@ -29,9 +30,6 @@ const IN_TOTAL = 144 * MIB;
  * each as in the CLI.
  */
 const MOST_RSS = 800 * MIB;
-
-const probe = mountSmallDisk(1);
-probe?.remove();
 
 await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => {
   let etcd: EtcdCluster;
@@ -121,8 +119,7 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     });
   });
 
-  const itFull = probe === undefined ? it.skip : it;
-  itFull('delays only its own backups while it is full [mounting needs root]', async () => {
+  needs('mount').it('delays only its own backups while it is full', async () => {
     const writer = system.services.find(({ service }) => service === 'storage-writer')!;
     const filler = path.join(disk!.folder, 'filler');
     writeFileSync(filler, Buffer.alloc(14 * MIB));
@@ -165,8 +162,8 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     return (await snapshotStreams()) - before;
   }
 
-  itFull(
-    'is reported as full when no byte is free, and retries do not read etcd again [mounting needs root]',
+  needs('mount').it(
+    'is reported as full when no byte is free, and retries do not read etcd again',
     async () => {
       await system.run('api');
       const state = async (): Promise<string> =>
@@ -192,7 +189,7 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
     },
   );
 
-  itFull('does not make retries read etcd again while it is read-only [mounting needs root]', async () => {
+  needs('mount').it('does not make retries read etcd again while it is read-only', async () => {
     execFileSync('mount', ['-o', 'remount,ro', disk!.folder]);
     const backup = await QueuedBackup.add(system, 'full', 'full');
     expect(await readsDuringRetries(backup)).toBe(0);

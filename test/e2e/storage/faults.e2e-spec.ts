@@ -9,6 +9,7 @@ import {
   type HttpPlan,
   INTERNAL_ERROR,
   mountSmallDisk,
+  needs,
   requireSshd,
   requireVersitygw,
   SLOW_DOWN,
@@ -16,8 +17,8 @@ import {
   SshServer,
   STORAGE_FULL,
   TcpProxy,
-  VersityServer,
   temporaryFolder,
+  VersityServer,
 } from '@etcd-kloset/testing';
 import { clockAheadEnvironment } from '../support/clock-ahead.ts';
 import { runCommand, startCommand, type CommandResult, type RunningCommand } from '../support/command.ts';
@@ -216,8 +217,7 @@ await describeWith(requireSshd(), 'a store on SFTP', (program) => {
 
   defineNetworkFaultTests(() => far);
 
-  it('reports that the remote disk is full', async () => {
-    if (disk === undefined) return;
+  needs('mount').it('reports that the remote disk is full', async () => {
     expectFailure(await far.store.backUp({ patience: '1s' }), /no space is left/);
   });
 
@@ -314,8 +314,7 @@ describe('a store in a folder', () => {
     expectFailure(await result, /clock is 60 minutes ahead/);
   });
 
-  it('reports that the disk is full, and stays intact', async () => {
-    if (disk === undefined) return;
+  needs('mount').it('reports that the disk is full, and stays intact', async () => {
     expectFailure(await store.backUp({ patience: '1s' }), /no space is left/);
     await store.expectIntact();
   });

@@ -1,10 +1,11 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
+import { type Prerequisite } from '@etcd-kloset/testing';
 import { PROGRAM } from './command.ts';
 
 /** The `script` of util-linux provides the pseudo-terminal. That of BSD takes other options. */
-export const HAS_TERMINAL = spawnSync('script', ['--version']).status === 0;
+export const TERMINAL: Prerequisite = { program: 'script' };
 
 /**
  * Runs the built program in a pseudo-terminal, and types an answer at each expected prompt. Any other prompt gets the end of input.

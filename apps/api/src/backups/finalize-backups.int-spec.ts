@@ -107,7 +107,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     });
     const metrics = await telemetry.metricsText();
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="cancelled",proof="none"\} 1\n/);
-    expect(metrics).not.toContain('kloset_backup_failures_total{');
+    expect(metrics).not.toMatch(/^kloset_backup_failures_total/m);
     expect(JSON.parse(lines[0]!)).toMatchObject({ level: 'info', msg: 'A backup was cancelled.' });
     expect(lines).toHaveLength(1);
   });

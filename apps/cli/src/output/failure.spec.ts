@@ -37,7 +37,7 @@ describe('describeFailure', () => {
   });
 
   it('shows a stack trace only for unexpected errors', () => {
-    expect(describeFailure(failure)).not.toContain('.spec.ts');
+    expect(describeFailure(failure)).not.toContain(import.meta.filename);
     expect(describeFailure(new TypeError('x is not a function'))).toMatch(
       /please report it: TypeError: x is not/,
     );

@@ -49,7 +49,9 @@ describe('the retrieval plan', () => {
     expect(text).toContain(
       'Requested retrieval of 5 chunks; 1 already in progress; 2 retrieved copies were extended.',
     );
-    expect(text).not.toContain('--thaw  ');
+    const tiersHeading = /^ +--thaw /m;
+    expect(formatThawPlan(planned)).toMatch(tiersHeading);
+    expect(text).not.toMatch(tiersHeading);
   });
 
   it('is complete in JSON', () => {

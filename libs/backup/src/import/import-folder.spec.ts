@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { needs } from '@etcd-kloset/testing';
 import { importFolder, type FileOutcome, type ImportFolderOptions } from './import-folder.ts';
 
 let scratch: ScratchFolder;
@@ -89,8 +90,7 @@ describe('an imported folder', () => {
     mkdirSync(test.folder);
   });
 
-  const isRoot = process.getuid?.() === 0;
-  (isRoot ? it : it.skip)(
+  needs('root').it(
     'reports unreadable files as failed instead of skipping them, because they may be snapshots',
     async () => {
       put('open.txt', 'x');

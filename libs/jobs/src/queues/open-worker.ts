@@ -254,6 +254,11 @@ const GRACE_MS = 5000;
  * The job's lock then expires.
  */
 export async function drainWorker(worker: Worker, drainMs: number): Promise<void> {
+  // Pausing a closed worker would open its blocking connection again, and nothing would close that.
+  if (worker.closing !== undefined) {
+    await settlesWithin(worker.closing, GRACE_MS);
+    return;
+  }
   refuseNewJobs(worker);
   // `pause` cancels the blocking fetch and waits until the running jobs have finished and their results are
   // saved.

@@ -1,30 +1,14 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describeWith, requireAge } from '@etcd-kloset/testing';
+import { describeWith, needs, requireAge } from '@etcd-kloset/testing';
 import { generateIdentity, readIdentityFile, writeIdentityFile } from './secret-file.ts';
 import { type KeyFileFor, keyFileName, decryptMasterKeys, encryptMasterKeys } from './key-file.ts';
 import { createMasterBundle, encodeMasterBundle } from './master-bundle.ts';
 
-/** Finds a program on PATH. */
-const which = (program: string): string | undefined =>
-  (process.env['PATH'] ?? '')
-    .split(path.delimiter)
-    .map((folder) => path.join(folder, program))
-    .find((file) => {
-      try {
-        accessSync(file, constants.X_OK);
-        return true;
-      } catch {
-        return false;
-      }
-    });
-
 /** `script` provides the terminal that `age` needs to ask for a passphrase. */
-const script = which('script');
-const withTerminal = script === undefined ? it.skip : it;
+const withTerminal = needs({ program: 'script' }).it;
 
 const bundle = createMasterBundle();
 const plain = Buffer.from(encodeMasterBundle(bundle)).toString();
@@ -45,7 +29,7 @@ const writeKeyFile = async (keyFor: KeyFileFor): Promise<string> => {
 
 /** Runs `age` on a terminal and answers each passphrase prompt. */
 const onTerminal = async (command: string, answers: string[]): Promise<void> => {
-  const child = spawn(script!, ['-qec', command, '/dev/null'], {
+  const child = spawn('script', ['-qec', command, '/dev/null'], {
     stdio: ['pipe', 'pipe', 'inherit'],
     timeout: 110_000,
   });

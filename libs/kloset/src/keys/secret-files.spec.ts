@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFile, chmod, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { needs } from '@etcd-kloset/testing';
 import { checkRecipient, isPostQuantum } from './age.ts';
 import { generateIdentity, readIdentityFile, readPassphraseFile, writeIdentityFile } from './secret-file.ts';
 
@@ -52,20 +53,17 @@ describe('a passphrase file', () => {
     expect(warnings).toEqual([expect.stringMatching(/0644.*chmod 600/)]);
   });
 
-  (process.geteuid?.() === 0 ? it : it.skip)(
-    "gives no warning when root shares it with the reader's group only",
-    async () => {
-      const file = await fileWith('shared\n', 0o440);
-      const user = jest.spyOn(process, 'geteuid').mockReturnValue(65532);
-      try {
-        expect((await readPassphraseFile(file)).warnings).toEqual([]);
-        await chmod(file, 0o444);
-        expect((await readPassphraseFile(file)).warnings).toHaveLength(1);
-      } finally {
-        user.mockRestore();
-      }
-    },
-  );
+  needs('root').it("gives no warning when root shares it with the reader's group only", async () => {
+    const file = await fileWith('shared\n', 0o440);
+    const user = jest.spyOn(process, 'geteuid').mockReturnValue(65532);
+    try {
+      expect((await readPassphraseFile(file)).warnings).toEqual([]);
+      await chmod(file, 0o444);
+      expect((await readPassphraseFile(file)).warnings).toHaveLength(1);
+    } finally {
+      user.mockRestore();
+    }
+  });
 
   it('can be a pipe', async () => {
     const pipe = path.join(folder, 'pipe');

@@ -13,7 +13,7 @@ describe('a configuration in the log', () => {
     });
     const described = JSON.stringify(describeConfiguration(config));
     expect(described).not.toContain('s3cret');
-    expect(described).not.toContain('5555');
+    expect(described).not.toContain('5'.repeat(4));
     for (const shown of [
       'redis://user:***@host:6379/1',
       's3://key:***@bucket/path',

@@ -11,9 +11,10 @@ import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import {
   captureErrorCode,
-  sampleDefinition,
+  ENDPOINT,
   listClusterVersions,
   RegistryFixture,
+  sampleDefinition,
   waitUntilListed,
 } from '../spec-support/registry-fixture.ts';
 
@@ -40,7 +41,7 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(saved).toMatchObject({ name: 'prod', store: 'main', version: 1, origin: 'store', proof: 'all' });
       expect(await two.get('prod')).toEqual(saved);
       expect(await two.list()).toEqual([saved]);
-      expect(textsIn(place.main.pathInFolder('store'))).not.toContain('etcd.example.net');
+      expect(textsIn(place.main.pathInFolder('store'))).not.toContain(ENDPOINT);
       // Only the store has it.
       await place.redis.client.flushall();
       expect(await place.newRegistry().get('prod')).toEqual(saved);

@@ -99,8 +99,8 @@ await describeWith(requireRedis(), 'a trace through jobs', (program) => {
         .filter(({ name, status }) => name === 'process chunks' && status.code === ERROR);
       expect(more).toEqual([]);
       expect(failed?.status.message).toBe('cannot reach redis://:[redacted]@redis');
-      expect(collector.text()).not.toContain('hunter2');
-      expect(collector.text()).not.toContain('result-of-a-job');
+      // eslint-disable-next-line house/absent-text-exists -- These are the secrets of the programs in spec-support.
+      expect(collector.text()).not.toMatch(/hunter2|result-of-a-job/);
     });
 
     it('has no spans for polling an empty queue', () => {

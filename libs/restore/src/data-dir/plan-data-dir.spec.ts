@@ -44,7 +44,7 @@ describe('the notices before a data directory is created', () => {
   it('explain that a member of a running cluster is replaced without a restore', () => {
     const { notes } = collectNotices(summaryWith('3.5.16', 5));
     expect(notes).toMatch(/member remove.*member add.*empty data directory/);
-    expect(notes).not.toMatch(/joins? a running cluster/);
+    expect(notes).toContain('a restore creates a new cluster');
   });
 
   it('name the token that all other members need, and say where a later member gets it', () => {

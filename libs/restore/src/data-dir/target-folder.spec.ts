@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { mountSmallDisk } from '@etcd-kloset/testing';
+import { mountSmallDisk, needs } from '@etcd-kloset/testing';
 import {
   moveStagedIntoTarget,
   resolveTargetFolder,
@@ -99,8 +99,7 @@ describe('installing staged data', () => {
     expect(await readdir(at('data'))).not.toContain('member');
   });
 
-  const isRoot = process.getuid?.() === 0;
-  (isRoot ? it : it.skip)('gives all files the owner of the folder', async () => {
+  needs('root').it('gives all files the owner of the folder', async () => {
     await mkdir(at('data'));
     const to = { path: at('data'), exists: true, owner: { uid: 12345, gid: 54321 } };
     await moveStagedIntoTarget(to, await staged(to));
@@ -108,7 +107,7 @@ describe('installing staged data', () => {
     expect([uid, gid]).toEqual([12345, 54321]);
   });
 
-  (isRoot ? it : it.skip)(
+  needs('root').it(
     'keeps the current user as the owner in a volume that is writable only through its group',
     async () => {
       await mkdir(at('data'));
@@ -169,8 +168,7 @@ describe('the WAL folder', () => {
     }
   });
 
-  const isRoot = process.getuid?.() === 0;
-  (isRoot ? it : it.skip)('gets the owner of the data directory if it is new', async () => {
+  needs('root').it('gets the owner of the data directory if it is new', async () => {
     await mkdir(at('disk'));
     await chown(at('disk'), 12345, 54321);
     expect((await look(at('disk'), at('elsewhere'))).owner).toEqual({ uid: 12345, gid: 54321 });
@@ -190,17 +188,13 @@ describe('the temporary folder of a restore', () => {
     large?.remove();
     small?.remove();
   });
-  const canMount = small !== undefined && large !== undefined;
-  (canMount ? it : it.skip)(
-    'is inside the data directory if there is too little disk space next to it',
-    async () => {
-      const dataDir = { path: path.join(small!.folder, 'etcd'), exists: true, owner: undefined };
-      // The link simulates a disk that is mounted there.
-      await symlink(large!.folder, dataDir.path);
-      expect(path.dirname(await createWorkFolder(dataDir, MIB / 2))).toBe(small!.folder);
-      expect(path.dirname(await createWorkFolder(dataDir, 4 * MIB))).toBe(dataDir.path);
-    },
-  );
+  needs('mount').it('is inside the data directory if there is too little disk space next to it', async () => {
+    const dataDir = { path: path.join(small!.folder, 'etcd'), exists: true, owner: undefined };
+    // The link simulates a disk that is mounted there.
+    await symlink(large!.folder, dataDir.path);
+    expect(path.dirname(await createWorkFolder(dataDir, MIB / 2))).toBe(small!.folder);
+    expect(path.dirname(await createWorkFolder(dataDir, 4 * MIB))).toBe(dataDir.path);
+  });
 
   it('is reported if a killed restore left it behind', async () => {
     const dataDir = await find('new');

@@ -2,15 +2,15 @@ import { spawnSync } from 'node:child_process';
 import { chmod, chown, mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { needs } from '@etcd-kloset/testing';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
-import { describeUnlessMissing, missingCommand, missingMount } from './testing/prerequisites.ts';
 import { type Answer, runOperations } from './testing/run-operations.ts';
 import { listTemporaryFiles, temporaryRoot } from './testing/temporary-root.ts';
 
 const kibibyte = 1024;
 
-describeUnlessMissing(missingMount(), 'on a file system in memory', () => {
+needs('mount').describe('on a file system in memory', () => {
   let folder = '';
   const mount = (...options: readonly string[]): void => {
     expect(spawnSync('mount', [...options, folder]).status).toBe(0);
@@ -117,7 +117,7 @@ describeUnlessMissing(missingMount(), 'on a file system in memory', () => {
   });
 });
 
-describeUnlessMissing(missingCommand('prlimit', '--version'), 'a process with resource limits', () => {
+needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
   const root = temporaryRoot();
 
   it('reports an object that exceeds its file size limit and leaves no temporary file', async () => {
@@ -176,7 +176,7 @@ describe('with missing permissions', () => {
     expect(await runWithMode(0o000, ['open'])).toMatchObject([denied]);
   });
 
-  describeUnlessMissing(isRoot ? undefined : 'a second user needs root', 'as a second user', () => {
+  needs('root').describe('as a second user', () => {
     it('objects can be added but those of other users cannot be deleted', async () => {
       const operations = [
         'put:a/new:10',

@@ -1,7 +1,8 @@
 import {
-  resolveTestProgram,
   type Certificates,
   makeCertificates,
+  needs,
+  resolveTestProgram,
   run,
   temporaryFolder,
 } from '@etcd-kloset/testing';
@@ -122,7 +123,7 @@ describe('an S3 connection', () => {
     expect(message).toContain(`in s3://bucket/ at ${AWS_ENDPOINT_URL}:`);
   });
 
-  (process.getuid?.() === 0 ? it : it.skip)('works for a user without a name or home folder', async () => {
+  needs('root').it('works for a user without a name or home folder', async () => {
     const url = `s3://bucket/?endpoint=http://127.0.0.1:${port(server)}`;
     const program = resolveTestProgram(path.join(import.meta.dirname, 'testing/read-error-main.ts'));
     const nobody = ['--import', 'data:text/javascript,process.setuid(54321)'];

@@ -7,6 +7,7 @@ import {
   describeWith,
   freePorts,
   mountSmallDisk,
+  needs,
   requireSshd,
   SshServer,
   TcpProxy,
@@ -224,9 +225,8 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     });
   });
 
-  it('reports a full disk and keeps no partial object', async () => {
-    const disk = mountSmallDisk(1);
-    if (disk === undefined) return;
+  needs('mount').it('reports a full disk and keeps no partial object', async () => {
+    const disk = mountSmallDisk(1)!;
     try {
       spawnSync('chown', ['--reference', server.home, disk.folder]);
       const at = await open(server.url('place').replace(`${server.home}/place`, disk.folder));
@@ -244,9 +244,8 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     }
   });
 
-  it('writes nothing to the mount point after its disk was unmounted', async () => {
-    const disk = mountSmallDisk(1);
-    if (disk === undefined) return;
+  needs('mount').it('writes nothing to the mount point after its disk was unmounted', async () => {
+    const disk = mountSmallDisk(1)!;
     try {
       spawnSync('chown', ['--reference', server.home, disk.folder]);
       const at = await open(server.url('place').replace(`${server.home}/place`, disk.folder));

@@ -33,6 +33,7 @@ export function needs(...prerequisites: readonly Prerequisite[]): TestDefiners {
 
 /** Defines one test in place of a test or suite that cannot run. It is skipped, or fails under `CI=true`. */
 export function defineUnrunnableTest(title: string, missing: string): void {
+  // eslint-disable-next-line no-restricted-syntax -- This is the one place that skips for a missing prerequisite.
   (process.env['CI'] === 'true' ? it : it.skip)(`${title} ${SKIP_MARKER}${missing}]`, () => {
     throw new Error(`This test needs ${missing}. Under CI=true, a missing prerequisite is a failure.`);
   });
