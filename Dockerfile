@@ -39,6 +39,7 @@ COPY libs/drill/package.json libs/drill/
 COPY libs/errors/package.json libs/errors/
 COPY libs/etcd/package.json libs/etcd/
 COPY libs/hosts/package.json libs/hosts/
+COPY libs/http/package.json libs/http/
 COPY libs/inspect/package.json libs/inspect/
 COPY libs/jobs/package.json libs/jobs/
 COPY libs/kloset/package.json libs/kloset/

@@ -41,7 +41,7 @@ const features = [
   'replication',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
-const engine = `libs/{bbolt,mvcc,etcd,hosts,kloset,storage,kubernetes,${features.join(',')}}`;
+const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,storage,kubernetes,${features.join(',')}}`;
 
 /** Dependencies point one way: apps → feature libraries, jobs, platform → kloset, etcd → storage, bbolt, mvcc, kubernetes, hosts → errors, timing. */
 const layers = [
@@ -50,7 +50,8 @@ const layers = [
   { sourceTag: 'layer:mvcc', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:kubernetes', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:hosts', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
-  { sourceTag: 'layer:storage', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
+  { sourceTag: 'layer:http', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
+  { sourceTag: 'layer:storage', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
   { sourceTag: 'layer:etcd', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   {
     sourceTag: 'layer:kloset',
@@ -64,6 +65,7 @@ const layers = [
       'layer:mvcc',
       'layer:kubernetes',
       'layer:hosts',
+      'layer:http',
       'layer:storage',
       'layer:etcd',
       'layer:kloset',
@@ -71,13 +73,14 @@ const layers = [
       ...featureTags.slice(0, position),
     ],
   })),
-  { sourceTag: 'layer:jobs', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
+  { sourceTag: 'layer:jobs', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
   { sourceTag: 'layer:client', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'layer:console', onlyDependOnLibsWithTags: ['layer:base', 'layer:client'] },
   {
     sourceTag: 'layer:platform',
     onlyDependOnLibsWithTags: [
       'layer:base',
+      'layer:http',
       'layer:storage',
       'layer:etcd',
       'layer:kloset',
@@ -90,6 +93,7 @@ const layers = [
     sourceTag: 'layer:service',
     onlyDependOnLibsWithTags: [
       'layer:base',
+      'layer:http',
       'layer:storage',
       'layer:etcd',
       'layer:kloset',
@@ -128,6 +132,7 @@ const layers = [
     onlyDependOnLibsWithTags: [
       'layer:base',
       'layer:client',
+      'layer:http',
       'layer:storage',
       'layer:etcd',
       'layer:kloset',

@@ -38,7 +38,7 @@ beforeAll(async () => {
 describe('the published libraries', () => {
   it('bundle their internal dependencies and export JavaScript', () => {
     expect(manifest('@etcd-kloset/jobs')).toMatchObject({
-      bundleDependencies: ['@etcd-kloset/errors', '@etcd-kloset/timing'],
+      bundleDependencies: ['@etcd-kloset/errors', '@etcd-kloset/http', '@etcd-kloset/timing'],
       exports: { types: './dist/index.d.ts', default: './dist/index.js' },
     });
     for (const name of ['@etcd-kloset/jobs', '@etcd-kloset/client']) {

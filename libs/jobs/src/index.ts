@@ -196,6 +196,6 @@ export {
   verifyWebhook,
   type VerifyWebhookOptions,
 } from './webhooks/signature.ts';
-export { isPublicAddress } from './webhooks/public-address-lookup.ts';
+export { isPublicAddress } from '@etcd-kloset/http';
 export { deliver, type Delivered, type DeliverOptions, type Webhook } from './webhooks/deliver.ts';
 export { isForWebhook, queueWebhook, retryDeadLetter } from './webhooks/queue-webhook.ts';

@@ -30,7 +30,6 @@ export {
   recordRun,
 } from './stores/last-runs.ts';
 export { maintenanceJobSchema, type MaintenanceJob } from './stores/store-jobs.ts';
-export { postToWebhook, type ReadFailure, type WebhookTarget } from './webhooks/deliver.ts';
-export { resolveAllowedAddresses } from './webhooks/public-address-lookup.ts';
+export { postToWebhook, type ReadFailure, toWebhookError, type WebhookTarget } from './webhooks/deliver.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';

@@ -34,6 +34,7 @@ export {
   SLOW_DOWN,
   STORAGE_FULL,
 } from './faults/http-faults.ts';
+export { ForwardProxy } from './faults/forward-proxy.ts';
 export { type LinkSpeed } from './faults/delay-line.ts';
 export { type Cut, TcpProxy } from './faults/tcp-proxy.ts';
 export { freePorts } from './free-ports.ts';

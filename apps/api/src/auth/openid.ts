@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { type ApiConfig, type Boot, readSecretSync } from '@etcd-kloset/platform';
 import { type ClientAuth, type Configuration, type IDToken } from 'openid-client';
+import { outboundFetch } from '@etcd-kloset/http';
 import { ApiError } from '../api-error.ts';
 import { listMatchingGroups, hasGroupOverage, readClaim } from './openid-claims.ts';
 import { createTokenCipher } from './encrypted-tokens.ts';
@@ -141,7 +142,7 @@ async function callTokenEndpoint<Result>(
 /** Reads the provider's metadata. People sign in rarely, so it is not cached. */
 async function discoverProvider(provider: Provider, method?: Method): Promise<Configuration> {
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- it is so marked to be seen
-  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, discovery, None } =
+  const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, customFetch, discovery, None } =
     await importOpenIdClient();
   const { issuer, clientId } = provider;
   const secret = readClientSecret(provider);
@@ -161,6 +162,7 @@ async function discoverProvider(provider: Provider, method?: Method): Promise<Co
       {
         timeout: ANSWER_SECONDS,
         execute,
+        [customFetch]: (url: string, request: object) => outboundFetch(url, request),
       },
     );
   } catch (cause) {

@@ -37,8 +37,9 @@ export async function withStoragePromise<T>(
   const policy: RetryPolicy = {
     signal,
     ...(retryTimeoutMs !== undefined && { giveUpAfterMs: retryTimeoutMs }),
-    onRetry: ({ error, pauseMs }) => {
-      report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
+    onRetry: ({ error, tries, pauseMs }) => {
+      // A single failure is normal, for example when a server closes an idle connection.
+      if (tries > 1) report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
     },
   };
   const ended = new AbortController();

@@ -365,7 +365,7 @@ describe('a webhook delivery', () => {
     expect([asked, there.connections]).toEqual([1, 1]);
   });
 
-  it('ignores proxy environment variables', async () => {
+  it('bypasses the proxy for a receiver on this machine, even if Node is told to use it', async () => {
     const [proxy, there] = await Promise.all([answering(200), answering(200)]);
     const script = `
       const { deliver, makeEvent } = await import('@etcd-kloset/jobs');

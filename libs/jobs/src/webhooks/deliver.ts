@@ -1,8 +1,14 @@
-import { isKlosetError } from '@etcd-kloset/errors';
-import { JobsError } from '../errors.ts';
+import {
+  HttpError,
+  type HttpErrorCode,
+  type PostedAnswer,
+  type PostLimits,
+  postOnce,
+  type PostOptions,
+  type Resolve,
+} from '@etcd-kloset/http';
+import { JobsError, type JobsErrorCode } from '../errors.ts';
 import { type CloudEvent } from '../events/event-types.ts';
-import { assertPublicHost, createPublicAddressLookup, type Resolve } from './public-address-lookup.ts';
-import { type PostedAnswer, type PostLimits, postOnce } from './post-once.ts';
 import { signatureHeader, standardWebhookHeaders } from './signature.ts';
 
 /** A receiver of events. */
@@ -79,10 +85,6 @@ export async function postToWebhook(
   options: Pick<DeliverOptions, 'signal' | 'limits' | 'resolve'> & { readonly readFailure?: ReadFailure },
 ): Promise<Delivered> {
   const url = parseWebhookUrl(webhook);
-  const allowPrivate = webhook.allowPrivate ?? false;
-  if (!allowPrivate) assertPublicHost(url.hostname);
-  options.signal?.throwIfAborted();
-
   const start = performance.now();
   const answer = await postAndClassifyErrors(webhook, url, {
     body,
@@ -93,7 +95,8 @@ export async function postToWebhook(
       'content-length': body.byteLength,
     },
     ca: webhook.ca,
-    lookup: createPublicAddressLookup(allowPrivate, options.resolve),
+    allowPrivate: webhook.allowPrivate ?? false,
+    resolve: options.resolve,
     limits: options.limits,
     signal: options.signal,
   });
@@ -121,23 +124,40 @@ function parseWebhookUrl(webhook: WebhookTarget): URL {
 async function postAndClassifyErrors(
   webhook: WebhookTarget,
   url: URL,
-  options: Parameters<typeof postOnce>[1],
+  options: PostOptions,
 ): Promise<PostedAnswer> {
   try {
     return await postOnce(url, options);
   } catch (error) {
-    if (isKlosetError(error) || options.signal?.aborted === true) throw error;
+    if (error instanceof HttpError) throw toWebhookError(error);
+    if (options.signal?.aborted === true) throw error;
     throw new JobsError(
       'webhook.unreachable',
       `The webhook ${webhook.name} (${url.host}) could not be reached.`,
       {
         retryable: true,
         cause: error,
-        advice: 'Check that the receiver is running, its name resolves, and its certificate is valid.',
+        advice:
+          'Check that the receiver is running, its name resolves, and its certificate is valid. For a private CA, set SSL_CERT_FILE. Behind a proxy, set HTTPS_PROXY.',
         context: { webhook: webhook.name, host: url.host },
       },
     );
   }
+}
+
+const WEBHOOK_CODES: Partial<Record<HttpErrorCode, JobsErrorCode>> = {
+  'http.forbidden-address': 'webhook.forbidden-address',
+  'http.timeout': 'webhook.timeout',
+};
+
+/** All failures except a forbidden address are retried, so that events survive until a proxy or CA setting is corrected. */
+export function toWebhookError({ code, message, advice, context, cause }: HttpError): JobsError {
+  return new JobsError(WEBHOOK_CODES[code] ?? 'webhook.unreachable', message, {
+    ...(advice !== undefined && { advice }),
+    retryable: code !== 'http.forbidden-address',
+    context,
+    cause,
+  });
 }
 
 function statusError(

@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isKlosetError } from '@etcd-kloset/errors';
+import { HttpError, readTrustedCertificates, resolveAllowedAddresses } from '@etcd-kloset/http';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { type CloudEvent, JobsError, resolveAllowedAddresses } from '@etcd-kloset/jobs/internal';
+import { type CloudEvent, JobsError, toWebhookError } from '@etcd-kloset/jobs/internal';
 import { type WebhookConfig } from '../config/configuration.ts';
 import { type Notification, truncate } from './notification.ts';
 import { type WebhookSecrets } from './webhook-secrets.ts';
@@ -35,7 +36,7 @@ export async function sendEmail(
       port: Number(port) || (secure ? 465 : 587),
       secure,
       requireTLS: requireTls,
-      tls: { ...(isIP(host) === 0 && { servername: host }), ...(ca !== undefined && { ca }) },
+      tls: { ...(isIP(host) === 0 && { servername: host }), ca: ca ?? readTrustedCertificates() },
       ...(user !== undefined && { auth: { user, pass: password! } }),
       ...{ connectionTimeout: timeout, greetingTimeout: timeout, socketTimeout: timeout },
     });
@@ -54,6 +55,7 @@ export async function sendEmail(
     // The other recipients have the message, but a recipient who gets none must not go unnoticed.
     if (rejectedErrors[0] !== undefined) throw rejectedErrors[0];
   } catch (error) {
+    if (error instanceof HttpError) throw toWebhookError(error);
     throw isKlosetError(error) || signal.aborted ? error : smtpError(name, hostname, error);
   }
 }

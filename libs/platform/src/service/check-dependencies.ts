@@ -1,5 +1,6 @@
 /** Tests every dependency that a configuration names, before the services start. */
 import { KlosetError } from '@etcd-kloset/errors';
+import { outboundFetch } from '@etcd-kloset/http';
 import { mapConcurrently, withTimeout } from '@etcd-kloset/timing';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import {
@@ -161,12 +162,14 @@ async function checkOpenId({
 }: NonNullable<Configuration['api']['openid']>): Promise<void> {
   if (clientSecretFile !== undefined) readSecretSync(clientSecretFile, 'api.openid.clientSecretFile');
   const address = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
-  const answer = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((cause: unknown) => {
-    throw new KlosetError('openid.unreachable', `${address} does not answer.`, {
-      advice: 'Check api.openid.issuer, and whether this machine reaches it.',
-      cause,
-    });
-  });
+  const answer = await outboundFetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+    (cause: unknown) => {
+      throw new KlosetError('openid.unreachable', `${address} does not answer.`, {
+        advice: 'Check api.openid.issuer, and whether this machine reaches it.',
+        cause,
+      });
+    },
+  );
   const discovery = (await answer.json().catch(() => undefined)) as { readonly issuer?: unknown } | undefined;
   if (answer.ok && discovery?.issuer === issuer) return;
   const named =

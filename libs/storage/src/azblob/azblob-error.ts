@@ -135,7 +135,7 @@ function classifyError(error: Error): ErrorDescription {
     return known ?? unknownServerError(getErrorCode(error) ?? String(status));
   }
   return (
-    classifyConnectionError(error, "Set NODE_EXTRA_CA_CERTS to a file with the server's CA certificate") ??
+    classifyConnectionError(error, "Set SSL_CERT_FILE to a file with the server's CA certificate") ??
     classifyAuthError(error) ??
     unparsableResponse('a blob service')
   );

@@ -150,7 +150,7 @@ await describeWith(requireAzurite(), 'on a server that accepts bearer tokens', (
     tokens = await startTokenServer(certificates.server, 'token of the pod');
     // Pass a minimal environment, so that no real credentials of this machine are used.
     const { PATH, NODE_COMPILE_CACHE } = process.env;
-    trusted = { PATH, NODE_COMPILE_CACHE, NODE_EXTRA_CA_CERTS: certificates.ca };
+    trusted = { PATH, NODE_COMPILE_CACHE, SSL_CERT_FILE: certificates.ca };
   });
   afterAll(async () => {
     await server.stop();

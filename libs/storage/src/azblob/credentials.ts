@@ -15,7 +15,7 @@ import {
   parseEndpoint,
   type SecretFile,
 } from './azblob-address.ts';
-import { type Transport } from './http-transport.ts';
+import { identityTransport, type Transport } from './http-transport.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -178,8 +178,9 @@ async function createIdentity(environment: Environment): Promise<TokenCredential
   } = environment;
   // Trust an explicit authority without instance discovery, because the public cloud may be unreachable.
   const authority = authorityHost ? { authorityHost, disableInstanceDiscovery: true } : {};
-  if (!tokenFilePath || !clientId || !tenantId) return new DefaultAzureCredential(authority);
-  return new WorkloadIdentityCredential({ ...authority, tokenFilePath, clientId, tenantId });
+  const options = { ...authority, httpClient: identityTransport };
+  if (!tokenFilePath || !clientId || !tenantId) return new DefaultAzureCredential(options);
+  return new WorkloadIdentityCredential({ ...options, tokenFilePath, clientId, tenantId });
 }
 
 /**

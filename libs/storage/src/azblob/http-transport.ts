@@ -1,10 +1,10 @@
-import { once } from 'node:events';
-import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { toHttpHeadersLike } from '@azure/core-http-compat';
-import { createHttpHeaders } from '@azure/core-rest-pipeline';
+import { createHttpHeaders, type HttpClient as PipelineClient, RestError } from '@azure/core-rest-pipeline';
 import { type HttpOperationResponse, type RequestPolicy, type WebResource } from '@azure/storage-blob';
+import { describeError } from '@etcd-kloset/errors';
+import { outboundFetch, readBody } from '@etcd-kloset/http';
 import { type HttpLimits, type ServerClock, createServerClock } from '../http/request-limits.ts';
+import { createStorageClient, flattenHeaders } from '../http/storage-client.ts';
 import { StorageError } from '../storage-error.ts';
 
 /**
@@ -18,21 +18,24 @@ export interface Transport extends RequestPolicy {
   close(): void;
 }
 
-export function createTransport({ requestsAtOnce, idleMs, maxResponseBytes }: HttpLimits): Transport {
-  const options = { keepAlive: true, maxSockets: requestsAtOnce, timeout: idleMs };
-  const http = new HttpAgent(options);
-  const https = new HttpsAgent(options);
+export function createTransport(limits: HttpLimits): Transport {
+  const client = createStorageClient(limits);
   const clock = createServerClock();
 
   return {
     async sendRequest(request, url = request.url) {
-      const answer = await sendRaw(request, new URL(url));
+      const answer = await client.send(new URL(url), {
+        method: request.method,
+        headers: request.headers.toJson({ preserveCase: true }),
+        body: request.body as Uint8Array | undefined,
+        signal: request.abortSignal as AbortSignal,
+      });
       clock.observe(answer.headers.date);
       const status = answer.statusCode ?? 0;
       const response = {
         request,
         status,
-        headers: toHttpHeadersLike(createHttpHeaders(plainHeaders(answer))),
+        headers: toHttpHeadersLike(createHttpHeaders(flattenHeaders(answer))),
       };
       // Do not follow redirects, because the signed request would go to another server.
       if (status >= 300 && status < 400 && status !== 304) {
@@ -42,51 +45,35 @@ export function createTransport({ requestsAtOnce, idleMs, maxResponseBytes }: Ht
         });
       }
       if (request.streamResponseStatusCodes?.has(status)) return { ...response, readableStreamBody: answer };
-      return { ...response, bodyAsText: await readText(answer, maxResponseBytes) };
+      return { ...response, bodyAsText: (await readBody(answer, limits.maxResponseBytes)).toString() };
     },
     clock,
-    close() {
-      http.destroy();
-      https.destroy();
-    },
+    close: () => client.close(),
   };
+}
 
-  async function sendRaw(request: WebResource, url: URL): Promise<IncomingMessage> {
-    const isPlain = url.protocol === 'http:';
-    const sent = (isPlain ? httpRequest : httpsRequest)(url, {
+/** The timeout for a token request that sets none itself. */
+const TOKEN_TIMEOUT_MS = 30_000;
+
+/** The transport for token requests to Microsoft Entra ID and the managed identity service. */
+export const identityTransport: PipelineClient = {
+  async sendRequest(request) {
+    const timeout = AbortSignal.timeout(request.timeout || TOKEN_TIMEOUT_MS);
+    const response = await outboundFetch(request.url, {
       method: request.method,
-      headers: request.headers.toJson({ preserveCase: true }),
-      // The SDK sets an agent if the environment configures a proxy.
-      agent: (request.agent as HttpAgent | undefined) ?? (isPlain ? http : https),
-      timeout: idleMs,
-      signal: request.abortSignal as AbortSignal,
+      // The SDK would accept compression, which only its own transport undoes.
+      headers: { ...request.headers.toJSON(), 'accept-encoding': 'identity' },
+      body: (request.body as string | undefined) || null,
+      signal:
+        request.abortSignal instanceof AbortSignal
+          ? AbortSignal.any([request.abortSignal, timeout])
+          : timeout,
+    }).catch((error: unknown) => {
+      // The SDK decides by this error's name and code whether to retry, or to try the next kind of identity.
+      const { code = RestError.REQUEST_SEND_ERROR } = error as NodeJS.ErrnoException;
+      throw new RestError(describeError(error), { code, request });
     });
-    sent.on('timeout', () => sent.destroy(new DOMException('the connection is idle', 'TimeoutError')));
-    sent.end(request.body as Uint8Array | undefined);
-    const [answer] = (await once(sent, 'response')) as [IncomingMessage];
-    // Later failures are emitted on the response stream.
-    sent.on('error', () => undefined);
-    return answer;
-  }
-}
-
-function plainHeaders({ headers }: IncomingMessage): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(headers).flatMap(([name, value]) =>
-      value === undefined ? [] : [[name, Array.isArray(value) ? value.join(', ') : value]],
-    ),
-  );
-}
-
-async function readText(answer: IncomingMessage, mostBytes: number): Promise<string> {
-  const parts: Buffer[] = [];
-  let bytes = 0;
-  for await (const part of answer as AsyncIterable<Buffer>) {
-    bytes += part.length;
-    // Leaving the loop destroys the connection.
-    if (bytes > mostBytes)
-      throw new StorageError('storage.bad-answer', `The server's answer has more than ${mostBytes} bytes.`);
-    parts.push(part);
-  }
-  return Buffer.concat(parts).toString();
-}
+    const headers = createHttpHeaders(Object.fromEntries(response.headers));
+    return { request, status: response.status, headers, bodyAsText: await response.text() };
+  },
+};

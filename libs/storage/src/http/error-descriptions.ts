@@ -96,20 +96,12 @@ const byValidity: Readonly<Record<string, string>> = {
 };
 
 /**
- * Describes a proxy, network or TLS failure. Returns undefined for other errors.
+ * Describes a network or TLS failure. Returns undefined for other errors.
  *
  * @param trust advice on how to trust the server's CA
  */
 export function classifyConnectionError(error: Error, trust: string): ErrorDescription | undefined {
   const code = String((error as { code?: unknown }).code);
-  if (code === 'ERR_PROXY_TUNNEL') {
-    return {
-      ...SERVER_FAILURE,
-      says: 'the proxy refused the connection to the server',
-      advice:
-        'Check HTTPS_PROXY, including its user name and password. List servers that need no proxy in NO_PROXY.',
-    };
-  }
   if (code === 'EPROTO' || /wrong version number|packet length too long/.test(error.message)) {
     return {
       code: 'storage.bad-url',

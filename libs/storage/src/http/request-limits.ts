@@ -1,5 +1,7 @@
+import { HttpError } from '@etcd-kloset/http';
 import { Semaphore } from '@etcd-kloset/timing';
 import { StorageError } from '../storage-error.ts';
+import { toStorageError } from './storage-client.ts';
 
 /** Concurrency limits and timeouts for requests to an object storage server. */
 export interface HttpLimits {
@@ -67,6 +69,7 @@ export function createBoundedRequestRunner(
         return await work(either, deadline.allow);
       } catch (error) {
         signal?.throwIfAborted();
+        if (error instanceof HttpError) throw toStorageError(error, `Could not ${operation} in ${place()}`);
         throw deadline.signal.aborted
           ? timeoutError(operation, place(), deadline.signal.reason)
           : translate(error, operation);

@@ -4,7 +4,9 @@ import {
   type HttpRequestInfo,
   type HttpFault,
   HttpFaults,
+  MinioServer,
   MotoServer,
+  requireMinio,
   requireMoto,
 } from '@etcd-kloset/testing';
 import { hash } from 'node:crypto';
@@ -40,32 +42,32 @@ const SERVERS: Readonly<Record<string, (asked: HttpRequestInfo) => HttpFault | u
       : undefined,
 };
 
-await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
-  let moto: MotoServer;
+await describeWith(requireMinio(), 'an S3-compatible server', (program) => {
+  let minio: MinioServer;
   let front: HttpFaults;
   let storage: Storage;
   const asked: HttpRequestInfo[] = [];
 
   beforeAll(async () => {
-    moto = await MotoServer.start(program);
-    front = await HttpFaults.start(moto.endpoint);
+    minio = await MinioServer.start(program);
+    front = await HttpFaults.start(minio.endpoint);
   });
   afterAll(async () => {
     await front.close();
-    await moto.stop();
+    await minio.stop();
   });
   afterEach(() => storage.close());
 
   describe.each(Object.entries(SERVERS))('that rejects the newer checksum headers and %s', (name, answer) => {
     const bucket = `bucket-${hash('md5', name)}`;
-    beforeAll(() => moto.makeBucket(bucket));
+    beforeAll(() => minio.makeBucket(bucket));
 
     it('works with MD5 instead, without further failed requests', async () => {
       front.plan = (request) => {
         asked.push(request);
         return answer(request);
       };
-      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`);
+      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`, minio.credentials);
       const bytes = Buffer.from('some bytes');
       expect(await storage.put('a', bytes)).toBe('created');
       expect(await storage.put('a', Buffer.from('others'))).toBe('exists');
@@ -88,7 +90,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
         asked.push(request);
         return answer(request);
       };
-      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`);
+      storage = openWithCredentials(`s3://${bucket}/place?endpoint=${front.endpoint}`, minio.credentials);
       await storage.get('a');
       asked.length = 0;
       await storage.put('c', Buffer.from('c'));
@@ -99,10 +101,10 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
   });
 
   it('that supports the newer checksum headers needs no extra request', async () => {
-    await moto.makeBucket('newer');
+    await minio.makeBucket('newer');
     asked.length = 0;
     front.plan = (request) => void asked.push(request);
-    storage = openWithCredentials(`s3://newer/place?endpoint=${front.endpoint}`);
+    storage = openWithCredentials(`s3://newer/place?endpoint=${front.endpoint}`, minio.credentials);
     await storage.put('a', Buffer.from('a'));
     await storage.get('a');
     // The second PUT tests support for If-None-Match.
@@ -111,7 +113,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
   });
 
   it('that allows one write per second to a name still passes the If-None-Match test', async () => {
-    await moto.makeBucket('slow');
+    await minio.makeBucket('slow');
     const written = new Map<string, number>();
     let refused = 0;
     front.plan = ({ method, url }) => {
@@ -122,7 +124,7 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
       refused += 1;
       return refusal(429, 'TooManyRequests', 'Reduce your rate of simultaneous writes to the same object.');
     };
-    storage = openWithCredentials(`s3://slow/place?endpoint=${front.endpoint}`, undefined, {
+    storage = openWithCredentials(`s3://slow/place?endpoint=${front.endpoint}`, minio.credentials, {
       sameNameMs: 110,
     });
     await storage.put('a', Buffer.from('a'));
@@ -130,27 +132,34 @@ await describeWith(requireMoto(), 'an S3-compatible server', (program) => {
     expect(refused).toBe(1);
     expect(storage.capabilities.exclusivePut).toBe(true);
   });
+});
 
-  describe('with server-side encryption', () => {
-    beforeAll(() => moto.makeBucket('sealed'));
+await describeWith(requireMoto(), 'with server-side encryption', (program) => {
+  let moto: MotoServer;
+  let storage: Storage;
+  beforeAll(async () => {
+    moto = await MotoServer.start(program);
+    await moto.makeBucket('sealed');
+  });
+  afterEach(() => storage.close());
+  afterAll(() => moto.stop());
 
-    it.each([
-      ['sse=AES256', { ServerSideEncryption: 'AES256' }],
-      ['sse=aws:kms&kms-key=a-key', { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'a-key' }],
-    ])('encrypts every object if the address has %s', async (query, expected) => {
-      const url = `${moto.url('sealed', query.replaceAll(/[^a-z]/g, ''))}&${query}`;
-      storage = openWithCredentials(url);
-      const owner = connectWithCredentials(url);
-      try {
-        for (const name of ['kloset.json', 'clusters/c/chunks/d']) {
-          await storage.put(name, Buffer.from(name));
-          const asked = { Bucket: 'sealed', Key: owner.address.prefix + name };
-          expect(await owner.client.send(new HeadObjectCommand(asked))).toMatchObject(expected);
-          expect((await storage.get(name)).toString()).toBe(name);
-        }
-      } finally {
-        owner.close();
+  it.each([
+    ['sse=AES256', { ServerSideEncryption: 'AES256' }],
+    ['sse=aws:kms&kms-key=a-key', { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'a-key' }],
+  ])('encrypts every object if the address has %s', async (query, expected) => {
+    const url = `${moto.url('sealed', query.replaceAll(/[^a-z]/g, ''))}&${query}`;
+    storage = openWithCredentials(url);
+    const owner = connectWithCredentials(url);
+    try {
+      for (const name of ['kloset.json', 'clusters/c/chunks/d']) {
+        await storage.put(name, Buffer.from(name));
+        const asked = { Bucket: 'sealed', Key: owner.address.prefix + name };
+        expect(await owner.client.send(new HeadObjectCommand(asked))).toMatchObject(expected);
+        expect((await storage.get(name)).toString()).toBe(name);
       }
-    });
+    } finally {
+      owner.close();
+    }
   });
 });

@@ -7,6 +7,7 @@ import { type AwsCredentialIdentityProvider } from '@smithy/types';
 import { withoutLineEnding } from '@etcd-kloset/errors';
 import { type OpenOptions, type S3Credentials } from '../storage.ts';
 import { homeFolder } from '../home-folder.ts';
+import { type AwsRequestHandler } from './request-handler.ts';
 import { type S3Address } from './s3-address.ts';
 import { getMessage } from './s3-error.ts';
 
@@ -17,10 +18,12 @@ function doNothing(): void {
 }
 
 /** Resolves credentials from the environment, a profile, or the role of this container or machine. */
-export function createCredentialProvider(address: S3Address): AwsCredentialIdentityProvider {
-  return (
-    trimmedEnvironmentCredentials(address) ?? roleCredentials({ logger: SILENT, profile: address.profile })
-  );
+export function createCredentialProvider(
+  address: S3Address,
+  requestHandler: AwsRequestHandler,
+): AwsCredentialIdentityProvider {
+  const init = { logger: SILENT, profile: address.profile, clientConfig: { requestHandler } };
+  return trimmedEnvironmentCredentials(address) ?? roleCredentials(init);
 }
 
 /**

@@ -276,7 +276,7 @@ describe('the error explains the problem with a server', () => {
   it('whose certificate is not trusted', () => {
     expect(failures.untrusted).toMatchObject({ code: 'storage.denied', retryable: false });
     expect(failures.untrusted.message).toContain("the server's certificate is not trusted");
-    expect(failures.untrusted.advice).toContain('NODE_EXTRA_CA_CERTS');
+    expect(failures.untrusted.advice).toContain('SSL_CERT_FILE');
   });
 
   it('that does not use TLS', () => {

@@ -28,6 +28,8 @@ export async function* listObjects(
       // Some servers ignore `StartAfter`.
       if (after !== undefined && name <= after) continue;
       if (name.split('/').every(isNameSegment)) {
+        // Some servers list milliseconds, but `stat` can report only whole seconds.
+        modified.setUTCMilliseconds(0);
         yield { name, size, modified, storageClass: normalizeStorageClass(StorageClass) };
       }
     }

@@ -9,8 +9,8 @@ import {
 import { hash } from 'node:crypto';
 import {
   describeWith,
-  MotoServer,
-  requireMoto,
+  MinioServer,
+  requireMinio,
   requireVersitygw,
   TcpProxy,
   VersityServer,
@@ -21,8 +21,8 @@ import { type S3Connection } from './s3-connection.ts';
 import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
-await describeWith(requireMoto(), 'on moto', (program) =>
-  describeLocksAndVersions(() => MotoServer.start(program)),
+await describeWith(requireMinio(), 'on MinIO', (program) =>
+  describeLocksAndVersions(() => MinioServer.start(program)),
 );
 await describeWith(requireVersitygw(), 'on versitygw', (program) =>
   describeLocksAndVersions(() => VersityServer.start(program)),
@@ -30,8 +30,8 @@ await describeWith(requireVersitygw(), 'on versitygw', (program) =>
 
 const DAY = 86_400_000;
 
-function describeLocksAndVersions(start: () => Promise<MotoServer | VersityServer>): void {
-  let server: MotoServer | VersityServer;
+function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServer>): void {
+  let server: MinioServer | VersityServer;
   /** A separate client with full permissions. */
   let owner: S3Connection;
 

@@ -14,7 +14,6 @@ import { type AddressInfo, connect } from 'node:net';
 import path from 'node:path';
 import { type Duplex } from 'node:stream';
 import { openStorage } from '../open-storage.ts';
-import { readProxySettings } from './http-agents.ts';
 import { type ReadOutcome, tryRead } from './testing/read-error-main.ts';
 
 const folder = temporaryFolder();
@@ -105,7 +104,7 @@ describe('an S3 connection', () => {
     const HTTPS_PROXY = `http://127.0.0.1:${port(proxy)}`;
     const refused = await readWithEnvironment(`s3://bucket/?endpoint=https://${HOST}`, { HTTPS_PROXY });
     expect(refused).toMatchObject({ code: 'storage.unreachable' });
-    expect(refused.message).toContain('the proxy refused the connection');
+    expect(refused.message).toMatch(/the proxy \S+ in HTTPS_PROXY refused the connection/);
   });
 
   it('uses and reports the endpoint from the environment, and adopts the region that the server names', async () => {
@@ -135,20 +134,4 @@ describe('an S3 connection', () => {
 it('a ca-file without a certificate is rejected before any request', async () => {
   const opening = openStorage(`s3://bucket/?endpoint=https://${HOST}&ca-file=${import.meta.filename}`);
   await expect(opening).rejects.toMatchObject({ code: 'storage.bad-url' });
-});
-
-it('NO_PROXY accepts CIDR ranges and parent domains', () => {
-  const { HTTP_PROXY, NO_PROXY } = readProxySettings({
-    HTTP_PROXY: 'proxy:3128',
-    NO_PROXY: '10.1.2.3/8, example.com .svc,s3:9000,*',
-  });
-  expect(HTTP_PROXY).toBe('http://proxy:3128');
-  expect(NO_PROXY.split(',').slice(-6)).toEqual([
-    '10.0.0.0-10.255.255.255',
-    'example.com',
-    '.example.com',
-    '.svc',
-    's3:9000',
-    '*',
-  ]);
 });

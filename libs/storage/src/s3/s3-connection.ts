@@ -1,5 +1,5 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { NodeHttpHandler } from '@smithy/node-http-handler';
+import { type CaFile } from '@etcd-kloset/http';
 import {
   createBoundedRequestRunner,
   type HttpLimits,
@@ -8,8 +8,8 @@ import {
   type ServerClock,
   createServerClock,
 } from '../http/request-limits.ts';
+import { createStorageClient } from '../http/storage-client.ts';
 import { type OpenOptions, type StorageServer } from '../storage.ts';
-import { createAgents } from './http-agents.ts';
 import { type AwsProfile } from './aws-profile.ts';
 import {
   limitResponseSize,
@@ -18,6 +18,7 @@ import {
   trackActualEndpoint,
 } from './client-middleware.ts';
 import { createCredentialProvider, ensureHomeVariable, SILENT } from './credentials.ts';
+import { createRequestHandler } from './request-handler.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
 import { translateS3Error, findCorrectRegion } from './s3-error.ts';
 
@@ -40,10 +41,12 @@ export function connectS3(
 ): S3Connection {
   ensureHomeVariable();
   const region = resolveRegion(address, () => client.config.serviceConfiguredEndpoint?.());
+  const requestHandler = createRequestHandler(createStorageClient(limits, findCaFile(address, profile)));
   const client: S3Client = new S3Client({
-    ...buildClientConfig(address, limits, profile),
+    ...buildClientConfig(address, profile),
+    requestHandler,
     region: region.current,
-    credentials: credentials ?? createCredentialProvider(address),
+    credentials: credentials ?? createCredentialProvider(address, requestHandler),
   });
   if (profile !== undefined)
     client.config.serviceConfiguredEndpoint = () => Promise.resolve(profile.endpoint);
@@ -139,18 +142,19 @@ function resolveRegion(
   };
 }
 
-function buildClientConfig(
-  address: S3Address,
-  limits: HttpLimits,
-  profile: AwsProfile | undefined,
-): S3ClientConfig {
+function findCaFile({ caFile }: S3Address, profile: AwsProfile | undefined): CaFile | undefined {
+  const settings = {
+    'ca-file': caFile,
+    AWS_CA_BUNDLE: process.env['AWS_CA_BUNDLE'],
+    ca_bundle: profile?.caBundle,
+  };
+  const [setting, file] = Object.entries(settings).find(([, value]) => Boolean(value)) ?? [];
+  return setting === undefined ? undefined : { setting, file: file! };
+}
+
+function buildClientConfig(address: S3Address, profile: AwsProfile | undefined): S3ClientConfig {
   const saysPathStyle = /[?&]path-style=/.test(address.url);
   return {
-    requestHandler: new NodeHttpHandler({
-      connectionTimeout: limits.connectMs,
-      socketTimeout: limits.idleMs,
-      ...createAgents(address.caFile, limits, { AWS_CA_BUNDLE: profile?.caBundle, ...process.env }),
-    }),
     logger: SILENT,
     // Disable the SDK's retries, because `withRetry` handles them.
     maxAttempts: 1,

@@ -39,6 +39,8 @@ const full: ErrorDescription = {
   advice: 'Free some space on the server, and try again.',
 };
 
+const overQuota: ErrorDescription = { ...full, says: 'the quota is used up' };
+
 const busy: ErrorDescription = {
   code: 'storage.busy',
   says: 'a conflicting request for the same object was in progress',
@@ -95,11 +97,8 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   NotFound: NOT_FOUND,
   NoSuchVersion: { ...NOT_FOUND, says: 'that version does not exist' },
   InvalidRange: BAD_RANGE,
-  QuotaExceeded: {
-    code: 'storage.full',
-    says: 'the quota is used up',
-    advice: 'Raise the quota, and try again.',
-  },
+  QuotaExceeded: overQuota,
+  XMinioAdminBucketQuotaExceeded: overQuota,
   XMinioStorageFull: full,
   NotImplemented: unsupported,
   InsufficientStorage: full,
@@ -167,7 +166,7 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
   }
   const connection = classifyConnectionError(
     error,
-    "Provide the server's CA certificate with ca-file in the address, AWS_CA_BUNDLE or NODE_EXTRA_CA_CERTS",
+    "Provide the server's CA certificate with SSL_CERT_FILE or with ca-file in the address",
   );
   if (connection !== undefined) return connection;
   // The SDK attaches the response to errors that it throws while parsing one.

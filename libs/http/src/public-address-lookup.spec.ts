@@ -23,13 +23,13 @@ describe('createPublicAddressLookup', () => {
   });
 
   it('fails if any address is private', async () => {
-    const refused = expect.objectContaining({ code: 'webhook.forbidden-address' }) as Error;
+    const refused = expect.objectContaining({ code: 'http.forbidden-address' }) as Error;
     expect(await look(false, [open, inside])).toEqual([refused, refused]);
     expect(await look(false, [{ address: 'nonsense', family: 4 }])).toEqual([refused, refused]);
   });
 
   it('fails if the name has no address', async () => {
-    const nothing = expect.objectContaining({ code: 'webhook.unreachable', retryable: true }) as Error;
+    const nothing = expect.objectContaining({ code: 'http.no-address', retryable: true }) as Error;
     expect(await look(false, [])).toEqual([nothing, nothing]);
   });
 });

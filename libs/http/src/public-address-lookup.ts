@@ -1,7 +1,8 @@
 import { type LookupAddress } from 'node:dns';
 import { lookup as systemLookup } from 'node:dns/promises';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
-import { JobsError } from '../errors.ts';
+import { withTimeoutOr } from '@etcd-kloset/timing';
+import { HttpError } from './http-error.ts';
 
 /** Resolves a host name to all its addresses. */
 export type Resolve = (hostname: string) => Promise<readonly LookupAddress[]>;
@@ -44,17 +45,34 @@ export async function resolveAllowedAddresses(
 ): Promise<readonly LookupAddress[]> {
   const addresses = await resolve(hostname);
   if (addresses.length === 0) {
-    throw new JobsError('webhook.unreachable', `${hostname} has no address.`, { retryable: true });
+    throw new HttpError('http.no-address', `${hostname} has no address.`, { retryable: true });
   }
-  const inside = addresses.find(({ address }) => !isPublicAddress(address));
-  if (!allowPrivate && inside !== undefined) throw forbiddenAddressError(hostname, inside.address);
+  if (!allowPrivate) assertPublicAddresses(hostname, addresses);
   return addresses;
 }
 
-function forbiddenAddressError(host: string, address: string): JobsError {
+/**
+ * The check for a request through a proxy, which resolves the name itself. Many networks with a mandatory proxy
+ * resolve only their internal names, so a name that does not resolve in time is left to the proxy.
+ */
+export async function assertPublicIfResolvable(
+  hostname: string,
+  timeoutMs: number,
+  resolve: Resolve = resolveBySystem,
+): Promise<void> {
+  const addresses = await withTimeoutOr(resolve(hostname), timeoutMs, () => []).catch(() => []);
+  assertPublicAddresses(hostname, addresses);
+}
+
+function assertPublicAddresses(hostname: string, addresses: readonly LookupAddress[]): void {
+  const forbidden = addresses.find(({ address }) => !isPublicAddress(address));
+  if (forbidden !== undefined) throw forbiddenAddressError(hostname, forbidden.address);
+}
+
+function forbiddenAddressError(host: string, address: string): HttpError {
   const is = host === address ? `${host} is` : `${host} has the address ${address}, which is`;
-  return new JobsError(
-    'webhook.forbidden-address',
+  return new HttpError(
+    'http.forbidden-address',
     `The webhook address is not allowed: ${is} not a public address.`,
     {
       advice: 'If the receiver is in your own network, set allowPrivate: true for this webhook.',

@@ -1,0 +1,209 @@
+import http, { type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import https from 'node:https';
+import { type LookupFunction, type Socket } from 'node:net';
+import { type Duplex } from 'node:stream';
+import { type ConnectionOptions, TLSSocket } from 'node:tls';
+import { HttpError } from './http-error.ts';
+import { type Environment, findProxy, type Proxy } from './proxy-settings.ts';
+import { openTunnel, proxyRefusedError, proxyUnreachableError, serverName } from './proxy-tunnel.ts';
+import { type CaFile, readCaFile, trustedContext } from './trusted-certificates.ts';
+
+export interface HttpClientOptions {
+  /** The proxy and CA variables. Default: those of this process. */
+  readonly environment?: Environment | undefined;
+  /** CAs to trust in addition to the system's. */
+  readonly caFile?: CaFile | undefined;
+  /** Overrides for TLS connections to servers. `ca` replaces all other CAs. */
+  readonly tls?: Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> | undefined;
+  /** Resolves the names of servers that are reached without a proxy. */
+  readonly lookup?: LookupFunction | undefined;
+  /** Whether to reuse connections until `close`. Default: false. */
+  readonly keepAlive?: boolean | undefined;
+  /** The timeout for DNS, TCP, the proxy's tunnel and TLS. Default: 10 s. */
+  readonly connectMs?: number | undefined;
+  /** A connection that is idle for this long counts as dead. Default: no limit. */
+  readonly idleMs?: number | undefined;
+}
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly headers?: OutgoingHttpHeaders | undefined;
+  readonly body?: Uint8Array | string | undefined;
+  /** Aborts the request, including the reading of the response. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How long a request with `Expect: 100-continue` waits for a server that may not support it, as in curl. */
+const CONTINUE_MS = 1000;
+
+type ConnectionCallback = (error: Error | null, socket: Duplex) => void;
+/** Request options that also say how to prepare a new TLS connection. Node passes them on to the agent. */
+type RoutedOptions = https.RequestOptions & { readonly prepare?: () => Promise<ConnectionOptions> };
+
+class PreparingAgent extends https.Agent {
+  override createConnection(options: RoutedOptions, connected: ConnectionCallback): undefined {
+    options.prepare!()
+      .then((prepared) => super.createConnection({ ...options, ...prepared }))
+      .then(
+        (socket) => connected(null, socket!),
+        (error: unknown) => connected(error as Error, undefined as never),
+      );
+  }
+}
+
+/** Sends requests through the proxy that the environment selects, and trusts the system's CAs. It follows no redirects. */
+export class HttpClient {
+  readonly #options: HttpClientOptions;
+  readonly #environment: Environment;
+  readonly #httpAgent: http.Agent;
+  readonly #httpsAgent: https.Agent;
+
+  /** @throws HttpError `http.bad-ca` if `caFile` cannot be used */
+  constructor(options: HttpClientOptions = {}) {
+    if (options.caFile !== undefined) readCaFile(options.caFile);
+    this.#options = options;
+    this.#environment = options.environment ?? process.env;
+    const agentOptions = { keepAlive: options.keepAlive ?? false, timeout: options.idleMs };
+    this.#httpAgent = new http.Agent(agentOptions);
+    this.#httpsAgent = new PreparingAgent(agentOptions);
+  }
+
+  /**
+   * Resolves when the response headers arrive. The caller must read or destroy the response.
+   *
+   * @throws HttpError, the signal's reason, a `TimeoutError`, or Node's error for a failed connection
+   */
+  async send(url: URL, request: HttpRequest): Promise<IncomingMessage> {
+    request.signal?.throwIfAborted();
+    const proxy = findProxy(url, this.#environment);
+    const failure = new AbortController();
+    const signal =
+      request.signal === undefined ? failure.signal : AbortSignal.any([request.signal, failure.signal]);
+    // The peer is the proxy until it has opened a tunnel or, for plain HTTP, has accepted the connection.
+    let isPeerProxy = proxy !== undefined;
+    const outgoing = this.#createRequest(url, proxy, { ...request, signal }, () => (isPeerProxy = false));
+    const { connectMs = 10_000, idleMs } = this.#options;
+    const connectTimer = setTimeout(() => failure.abort(timeoutError('connect', connectMs)), connectMs);
+    onceConnected(outgoing, () => {
+      isPeerProxy = false;
+      clearTimeout(connectTimer);
+    });
+    outgoing.once('timeout', () => failure.abort(timeoutError('answer', idleMs!)));
+    try {
+      const response = await exchange(outgoing, request.body, signal);
+      if (proxy === undefined || url.protocol === 'https:' || response.statusCode !== 407) return response;
+      response.destroy();
+      throw proxyRefusedError(proxy, url, 407);
+    } catch (error) {
+      request.signal?.throwIfAborted();
+      // Node's advice to restart it with a flag does not apply, because the system's CAs are already trusted.
+      if (error instanceof Error && error.message.includes('--use-system-ca'))
+        error.message = error.message.replace(/;.*/s, '');
+      throw isPeerProxy && !(error instanceof HttpError) ? proxyUnreachableError(proxy!, error) : error;
+    } finally {
+      clearTimeout(connectTimer);
+    }
+  }
+
+  /** Closes all connections. */
+  close(): void {
+    this.#httpAgent.destroy();
+    this.#httpsAgent.destroy();
+  }
+
+  #createRequest(
+    url: URL,
+    proxy: Proxy | undefined,
+    { method, headers, signal }: HttpRequest & { readonly signal: AbortSignal },
+    onTunnel: () => void,
+  ): ClientRequest {
+    const { caFile, tls, lookup, idleMs } = this.#options;
+    const secureContext = () => trustedContext(this.#environment, caFile);
+    const start = (peer: URL, options: RoutedOptions): ClientRequest => {
+      const isTls = peer.protocol === 'https:';
+      const agent = isTls ? this.#httpsAgent : this.#httpAgent;
+      return (isTls ? https : http).request(peer, { ...options, method, agent, timeout: idleMs });
+    };
+    if (proxy !== undefined && url.protocol === 'http:') {
+      return start(proxy.url, {
+        path: url.origin + url.pathname + url.search,
+        headers: { host: url.host, ...headers, ...proxy.headers },
+        servername: serverName(proxy.url),
+        prepare: () => Promise.resolve().then(() => ({ secureContext: secureContext() })),
+      });
+    }
+    const prepare = async (): Promise<ConnectionOptions> => {
+      const options = { ...tls, ...(tls?.ca === undefined && { secureContext: secureContext() }) };
+      if (proxy === undefined) return options;
+      const socket = await openTunnel(proxy, url, secureContext, signal);
+      onTunnel();
+      return { ...options, socket };
+    };
+    return start(url, { headers, lookup, prepare });
+  }
+}
+
+function onceConnected(request: ClientRequest, onConnected: () => void): void {
+  request.once('socket', (socket: Socket) => {
+    if (request.reusedSocket) onConnected();
+    else socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', onConnected);
+  });
+}
+
+/** Sends the body and waits for the response headers. */
+function exchange(
+  request: ClientRequest,
+  body: HttpRequest['body'],
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    let response: IncomingMessage | undefined;
+    let continueTimer: NodeJS.Timeout | undefined;
+    const sendBody = (): void => {
+      clearTimeout(continueTimer);
+      if (response === undefined && !request.writableEnded) request.end(body);
+    };
+    const abort = (): void => {
+      // A request that is still waiting for its connection emits no error until it has one.
+      reject(signal.reason as Error);
+      (response ?? request).destroy(signal.reason as Error);
+    };
+    signal.addEventListener('abort', abort, { once: true });
+    request.once('close', () => {
+      clearTimeout(continueTimer);
+      signal.removeEventListener('abort', abort);
+    });
+    request.on('error', reject);
+    request.once('response', (incoming) => {
+      response = incoming;
+      // The caller sees an error when it reads the body, but may not have begun to read yet.
+      response.on('error', () => undefined);
+      // MinIO closes the connection after a 412 without announcing it, which would fail the next request.
+      if (request.method === 'PUT' && response.statusCode! >= 400) request.shouldKeepAlive = false;
+      if (!request.writableEnded) response.once('close', () => request.destroy());
+      resolve(response);
+    });
+    // A server that rejects a large upload resets the connection while the body arrives, and its error is then lost.
+    if (request.getHeader('expect') === '100-continue') {
+      request.once('continue', sendBody);
+      onceConnected(request, () => (continueTimer = setTimeout(sendBody, CONTINUE_MS)));
+    } else sendBody();
+  });
+}
+
+function timeoutError(action: string, ms: number): DOMException {
+  return new DOMException(`it took more than ${ms / 1000} s to ${action}`, 'TimeoutError');
+}
+
+/** @throws HttpError `http.too-large`, after closing the connection */
+export async function readBody(response: IncomingMessage, maxBytes: number): Promise<Buffer<ArrayBuffer>> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of response as AsyncIterable<Buffer>) {
+    bytes += part.length;
+    if (bytes > maxBytes)
+      throw new HttpError('http.too-large', `The server's answer has more than ${maxBytes} bytes.`);
+    parts.push(part);
+  }
+  return Buffer.concat(parts);
+}

@@ -1,0 +1,113 @@
+import { type IncomingHttpHeaders, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import { HttpClient } from './http-client.ts';
+import { HttpError } from './http-error.ts';
+import { type Environment, findProxy } from './proxy-settings.ts';
+import {
+  assertPublicHost,
+  assertPublicIfResolvable,
+  createPublicAddressLookup,
+  type Resolve,
+} from './public-address-lookup.ts';
+
+export interface PostLimits {
+  /** The timeout for DNS, TCP and TLS setup. Default: 5 s. */
+  readonly connectMs: number;
+  /** The timeout for receiving the response headers. Default: `wholeMs`. */
+  readonly answerMs: number;
+  /** The timeout for the whole request. Default: 20 s. */
+  readonly wholeMs: number;
+  /** How much of the response body is read at most. Default: 64 KiB. */
+  readonly answerBytes: number;
+}
+
+const LIMITS = { connectMs: 5_000, wholeMs: 20_000, answerBytes: 65_536 };
+
+export interface PostOptions {
+  readonly body: Uint8Array;
+  readonly headers: OutgoingHttpHeaders;
+  /** Whether the URL may resolve to a private address. The proxy's own address always may. */
+  readonly allowPrivate: boolean;
+  /** The DNS resolver. Default: the system resolver. */
+  readonly resolve?: Resolve | undefined;
+  /** CA certificates in PEM format to trust instead of the system's. */
+  readonly ca?: string | Uint8Array | undefined;
+  /** The proxy and CA variables. Default: those of this process. */
+  readonly environment?: Environment | undefined;
+  readonly limits?: Partial<PostLimits> | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface PostedAnswer {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** The beginning of the body. */
+  readonly text: string;
+}
+
+const TEXT_LENGTH = 1000;
+
+/**
+ * Sends one POST over a new connection, without redirects. The status decides the outcome. The response body is
+ * read up to a limit, so that the server can finish.
+ *
+ * @throws HttpError, the signal's reason, or Node's error for a failed connection
+ */
+export async function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> {
+  const limits: Omit<PostLimits, 'answerMs'> & Partial<PostLimits> = { ...LIMITS, ...options.limits };
+  const { body, headers, allowPrivate, resolve, ca, environment = process.env } = options;
+  if (!allowPrivate) assertPublicHost(url.hostname);
+  options.signal?.throwIfAborted();
+  if (!allowPrivate && findProxy(url, environment) !== undefined)
+    await assertPublicIfResolvable(url.hostname, limits.connectMs, resolve);
+
+  const client = new HttpClient({
+    environment,
+    tls: { rejectUnauthorized: true, ...(ca !== undefined && { ca: Buffer.from(ca) }) },
+    lookup: createPublicAddressLookup(allowPrivate, resolve),
+    connectMs: limits.connectMs,
+  });
+  const deadline = new AbortController();
+  const startTimer = (ms: number, action: string): NodeJS.Timeout =>
+    setTimeout(() => deadline.abort(timeoutError(url, action, ms)), ms);
+  const answerTimer = startTimer(limits.answerMs ?? limits.wholeMs, 'answer');
+  const finishTimer = startTimer(limits.wholeMs, 'finish');
+  const signal = AbortSignal.any([
+    deadline.signal,
+    ...(options.signal === undefined ? [] : [options.signal]),
+  ]);
+  try {
+    const response = await client.send(url, { method: 'POST', headers, body, signal });
+    clearTimeout(answerTimer);
+    const text = await readBeginning(response, limits.answerBytes);
+    return { status: response.statusCode!, headers: response.headers, text };
+  } catch (error) {
+    const isConnectTimeout = !signal.aborted && (error as Error).name === 'TimeoutError';
+    throw isConnectTimeout ? timeoutError(url, 'connect', limits.connectMs) : error;
+  } finally {
+    clearTimeout(answerTimer);
+    clearTimeout(finishTimer);
+    client.close();
+  }
+}
+
+async function readBeginning(response: IncomingMessage, maxBytes: number): Promise<string> {
+  let text = '';
+  let bytes = 0;
+  try {
+    for await (const part of response as AsyncIterable<Buffer>) {
+      if (bytes < TEXT_LENGTH) text += part.toString('utf8', 0, TEXT_LENGTH - bytes);
+      bytes += part.byteLength;
+      if (bytes > maxBytes) break;
+    }
+  } catch {
+    // Once the status is known, errors while reading the body do not matter.
+  }
+  return text;
+}
+
+function timeoutError(url: URL, action: string, ms: number): HttpError {
+  return new HttpError('http.timeout', `${url.host} took more than ${ms / 1000} s to ${action}.`, {
+    retryable: true,
+    context: { host: url.host },
+  });
+}

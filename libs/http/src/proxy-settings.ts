@@ -1,0 +1,109 @@
+import { BlockList, isIP } from 'node:net';
+import { unescape } from 'node:querystring';
+import { HttpError } from './http-error.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface Proxy {
+  /** The variable that names the proxy. */
+  readonly variable: string;
+  /** The URL without the user name and password. */
+  readonly url: URL;
+  /** The headers that authenticate to the proxy. */
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** These hosts are on this machine or its link, such as a cloud's metadata service, so no proxy can reach them. */
+const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32'];
+
+/**
+ * Returns the proxy for a URL, or undefined for a direct connection. As in curl, a variable in lower case takes
+ * precedence, and a proxy without a scheme is an HTTP proxy.
+ *
+ * @throws HttpError `http.bad-proxy`
+ */
+export function findProxy(target: URL, environment: Environment): Proxy | undefined {
+  const setting = readVariable(environment, target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY');
+  if (setting === undefined) return undefined;
+  const exceptions =
+    readVariable(environment, 'NO_PROXY')
+      ?.value.toLowerCase()
+      .split(/[\s,]+/) ?? [];
+  const isExcepted = [...NEVER_PROXIED, ...exceptions].some((entry) => matchesNoProxyEntry(target, entry));
+  return isExcepted ? undefined : parseProxy(setting.variable, setting.value);
+}
+
+function readVariable(
+  environment: Environment,
+  name: string,
+): { variable: string; value: string } | undefined {
+  return [name.toLowerCase(), name]
+    .map((variable) => ({ variable, value: environment[variable]?.trim() ?? '' }))
+    .find(({ value }) => value !== '');
+}
+
+/** The errors do not quote the value, because it may contain a password. */
+function parseProxy(variable: string, value: string): Proxy {
+  const url = URL.parse(/^[a-z][a-z0-9]*:\/\//i.test(value) ? value : `http://${value}`);
+  // An unencoded # or ? in a password can leave a valid URL whose host is the user name.
+  if (url === null || url.hash !== '' || url.search !== '' || url.pathname.includes('@')) {
+    throw new HttpError('http.bad-proxy', `${variable} is not a valid proxy URL.`, {
+      advice:
+        'Write it as http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special characters in the password percent-encoded, such as %23 for #.',
+    });
+  }
+  if (url.protocol !== 'http:' && url.protocol !== 'https:') {
+    throw new HttpError(
+      'http.bad-proxy',
+      `${variable} names a ${url.protocol}// proxy, which is not supported.`,
+      {
+        advice: 'Use an http:// or https:// proxy, or list the server in NO_PROXY.',
+      },
+    );
+  }
+  const credentials = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString('base64');
+  const headers: Proxy['headers'] =
+    url.username === '' ? {} : { 'proxy-authorization': `Basic ${credentials}` };
+  return { variable, url: new URL(url.origin), headers };
+}
+
+/** An entry is `*`, a network, a range of addresses, or an address or domain with an optional port. */
+function matchesNoProxyEntry(target: URL, entry: string): boolean {
+  if (entry === '*') return true;
+  const host = bareHostname(target).replace(/\.$/, '');
+  const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
+  if (port !== undefined && Number(port) !== effectivePort(target)) return false;
+  const addresses = parseAddresses(name.replace(/[[\]]/g, ''));
+  if (addresses !== undefined) return isIP(host) !== 0 && addresses.check(host, addressFamily(host));
+  const domain = name.replace(/^\*?\.|\.$/g, '');
+  return isIP(host) === 0 && domain !== '' && (host === domain || host.endsWith(`.${domain}`));
+}
+
+/** Returns undefined if the entry does not begin with an IP address. */
+function parseAddresses(entry: string): BlockList | undefined {
+  const [, first = '', separator, rest = ''] = /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
+  if (isIP(first) === 0 || (separator === '-' && isIP(rest) === 0)) return undefined;
+  const addresses = new BlockList();
+  try {
+    if (separator === '/') addresses.addSubnet(first, Number.parseInt(rest), addressFamily(first));
+    else addresses.addRange(first, rest || first, addressFamily(first));
+  } catch {
+    throw new HttpError('http.bad-proxy', `NO_PROXY contains ${entry}, which is not a valid network.`, {
+      advice: 'Write a network as in 10.0.0.0/8 or fd00::/8.',
+    });
+  }
+  return addresses;
+}
+
+function addressFamily(address: string): 'ipv4' | 'ipv6' {
+  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
+}
+
+/** Returns the host name without the brackets of an IPv6 address. */
+export function bareHostname({ hostname }: URL): string {
+  return hostname.replace(/^\[(.*)\]$/, '$1');
+}
+
+export function effectivePort({ port, protocol }: URL): number {
+  return Number(port) || (protocol === 'https:' ? 443 : 80);
+}

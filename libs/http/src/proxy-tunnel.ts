@@ -1,0 +1,66 @@
+import { once } from 'node:events';
+import http, { type IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { isIP, type Socket } from 'node:net';
+import { type SecureContext } from 'node:tls';
+import { HttpError } from './http-error.ts';
+import { bareHostname, effectivePort, type Proxy } from './proxy-settings.ts';
+
+/**
+ * Asks a proxy for a tunnel to the server of `target`.
+ *
+ * @param secureContext verifies the certificate of an `https://` proxy
+ * @throws HttpError `http.proxy-failed`
+ */
+export async function openTunnel(
+  proxy: Proxy,
+  target: URL,
+  secureContext: () => SecureContext,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const authority = `${target.hostname}:${effectivePort(target)}`;
+  const headers = { ...proxy.headers, host: authority };
+  const agent =
+    proxy.url.protocol === 'https:'
+      ? new https.Agent({ secureContext: secureContext(), servername: serverName(proxy.url) })
+      : new http.Agent();
+  const request = (proxy.url.protocol === 'https:' ? https : http).request(proxy.url, {
+    method: 'CONNECT',
+    path: authority,
+    headers,
+    agent,
+    signal,
+  });
+  const [response, socket] = (await once(request.end(), 'connect').catch((cause: unknown) => {
+    throw proxyUnreachableError(proxy, cause);
+  })) as [IncomingMessage, Socket];
+  const status = response.statusCode ?? 0;
+  if (status >= 200 && status < 300) return socket;
+  socket.destroy();
+  throw proxyRefusedError(proxy, target, status);
+}
+
+/** Returns the name that a TLS client asks for. Without it, Node would take the name from the `Host` header. */
+export function serverName(url: URL): string {
+  return isIP(bareHostname(url)) === 0 ? url.hostname : '';
+}
+
+export function proxyUnreachableError({ url, variable }: Proxy, cause: unknown): HttpError {
+  return new HttpError('http.proxy-failed', `The proxy ${url.host} in ${variable} is unavailable.`, {
+    advice: `Check the proxy and ${variable}. List servers that need no proxy in NO_PROXY.`,
+    retryable: true,
+    cause,
+  });
+}
+
+export function proxyRefusedError({ url, variable }: Proxy, target: URL, status: number): HttpError {
+  const advice =
+    status === 407
+      ? `Check the user name and password in ${variable}. Only Basic authentication is supported.`
+      : 'Check that the proxy allows and can reach this host and port, or list the host in NO_PROXY.';
+  return new HttpError(
+    'http.proxy-failed',
+    `The proxy ${url.host} in ${variable} refused the connection to ${target.host} with status ${status}.`,
+    { advice, retryable: true },
+  );
+}

@@ -1,0 +1,119 @@
+import { X509Certificate } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { decodeText } from '@etcd-kloset/errors';
+import { HttpError } from './http-error.ts';
+import { type Environment } from './proxy-settings.ts';
+
+/** A file of CA certificates, and the name of the setting that gives it. */
+export interface CaFile {
+  readonly setting: string;
+  readonly file: string;
+}
+
+/** The contents of each file by its bytes, because parsing a system's bundle takes longer than reading it. */
+const parsedFiles = new Map<string, { readonly bytes: Buffer; readonly certificates: readonly string[] }>();
+let builtInCertificates: ReadonlySet<string> | undefined;
+
+/**
+ * Returns the trusted CA certificates in PEM format: those of Node and the operating system, and those in
+ * `SSL_CERT_FILE`, `SSL_CERT_DIR`, `NODE_EXTRA_CA_CERTS` and `caFile`. It reads the named files on every call, so
+ * a new CA takes effect without a restart.
+ *
+ * @throws HttpError `http.bad-ca`
+ */
+export function readTrustedCertificates(environment: Environment = process.env, caFile?: CaFile): string[] {
+  const files = ['SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS']
+    .map((setting) => ({ setting, file: environment[setting] ?? '' }))
+    .filter(({ file }) => file !== '');
+  const folders = environment['SSL_CERT_DIR']?.split(path.delimiter).filter((folder) => folder !== '') ?? [];
+  return [
+    ...new Set([
+      ...readBuiltInCertificates(),
+      ...[...files, ...(caFile === undefined ? [] : [caFile])].flatMap(readCaFile),
+      ...folders.flatMap(readCaFolder),
+    ]),
+  ];
+}
+
+function readBuiltInCertificates(): ReadonlySet<string> {
+  return (builtInCertificates ??= new Set(
+    [...getCACertificates('bundled'), ...getCACertificates('system')].flatMap(findPemCertificates),
+  ));
+}
+
+/** @throws HttpError `http.bad-ca` unless the file contains certificates in PEM or DER format */
+export function readCaFile({ setting, file }: CaFile): readonly string[] {
+  const badFileError = (problem: string, cause?: unknown): HttpError =>
+    new HttpError('http.bad-ca', `The file ${file} in ${setting} ${problem}.`, {
+      advice: `Give a readable file of CA certificates in PEM or DER format, or remove ${setting}.`,
+      cause,
+    });
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(file);
+  } catch (cause) {
+    throw badFileError('cannot be read', cause);
+  }
+  const previous = parsedFiles.get(file);
+  if (previous?.bytes.equals(bytes) === true) return previous.certificates;
+  const blocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
+  try {
+    const certificates = (blocks.length > 0 ? blocks : [bytes]).flatMap(parseCertificate);
+    parsedFiles.set(file, { bytes, certificates });
+    return certificates;
+  } catch {
+    throw badFileError(blocks.length > 0 ? 'contains a corrupt certificate' : 'contains no certificate');
+  }
+}
+
+function parseCertificate(certificate: string | Buffer): string[] {
+  if (typeof certificate === 'string' && readBuiltInCertificates().has(certificate)) return [certificate];
+  const parsed = new X509Certificate(certificate).toString();
+  return typeof certificate === 'string' ? [certificate] : findPemCertificates(parsed);
+}
+
+/** Reads every file of a folder, and skips those that are not certificates, as OpenSSL does. */
+function readCaFolder(folder: string): string[] {
+  let names: string[];
+  try {
+    names = readdirSync(folder);
+  } catch (cause) {
+    throw new HttpError('http.bad-ca', `The folder ${folder} in SSL_CERT_DIR cannot be read.`, {
+      advice: 'Give a readable folder of CA certificates, or remove SSL_CERT_DIR.',
+      cause,
+    });
+  }
+  return names.flatMap((name) => {
+    try {
+      return readCaFile({ setting: 'SSL_CERT_DIR', file: path.join(folder, name) });
+    } catch {
+      return [];
+    }
+  });
+}
+
+const PEM_CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----([^-]*)(?:-----END \1-----)?/g;
+
+/** Returns the certificates in a text in one canonical form, whatever their indentation and line breaks. */
+function findPemCertificates(text: string): string[] {
+  return [...text.matchAll(PEM_CERTIFICATE)].map(([, label, base64]) => {
+    const lines = base64!.replace(/\s/g, '').replace(/.{1,64}/g, '$&\n');
+    return `-----BEGIN ${label!}-----\n${lines}-----END ${label!}-----\n`;
+  });
+}
+
+/** The number of different sets of CAs whose TLS contexts are kept. */
+const CACHED_CONTEXTS = 8;
+const contexts = new Map<string, SecureContext>();
+
+/** Returns a TLS context that trusts {@link readTrustedCertificates}. Creating one is slow, so they are shared. */
+export function trustedContext(environment: Environment, caFile?: CaFile): SecureContext {
+  const certificates = readTrustedCertificates(environment, caFile);
+  const key = certificates.slice(readBuiltInCertificates().size).join('');
+  const context = contexts.get(key) ?? createSecureContext({ ca: certificates });
+  if (contexts.size >= CACHED_CONTEXTS && !contexts.has(key)) contexts.clear();
+  contexts.set(key, context);
+  return context;
+}
