@@ -6440,6 +6440,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -7237,6 +7246,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -7502,6 +7520,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -7612,6 +7639,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -7692,6 +7728,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -7940,6 +7985,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -8142,6 +8196,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -8225,6 +8288,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -8374,6 +8446,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -8688,6 +8769,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -8965,6 +9055,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -9037,6 +9136,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -9404,6 +9512,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -9474,6 +9591,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -9806,6 +9932,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -9880,6 +10015,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -9969,6 +10113,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -10050,6 +10203,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10161,6 +10323,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -10260,6 +10431,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10391,6 +10571,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10531,6 +10720,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -10654,6 +10852,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -10763,6 +10970,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -10865,6 +11081,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10993,6 +11218,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -11112,6 +11346,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -11223,6 +11466,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -11378,6 +11630,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -11476,6 +11737,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -11599,6 +11869,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -11689,6 +11968,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -11839,6 +12127,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -12087,6 +12384,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -12208,6 +12514,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -12322,6 +12637,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -12391,6 +12715,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -13013,6 +13346,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -13183,6 +13525,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {

@@ -79,6 +79,8 @@ export function listProblemCodes(route: Route): readonly ProblemCode[] {
   ]);
   if (route.uncounted !== true) codes.add('http.too-many');
   if (route.params ?? route.query ?? route.headers) codes.add('http.bad-parameter');
+  // Valid parameters can together exceed the limit for a request's URL and headers.
+  if (route.query !== undefined) codes.add('http.headers-too-large');
   if (route.role !== 'public') codes.add('auth.unauthenticated');
   if (route.role !== 'public' && route.role !== 'viewer') codes.add('auth.role-needed');
   if (route.unlimited === true) codes.add('auth.limited');

@@ -29,6 +29,10 @@ export async function restrictToExistingResources(
   replaceFormatsByValues(document, seed);
   for (const name of ['NewCluster', 'ClusterChange', 'ConnectionTest'])
     restrictClusterSchema(document, name, fuzzed.endpoints);
+  // A patch may hold anything, so it must not bring in other endpoints.
+  const { schemas } = document.components;
+  for (const field of Object.keys(schemas['ClusterPatch']!.properties!))
+    schemas['ClusterPatch']!.properties![field] = schemas['ClusterChange']!.properties![field]!;
   const known = await listExistingValues(fuzzed, key);
   for (const [path, operations] of Object.entries(document.paths)) {
     const { next } = path.includes('{') ? {} : await fetchPage(fuzzed, key, `${path}?limit=1`);
@@ -50,6 +54,7 @@ function restrictClusterSchema({ components }: Document, name: string, endpoints
     store: { enum: ['main'] },
     labels: { enum: [{ team: 'red' }, { team: 'blue', 'example.net/tier': '1' }, {}] },
     endpoints: { type: 'array', minItems: 1, maxItems: 2, items: { enum: endpoints } },
+    allowedEndpoints: { enum: [['127.0.0.0/8'], ['*.shop.svc', '127.0.0.1'], ['10.0.0.0/8']] },
   });
   const { schedule } = properties!;
   // A schedule that fires during the run would start backups.

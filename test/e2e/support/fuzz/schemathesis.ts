@@ -98,8 +98,16 @@ const FAIL_ON = ['unsupported_regex', 'rate_limited', 'unmatched_filter', 'missi
 const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   createCluster: [422],
   putCluster: [422],
+  patchCluster: [422],
+  testConnection: [422],
   requestBackup: [422],
+  // The fuzzer cannot guess the API key or the ticket in these requests.
+  beginSession: [401],
+  downloadWithTicket: [401],
 };
+
+/** The statuses that reject an invalid request. One that is too large is rejected before it is parsed. */
+const REJECTIONS = [400, 401, 403, 404, 405, 409, 413, 415, 422, 431];
 
 function buildConfiguration({ key }: FuzzRun): string {
   const refused = key === undefined ? [401, 403, 404, 409] : [403, 404, 409];
@@ -111,6 +119,7 @@ function buildConfiguration({ key }: FuzzRun): string {
     `fail-on = ${JSON.stringify(FAIL_ON)}`,
     '[checks]',
     `positive_data_acceptance = { expected-statuses = ${statuses([])} }`,
+    `negative_data_rejection = { expected-statuses = ${JSON.stringify(REJECTIONS)} }`,
     // An event stream never ends, so validate only its first event.
     '[[operations]]',
     'include-operation-id = "streamEvents"',

@@ -1,0 +1,66 @@
+import { randomInt } from 'node:crypto';
+import { describeWith, requireEtcd, requireSchemathesis } from '@etcd-kloset/testing';
+import { type FuzzSystem, startFuzzSystem } from '../e2e/support/fuzz/fuzz-system.ts';
+import { fuzz, type FuzzReport, type FuzzRun } from '../e2e/support/fuzz/schemathesis.ts';
+
+/** Each run generates other requests. `ETCD_KLOSET_SEED=SEED npm run test:fuzz` repeats one. */
+export const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? randomInt(2 ** 31));
+/** The number of random requests for each operation and caller, in addition to the boundary values. */
+const EXAMPLES = Number(process.env['ETCD_KLOSET_FUZZ_EXAMPLES'] ?? 20);
+
+const MIB = 1024 * 1024;
+export const TIMEOUT_MS = 3_600_000;
+
+/** The names of the API keys. `undefined` is a caller without a key. */
+export const CALLERS = ['admin', 'operator', 'reader', 'viewer', 'red', undefined] as const;
+type Caller = (typeof CALLERS)[number];
+
+interface FuzzedApi {
+  readonly getSystem: () => FuzzSystem;
+  readonly fuzzAs: (
+    caller: Caller,
+    run: Pick<FuzzRun, 'document' | 'mode' | 'phases'>,
+  ) => Promise<FuzzReport>;
+}
+
+/** Starts the services for a suite, and checks that no request makes them log an error or exhaust their memory. */
+export async function describeFuzzedApi(suite: (api: FuzzedApi) => void): Promise<void> {
+  const tools = Promise.all([requireSchemathesis(), requireEtcd('3.5')]);
+  await describeWith(tools, `the API, with the seed ${SEED},`, ([schemathesis]) => {
+    let system: FuzzSystem;
+    let requests = 0;
+    beforeAll(async () => {
+      system = await startFuzzSystem();
+    });
+    afterAll(async () => {
+      console.log(
+        `seed ${SEED}: ${requests} requests; at most ${Math.round(system.api.peakRss() / MIB)} MiB`,
+      );
+      await system.stop();
+    });
+    afterEach(() => {
+      expect(system.api.log.filter(({ level }) => level === 'error')).toEqual([]);
+    });
+
+    suite({
+      getSystem: () => system,
+      async fuzzAs(caller, run) {
+        const key = caller === undefined ? {} : { key: system.keys[caller] };
+        const report = await fuzz(schemathesis, {
+          ...run,
+          ...key,
+          url: system.url,
+          seed: SEED,
+          examples: EXAMPLES,
+        });
+        requests += report.requests;
+        return report;
+      },
+    });
+
+    it('stays within its memory', () => {
+      // Two snapshots are decrypted at a time, each with threads of its own: that is most of it.
+      expect(system.api.peakRss()).toBeLessThan(600 * MIB);
+    });
+  });
+}
