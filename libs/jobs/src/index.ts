@@ -5,16 +5,12 @@
 
 export * from './deprecated.ts';
 export { isJobsError, JobsError, type JobsErrorCode } from './errors.ts';
-export {
-  connectRedis,
-  type ConnectRedisOptions,
-  type RedisHandle,
-  describeRedis,
-} from './redis/connect-redis.ts';
+export { connectRedis, type ConnectRedisOptions, type RedisHandle } from './redis/connect-redis.ts';
 export { bracedPrefix, DEFAULT_PREFIX } from './redis/key-names.ts';
 export { publishedKeys as keys } from './redis/public-key-names.ts';
 export { orRedisError } from './redis/redis-errors.ts';
 export { assertRedisPolicy, type RedisPolicyOptions } from './redis/redis-policy.ts';
+export { describeRedis } from './redis/redis-url.ts';
 export { type RedisScript, redisScript, runScript } from './redis/run-script.ts';
 export {
   REQUESTS_QUEUE,

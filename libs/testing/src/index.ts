@@ -42,6 +42,7 @@ export { runWithMemoryLimit } from './run-with-memory-limit.ts';
 export { temporaryFolder } from './temporary-folder.ts';
 export { type Reaper, startReaper } from './reaper.ts';
 export { compareWithReleased, flattenSchema } from './compare-with-released.ts';
+export { RedisSentinels } from './redis/redis-sentinels.ts';
 export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
 export { MinioServer } from './s3/minio-server.ts';
 export { type S3Keys, S3Server } from './s3/s3-server.ts';

@@ -2,7 +2,7 @@ import { KlosetError } from '@etcd-kloset/errors';
 import { isJobsError } from '../errors.ts';
 import { bracedPrefix } from './key-names.ts';
 import { toRedisError } from './redis-errors.ts';
-import { describeRedis } from './connect-redis.ts';
+import { describeRedis, parseRedisUrl } from './redis-url.ts';
 
 describe('the Redis URL', () => {
   it('is described without user, password and query', () => {
@@ -12,6 +12,25 @@ describe('the Redis URL', () => {
     expect(describeRedis('redis://localhost')).toBe('redis://localhost');
   });
 
+  it('can list Sentinels, the name of their master and a database', () => {
+    expect(
+      parseRedisUrl('rediss+sentinel://app:p%40ss@a:5000,[fd00::1],b/main/2?sentinelPassword=other'),
+    ).toEqual({
+      isTls: true,
+      description: 'rediss+sentinel://a:5000,[fd00::1],b/main/2',
+      credentials: { username: 'app', password: 'p@ss', sentinelPassword: 'other' },
+      sentinel: {
+        sentinels: [
+          { host: 'a', port: 5000 },
+          { host: 'fd00::1', port: 26379 },
+          { host: 'b', port: 26379 },
+        ],
+        name: 'main',
+        db: 2,
+      },
+    });
+  });
+
   it('is not quoted in the error when it is invalid', () => {
     for (const url of [
       'http://u:secret@h',
@@ -19,6 +38,10 @@ describe('the Redis URL', () => {
       'redis://',
       'redis://u:secret@h/path',
       'h:6379',
+      'redis://:secret%@h',
+      'redis+sentinel://:secret@a,b',
+      'redis+sentinel://:secret@a,,b/master',
+      'redis+sentinel://:secret@a:port/master',
     ]) {
       let error: unknown;
       try {

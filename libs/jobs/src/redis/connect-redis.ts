@@ -1,14 +1,21 @@
 import { type Redis } from 'ioredis';
-import { JobsError } from '../errors.ts';
+import { readTrustedCertificates } from '@etcd-kloset/http';
+import { type JobsError } from '../errors.ts';
+import { type RedisTls } from './connection-settings.ts';
 import { bracedPrefix } from './key-names.ts';
-import { trackMaster, MasterRedis, type RedisTls } from './master-connector.ts';
+import { MasterRedis, trackMaster } from './master-connector.ts';
 import { toRedisError } from './redis-errors.ts';
+import { parseRedisUrl, type RedisCredentials } from './redis-url.ts';
+import { toSentinelOptions } from './sentinel-connector.ts';
 
 export interface ConnectRedisOptions {
   /**
-   * A `redis://` URL, or `rediss://` for TLS. It may include a user name and password, and is never printed.
+   * A `redis://` or `redis+sentinel://` URL, which starts with `rediss` for TLS. It may include a user name and
+   * password, and is never printed.
    */
   readonly url: string;
+  /** Reads the URL again before each connection, so that its credentials can change. Its address cannot. */
+  readonly readUrl?: (() => string) | undefined;
   /** The prefix of all keys, with or without braces. Default: `etcd-kloset`. */
   readonly prefix?: string;
   /**
@@ -61,16 +68,28 @@ const QUIT_TIMEOUT_MS = 1000;
 export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const { failFast = false } = options;
   const { tls, url } = options;
-  const isTls = parseRedisUrl(url).protocol === 'rediss:' || tls !== undefined;
-  const master = trackMaster(isTls ? (typeof tls === 'function' ? tls : () => tls ?? {}) : undefined);
+  const { sentinel, description, ...parsed } = parseRedisUrl(url);
+  const isTls = parsed.isTls || tls !== undefined;
+  const settings = {
+    credentials: createCredentialsReader(parsed.credentials, options.readUrl),
+    tls: isTls ? () => withSystemCas(typeof tls === 'function' ? tls() : tls) : undefined,
+  };
+  const master = trackMaster(settings);
   const openClient = (fast: boolean): Redis => {
     const { mostMs, ...kind } = fast ? FAIL_FAST : WAIT_FOR_REDIS;
-    const retryStrategy = (times: number): number => reconnectDelayMs(master.tries(times), mostMs);
-    const settings = { ...COMMON, ...master.options, ...kind, retryStrategy, connectionName: options.name };
-    return reportErrors(
-      new MasterRedis(url, { ...settings, ...(isTls ? { tls: {} } : {}) }),
-      options.onError,
-    );
+    const clientOptions = {
+      ...COMMON,
+      ...master.options,
+      ...kind,
+      ...(isTls && { tls: {} }),
+      retryStrategy: (times: number): number => reconnectDelayMs(master.tries(times), mostMs),
+      connectionName: options.name,
+    };
+    const opened =
+      sentinel === undefined
+        ? new MasterRedis(url, clientOptions)
+        : new MasterRedis({ ...clientOptions, ...toSentinelOptions(sentinel, settings) });
+    return reportErrors(opened, options.onError);
   };
   const client = openClient(failFast);
   return {
@@ -78,9 +97,28 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
     prefix: bracedPrefix(options.prefix),
     failFast,
     source: options.source,
-    address: describeRedis(options.url),
+    address: description,
     duplicateForBlocking: () => openClient(false),
     close: () => closeClient(client),
+  };
+}
+
+function withSystemCas(tls: RedisTls = {}): RedisTls {
+  return { ...tls, ca: tls.ca ?? readTrustedCertificates() };
+}
+
+function createCredentialsReader(
+  initial: RedisCredentials,
+  readUrl: ConnectRedisOptions['readUrl'],
+): () => RedisCredentials {
+  let credentials = initial;
+  return () => {
+    try {
+      if (readUrl !== undefined) credentials = parseRedisUrl(readUrl()).credentials;
+    } catch {
+      // The file may be half written. If the last credentials were revoked, Redis reports that.
+    }
+    return credentials;
   };
 }
 
@@ -131,32 +169,4 @@ async function closeClient(client: Redis): Promise<void> {
 /** Closes a connection without QUIT. Disconnecting twice would keep the process alive for a while. */
 export function disconnect(client: Redis): void {
   if (client.status !== 'end') client.disconnect();
-}
-
-/** Validates the URL. Errors do not quote it, because it may contain a password. */
-function parseRedisUrl(url: string): URL {
-  let parsed: URL;
-  try {
-    parsed = new URL(url);
-  } catch {
-    throw badUrlError('it is not a URL');
-  }
-  if (parsed.protocol !== 'redis:' && parsed.protocol !== 'rediss:') {
-    throw badUrlError('it does not begin with redis:// or rediss://');
-  }
-  if (parsed.hostname === '') throw badUrlError('it has no host');
-  if (!/^(\/\d*)?$/.test(parsed.pathname)) throw badUrlError('its path must be a database number');
-  return parsed;
-}
-
-/** Returns the URL without user name, password and query, for logs and messages. */
-export function describeRedis(url: string): string {
-  const { protocol, host, pathname } = parseRedisUrl(url);
-  return `${protocol}//${host}${pathname === '/' ? '' : pathname}`;
-}
-
-function badUrlError(why: string): JobsError {
-  return new JobsError('redis.bad-url', `The address of Redis is not valid: ${why}.`, {
-    advice: 'Write it as redis://host:6379, or as rediss://user:password@host:6379 with TLS.',
-  });
 }

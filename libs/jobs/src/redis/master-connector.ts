@@ -1,13 +1,8 @@
 import { connect as connectPlain, isIP, Socket } from 'node:net';
-import { connect as connectTls, type ConnectionOptions } from 'node:tls';
+import { connect as connectTls } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
-
-export type RedisTls = Pick<ConnectionOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
-
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+import { type ConnectionSettings, readOnEachConnection, type RedisTls } from './connection-settings.ts';
+import { type Address, badUrlError } from './redis-url.ts';
 
 type EmitError = (type: string, error: Error) => void;
 
@@ -29,10 +24,8 @@ interface Master {
  * a replica reconnects. In a Redis Cluster all keys are in one slot (see `bracedPrefix`), so one connection
  * is enough, and a `MOVED` reply names the right node. Connections that share the returned options also share
  * that node address.
- *
- * @param tls called before each connection, so that renewed certificates are used; omit it to disable TLS
  */
-export function trackMaster(tls: (() => RedisTls) | undefined): Master {
+export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
   /** The cluster node that owns the keys, if it is not the configured address. */
   let owner: Address | undefined;
   let last: Address | undefined;
@@ -48,6 +41,7 @@ export function trackMaster(tls: (() => RedisTls) | undefined): Master {
       const known = options as RedisOptions;
       super(known.disconnectTimeout!);
       this.#options = known;
+      readOnEachConnection(known, { credentials });
     }
 
     override connect(emitError: EmitError): Promise<Socket> {
@@ -73,6 +67,11 @@ export function trackMaster(tls: (() => RedisTls) | undefined): Master {
      * `MOVED`.
      */
     override check(info: Readonly<Record<string, string>>): boolean {
+      // Valkey calls the field `server_mode`.
+      if ((info['redis_mode'] ?? info['server_mode']) === 'sentinel') {
+        this.#emitError('error', badUrlError('it is the address of a Sentinel'));
+        return false;
+      }
       if (info['cluster_enabled'] === '1' || !isReadOnly((name) => info[name])) return true;
       this.#emitError('error', new Error('READONLY It is a replica.'));
       return false;

@@ -16,7 +16,7 @@ interface AssembleOptions {
   readonly file: string | undefined;
   /** Where relative paths start. */
   readonly folder: string;
-  readonly redis: { readonly url: string; readonly source: RedisConfig['source'] };
+  readonly redis: Pick<RedisConfig, 'url' | 'urlFile' | 'source'>;
   readonly unknownVariables: readonly string[];
   readonly tolerated: Configuration['tolerated'];
 }

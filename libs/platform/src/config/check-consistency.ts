@@ -58,7 +58,7 @@ function checkRedis({ redis }: ValidSections): Finding[] {
   if (url !== undefined && urlFile !== undefined)
     found.push({ path: ['redis', 'urlFile'], message: 'conflicts with redis.url: give only one of them.' });
   // A URL from urlFile is checked when the file is read.
-  if (tls !== undefined && urlFile === undefined && !/^rediss:/i.test(url ?? ''))
+  if (tls !== undefined && urlFile === undefined && !/^rediss[:+]/i.test(url ?? ''))
     found.push({
       path: ['redis', 'tls'],
       message: 'applies only to a Redis URL that begins with rediss://.',

@@ -41,6 +41,8 @@ export interface Configuration extends Pick<
 export interface RedisConfig extends Pick<File['redis'], 'tls' | 'prefix' | 'allowNoPersistence'> {
   /** May hold a password. */
   readonly url: string;
+  /** The file that `url` was read from. */
+  readonly urlFile?: string;
   /** `default` means that no Redis was configured, so the embedded mode starts its own. */
   readonly source: 'configuration' | 'environment' | 'default';
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { describeRedis } from '@etcd-kloset/jobs/internal';
 import { invalidConfigurationError } from '../errors.ts';
 import { type Configuration } from './configuration.ts';
 
@@ -60,7 +61,9 @@ export class LiveConfiguration {
       for (const listener of this.#listeners) listener(before, after);
     }
     const needsRestart = (Object.keys(next) as (keyof Configuration)[]).filter(
-      (key) => !NOT_SETTINGS.includes(key) && !isDeepStrictEqual(next[key], this.view[key]),
+      (key) =>
+        !NOT_SETTINGS.includes(key) &&
+        !isDeepStrictEqual(getFixedPart(next, key), getFixedPart(this.view, key)),
     );
     return { changed, needsRestart };
   }
@@ -70,6 +73,14 @@ export class LiveConfiguration {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
+}
+
+/** The credentials in `redis.urlFile` are read for every connection, so they need no restart. */
+function getFixedPart(config: Configuration, key: keyof Configuration): unknown {
+  const { redis } = config;
+  return key === 'redis' && redis.urlFile !== undefined
+    ? { ...redis, url: describeRedis(redis.url) }
+    : config[key];
 }
 
 /** A getter that calls `build` again only when the result of `read` is another object. */

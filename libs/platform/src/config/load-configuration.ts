@@ -193,20 +193,21 @@ function resolveRedisUrl(
   redis: FileConfiguration['redis'] | undefined,
   isOfEnvironment: boolean,
   folder: string,
-): { url: string; source: RedisConfig['source'] } | Finding {
+): Pick<RedisConfig, 'url' | 'urlFile' | 'source'> | Finding {
   const source = isOfEnvironment ? 'environment' : 'configuration';
   if (redis?.url !== undefined) return { url: redis.url, source };
   if (redis?.urlFile === undefined) return { url: DEFAULT_REDIS, source: 'default' };
   const at = ['redis', 'urlFile'];
   try {
-    const url = readSecretSync(path.resolve(folder, redis.urlFile), 'redis.urlFile');
+    const urlFile = path.resolve(folder, redis.urlFile);
+    const url = readSecretSync(urlFile, 'redis.urlFile');
     const problem =
       redisUrlProblem(url) ??
-      (redis.tls === undefined || /^rediss:/i.test(url)
+      (redis.tls === undefined || /^rediss[:+]/i.test(url)
         ? undefined
         : 'does not begin with rediss://, which redis.tls requires.');
     return problem === undefined
-      ? { url, source }
+      ? { url, urlFile, source }
       : { path: at, message: `names a file whose text ${problem}` };
   } catch (error) {
     if (!isKlosetError(error)) throw error;

@@ -39,7 +39,7 @@ frobnicate: 1
 `;
     const mistakes = folder.loadErrorLines(yaml);
     expect(mistakes).toEqual([
-      'line 2, column 3: redis.url is not a Redis URL. Write it as redis://host:6379, or as rediss://user:password@host:6379 with TLS.',
+      'line 2, column 3: redis.url is not a Redis URL. Write it as redis://host:6379, as rediss://user:password@host:6379 with TLS, or as redis+sentinel://host1:26379,host2:26379/MASTER with Sentinel.',
       'line 4, column 3: stores.main.url is missing.',
       'line 5, column 5: stores.main.urll is not a key here. Did you mean url?',
       'line 6, column 5: stores.main.writerKeyFile has no value.',

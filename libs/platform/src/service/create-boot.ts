@@ -44,9 +44,10 @@ export async function createServiceInfrastructure({
   const telemetry = await startTelemetry(service, env, log);
   const { metrics } = telemetry;
   const connect = (failFast: boolean): RedisHandle => {
-    const { url, prefix } = config.redis;
+    const { url, urlFile, prefix } = config.redis;
+    const readUrl = urlFile === undefined ? undefined : () => readSecretSync(urlFile, 'redis.urlFile');
     const { source } = config.events;
-    const given = { url, prefix, source, name: service, ...redisTlsOptions(config.redis) };
+    const given = { url, readUrl, prefix, source, name: service, ...redisTlsOptions(config.redis) };
     return connectWithLogging(log, (onError) => connectRedis({ ...given, failFast, onError }));
   };
   const redis = connect(false);

@@ -1,0 +1,96 @@
+import { JobsError } from '../errors.ts';
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface RedisCredentials {
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+  readonly sentinelUsername: string | undefined;
+  readonly sentinelPassword: string | undefined;
+}
+
+export interface RedisUrl {
+  readonly isTls: boolean;
+  /** The URL without user name, password and query. */
+  readonly description: string;
+  readonly credentials: RedisCredentials;
+  /** Only for a Sentinel URL. `name` is the name of the master. */
+  readonly sentinel?: { readonly sentinels: readonly Address[]; readonly name: string; readonly db: number };
+}
+
+const SENTINEL_PORT = 26379;
+/** `URL` accepts only one host, so the list of Sentinels is taken out first. */
+const SENTINEL_URL = /^(rediss?\+sentinel:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/is;
+
+/**
+ * Parses `redis://[USER:PASSWORD@]HOST[:PORT][/DB]` or `redis+sentinel://[USER:PASSWORD@]HOST[:PORT],…/MASTER[/DB]`.
+ * Both start with `rediss` for TLS.
+ *
+ * @throws JobsError `redis.bad-url`, which does not quote the URL, because it may contain a password
+ */
+export function parseRedisUrl(text: string): RedisUrl {
+  const [, start, hosts, rest] = SENTINEL_URL.exec(text.trim()) ?? [];
+  const url = URL.parse(hosts === undefined ? text : `${start!}sentinel${rest!}`);
+  if (url === null) throw badUrlError('it is not a URL');
+  if (!/^rediss?(\+sentinel)?:$/.test(url.protocol))
+    throw badUrlError('it does not begin with redis:// or rediss://');
+  if (url.hostname === '') throw badUrlError('it has no host');
+  const common = {
+    isTls: url.protocol.startsWith('rediss'),
+    description: `${url.protocol}//${hosts ?? url.host}${url.pathname === '/' ? '' : url.pathname}`,
+    credentials: readCredentials(url),
+  };
+  if (hosts === undefined) {
+    if (!/^(\/\d*)?$/.test(url.pathname)) throw badUrlError('its path must be a database number');
+    return common;
+  }
+  const [, name, db = '0'] = /^\/([\w.-]+)(?:\/(\d+))?\/?$/.exec(url.pathname) ?? [];
+  if (name === undefined)
+    throw badUrlError('its path must be the name of the master that the Sentinels monitor');
+  return {
+    ...common,
+    sentinel: { sentinels: hosts.split(',').map(parseSentinelAddress), name, db: Number(db) },
+  };
+}
+
+/** Returns the URL without user name, password and query, for logs and messages. */
+export function describeRedis(url: string): string {
+  return parseRedisUrl(url).description;
+}
+
+/** Sentinels usually have the password of Redis or none, and one without a password accepts any. */
+function readCredentials({ username, password, searchParams }: URL): RedisCredentials {
+  // ioredis also takes its options from the query.
+  const read = (encoded: string, parameter: string): string | undefined =>
+    decode(encoded) || (searchParams.get(parameter) ?? undefined);
+  return {
+    username: read(username, 'username'),
+    password: read(password, 'password'),
+    sentinelUsername: read('', 'sentinelUsername'),
+    sentinelPassword: read('', 'sentinelPassword') ?? read(password, 'password'),
+  };
+}
+
+function decode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw badUrlError('a % in its user name or password must be written as %25');
+  }
+}
+
+function parseSentinelAddress(text: string): Address {
+  const { hostname = '', port = '' } = URL.parse(`redis://${text.trim()}`) ?? {};
+  if (hostname === '') throw badUrlError('a Sentinel is not given as host:port');
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? SENTINEL_PORT : Number(port) };
+}
+
+export function badUrlError(why: string): JobsError {
+  return new JobsError('redis.bad-url', `The address of Redis is not valid: ${why}.`, {
+    advice:
+      'Write it as redis://host:6379, as rediss://user:password@host:6379 with TLS, or as redis+sentinel://host1:26379,host2:26379/MASTER with Sentinel.',
+  });
+}

@@ -1,0 +1,77 @@
+import { Socket } from 'node:net';
+import { type Redis, type RedisOptions, SentinelConnector } from 'ioredis';
+import { JobsError } from '../errors.ts';
+import { type ConnectionSettings, readOnEachConnection } from './connection-settings.ts';
+import { toRedisError } from './redis-errors.ts';
+import { type RedisUrl } from './redis-url.ts';
+
+/** A Sentinel that takes longer is skipped. */
+const SENTINEL_TIMEOUT_MS = 2000;
+
+/** Returns the ioredis options that find the master through Sentinel, and follow its failovers. */
+export function toSentinelOptions(
+  { sentinels, name, db }: NonNullable<RedisUrl['sentinel']>,
+  settings: ConnectionSettings,
+): Omit<RedisOptions, 'replyMapping'> {
+  class Connector extends SentinelConnector {
+    constructor(given: unknown) {
+      const options = given as RedisOptions;
+      super(options);
+      readOnEachConnection(options, settings);
+      // ioredis prints the errors of its connections to Sentinels unless they have a listener.
+      const open = Reflect.get(this, 'connectToSentinel') as (...args: unknown[]) => Redis;
+      Reflect.set(this, 'connectToSentinel', (...args: unknown[]) =>
+        open.apply(this, args).on('error', () => undefined),
+      );
+    }
+
+    /**
+     * Asks each Sentinel once. A failure counts as a failed connection, so that `retryStrategy` and
+     * `maxRetriesPerRequest` apply as they do without Sentinel.
+     */
+    override async connect(): ReturnType<SentinelConnector['connect']> {
+      const failures: string[] = [];
+      try {
+        if (settings.tls !== undefined) this.options.tls = this.options.sentinelTLS = settings.tls();
+        return await super.connect((_type, error) => failures.push(error.message));
+      } catch (error) {
+        this.firstError = error instanceof Error ? explainFailure(name, failures, error) : undefined;
+        return new Socket().destroy();
+      }
+    }
+  }
+  return {
+    Connector,
+    sentinels: [...sentinels],
+    name,
+    db,
+    enableTLSForSentinelMode: settings.tls !== undefined,
+    sentinelRetryStrategy: () => null,
+    sentinelCommandTimeout: SENTINEL_TIMEOUT_MS,
+    // Without it, a client would keep writing to the old master, whose writes are then discarded.
+    failoverDetector: true,
+    sentinelMaxConnections: 3,
+  };
+}
+
+/** @param failures the message of ioredis for each Sentinel */
+function explainFailure(name: string, failures: readonly string[], error: Error): Error {
+  const options = { retryable: true, cause: new Error(failures.join('; ') || error.message) };
+  if (failures.some((message) => /No such master|invalid reply/.test(message)))
+    return new JobsError('redis.unreachable', `The Sentinels know no master named ${name}.`, {
+      ...options,
+      advice:
+        'Check the name at the end of the Redis URL. `redis-cli -p 26379 SENTINEL MASTERS` lists the names.',
+    });
+  if (failures.some((message) => /WRONGPASS|NOAUTH/.test(message)))
+    return new JobsError('redis.denied', 'The Sentinels rejected the credentials.', {
+      ...options,
+      advice:
+        'If their password differs from that of Redis, add ?sentinelPassword=PASSWORD to the Redis URL.',
+    });
+  if (toRedisError(error) === undefined) return error;
+  return new JobsError('redis.unreachable', 'No Sentinel of Redis answers.', {
+    ...options,
+    advice: 'Check their addresses in the Redis URL, and whether they require TLS (rediss+sentinel://).',
+  });
+}
