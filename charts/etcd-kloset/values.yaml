@@ -5,8 +5,16 @@ fullnameOverride: ''
 # Added to every object.
 commonLabels: {}
 
+# These values are shared with parent charts and subcharts.
+global: {}
+  # Replaces the registry of every image, including that of Redis: registry.example.net/redis.
+  # imageRegistry: registry.example.net
+  # imagePullSecrets: [my-registry]
+  # `auto` omits the pods' user and group ids on OpenShift, which assigns them. Also `force` and `disabled`.
+  # compatibility: { openshift: { adaptSecurityContext: auto } }
+
 image:
-  # The image that runs every service, without its tag: registry.example.net/etcd-kloset. Required by `setup` and `allInOne`.
+  # The image that runs every service, with or without its tag: registry.example.net/etcd-kloset. Required by `setup` and `allInOne`.
   name: ''
   # Pins that image: 'sha256:…'.
   digest: ''
@@ -24,7 +32,8 @@ image:
 # store or Secret. A recipient also turns on redis, storeKeeper and follower, unless you set their `enabled` yourself.
 setup:
   # The public recipient of the store's owner, from `etcd-kloset keys generate`. For several owners, one per line.
-  recipient: ''
+  # recipient: age1…
+
   # The entry of config.stores to create.
   store: main
   # The ports of the Kubernetes API server, for the job's network policy.
@@ -36,7 +45,7 @@ allInOne:
   enabled: false
   resources:
     requests: { cpu: 100m, memory: 320Mi, ephemeral-storage: 1Gi }
-    limits: { memory: 1536Mi, ephemeral-storage: 22Gi }
+    limits: { memory: 1536Mi }
   # The spool holds the whole database of each running backup.
   spoolSize: 20Gi
   # The number of chunks that are encrypted at the same time.
@@ -44,7 +53,7 @@ allInOne:
   # Replaces redis.resources.
   redisResources:
     requests: { cpu: 25m, memory: 64Mi, ephemeral-storage: 16Mi }
-    limits: { memory: 2Gi, ephemeral-storage: 64Mi }
+    limits: { ephemeral-storage: 64Mi }
 
 # Backs up the etcd of the kubeadm cluster that the chart is installed in. The pods that connect to etcd run on a
 # control-plane node and get its client certificate through hostPath volumes, so the namespace must allow those.
@@ -79,17 +88,17 @@ config:
   clusters: {}
 
   limits:
-    # Redis needs this much memory for staged chunks, and as much again for jobs, events and log rewrites.
+    # The maxmemory of the chart's Redis is four times this, and at least 1 GiB.
     stagingBytes: 256MiB
-    # Must be shorter than the pods' terminationGracePeriodSeconds.
     drain: 25s
     spoolFolder: /var/spool/etcd-kloset
     cacheFolder: /var/cache/etcd-kloset
-    # The cache volume is slightly larger than this.
+    # The cache volumes are a quarter larger than this.
     cacheBytes: 512MiB
 
   api:
-    listen: { host: 0.0.0.0, port: 8080 }
+    # `::` means all IPv4 and IPv6 addresses.
+    listen: { host: '::', port: 8080 }
     trustedProxies: 1
     keys:
       - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
@@ -103,7 +112,7 @@ config:
   #   publicKeyFile: /etc/etcd-kloset/definitions/signing.key.pub
 
   ops:
-    host: 0.0.0.0
+    host: '::'
     port: 9464
 
 # The names of Secrets, each with the keys that it holds. `setup` creates those for writerKey, keeperKey, apiKeys, definitions
@@ -159,7 +168,7 @@ redis:
   # url: redis://user:password@host:6379, or rediss:// for TLS. The chart's own Redis also needs users.acl. Files in
   # /etc/etcd-kloset/redis that config.redis.tls refers to are further keys of this Secret.
   existingSecret: etcd-kloset-redis
-  # For the network policy. Port 10000 means Azure Managed Redis, and also opens the ports of its nodes.
+  # The port of an external Redis, for the network policy. Port 10000 means Azure Managed Redis, and also opens the ports of its nodes.
   port: 6379
   image: redis:7.4.11-alpine
   persistence:
@@ -170,10 +179,10 @@ redis:
     # Kubernetes does not allow changing these two after the installation. To grow the volume, patch its claim.
     size: 5Gi
     storageClass: ''
-  # The limit is twice maxmemory, because Redis forks while it rewrites its log.
+  # The default memory limit is twice maxmemory, because Redis forks while it rewrites its log.
   resources:
     requests: { cpu: 100m, memory: 1Gi, ephemeral-storage: 16Mi }
-    limits: { memory: 2Gi, ephemeral-storage: 64Mi }
+    limits: { ephemeral-storage: 64Mi }
 
 # The volume for stores in /var/lib/etcd-kloset. It must survive the loss of the clusters that are backed up.
 persistence:
@@ -189,7 +198,8 @@ persistence:
   storageClass: ''
   volumeName: ''
 
-# These settings apply to the pods of all services. Each service can override them in its own section.
+# These settings apply to the pods of all services, and those up to priorityClassName to Redis too. Each can override them in its
+# own section. Redis runs as user 999 unless you set redis.podSecurityContext.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
@@ -220,8 +230,8 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# Must be at least 25 seconds longer than config.limits.drain.
-terminationGracePeriodSeconds: 60
+# Default: 35 seconds longer than config.limits.drain, and at least 60.
+# terminationGracePeriodSeconds: 60
 
 serviceAccount:
   create: true
@@ -231,12 +241,13 @@ serviceAccount:
   annotations: {}
 
 # The services. None has a CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
+# The default limit of ephemeral-storage is the size of a pod's spool, cache and /tmp, plus 256Mi.
 api:
   replicaCount: 2
   # Downloads, diffs and browsing need most of the limit. Without ownerKey.mountInApi, 512Mi is enough.
   resources:
     requests: { cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 1536Mi, ephemeral-storage: 3200Mi }
+    limits: { memory: 1536Mi }
   spoolSize: 2Gi
 
 snapshotWorker:
@@ -244,7 +255,7 @@ snapshotWorker:
   # One backup needs about 400 MiB, and a replica runs up to two backups for each store.
   resources:
     requests: { cpu: 250m, memory: 512Mi, ephemeral-storage: 2Gi }
-    limits: { memory: 2Gi, ephemeral-storage: 22Gi }
+    limits: { memory: 2Gi }
   # The spool, on the node's disk, holds the whole database of each running backup. A backup that does not fit fails. If
   # databases are larger than 1 GiB, raise the ephemeral-storage request to their total size.
   spoolSize: 20Gi
@@ -255,7 +266,7 @@ chunkWorker:
   replicaCount: 2
   resources:
     requests: { cpu: 250m, memory: 256Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 1Gi, ephemeral-storage: 1280Mi }
+    limits: { memory: 1Gi }
   spoolSize: 1Gi
   # The number of chunks that a replica encrypts at the same time. Each needs about 150 MiB of the memory limit.
   concurrency: 4
@@ -266,7 +277,7 @@ storageWriter:
   replicaCount: 2
   resources:
     requests: { cpu: 100m, memory: 192Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 512Mi, ephemeral-storage: 1920Mi }
+    limits: { memory: 512Mi }
   spoolSize: 1Gi
   # For each store a replica runs four uploads and two copies at a time (workers.storage.concurrency, workers.storage.copies).
   autoscaling: { minReplicas: 2, maxReplicas: 10, scaleDownSeconds: 120, jobs: { puts: 16, copies: 4 } }
@@ -280,7 +291,7 @@ storeKeeper:
   replicaCount: 1
   resources:
     requests: { cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 1Gi, ephemeral-storage: 3200Mi }
+    limits: { memory: 1Gi }
   # For the temporary files of checks.
   spoolSize: 2Gi
 
@@ -292,7 +303,7 @@ drillWorker:
   # A drill starts an etcd, which loads the database into memory.
   resources:
     requests: { cpu: 250m, memory: 1Gi, ephemeral-storage: 2Gi }
-    limits: { memory: 8Gi, ephemeral-storage: 22Gi }
+    limits: { memory: 8Gi }
   # Must hold the largest database twice.
   spoolSize: 20Gi
 
@@ -306,7 +317,7 @@ follower:
   # Enough for 300 clusters. A quarter of the limit buffers changes while a store is unavailable.
   resources:
     requests: { cpu: 100m, memory: 256Mi, ephemeral-storage: 64Mi }
-    limits: { memory: 512Mi, ephemeral-storage: 960Mi }
+    limits: { memory: 512Mi }
   spoolSize: 64Mi
 
 # Reconciles BackupTarget, BackupRun and RestoreRun resources: see docs/services/controller.md.
@@ -342,7 +353,7 @@ controller:
   kubernetesPorts: [443, 6443]
   resources:
     requests: { cpu: 50m, memory: 128Mi, ephemeral-storage: 16Mi }
-    limits: { memory: 512Mi, ephemeral-storage: 320Mi }
+    limits: { memory: 512Mi }
 
 # Scales each kind of worker by the number of jobs in its queues.
 autoscaling:
@@ -358,6 +369,8 @@ podDisruptionBudget:
 
 service:
   type: ClusterIP
+  # PreferDualStack gives the Service an address of each family on a dual-stack cluster.
+  ipFamilyPolicy: SingleStack
   port: 80
   annotations: {}
 

@@ -51,6 +51,8 @@ spec:
   egress:
     - ports:
         - { protocol: TCP, port: 6379 }
+        # The usual port of Redis Sentinel.
+        - { protocol: TCP, port: 26379 }
 ---
 # The snapshot worker and the follower read etcd; the API probes its members (POST /v1/clusters/{cluster}/probe).
 apiVersion: networking.k8s.io/v1

@@ -257,7 +257,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 22Gi
+              ephemeral-storage: 21632Mi
               memory: 2Gi
             requests:
               cpu: 250m
@@ -404,7 +404,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 1280Mi
+              ephemeral-storage: 1536Mi
               memory: 1Gi
             requests:
               cpu: 250m
@@ -513,7 +513,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 1920Mi
+              ephemeral-storage: 2176Mi
               memory: 512Mi
             requests:
               cpu: 100m

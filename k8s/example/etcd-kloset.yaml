@@ -20,17 +20,17 @@ clusters:
     objective: 2h
 
 limits:
-  # Redis needs this much memory for staged chunks, and as much again for jobs, events and log rewrites.
+  # The maxmemory of the chart's Redis is four times this, and at least 1 GiB.
   stagingBytes: 256MiB
-  # Must be shorter than the pods' terminationGracePeriodSeconds.
   drain: 25s
   spoolFolder: /var/spool/etcd-kloset
   cacheFolder: /var/cache/etcd-kloset
-  # The cache volume is slightly larger than this.
+  # The cache volumes are a quarter larger than this.
   cacheBytes: 512MiB
 
 api:
-  listen: { host: 0.0.0.0, port: 8080 }
+  # `::` means all IPv4 and IPv6 addresses.
+  listen: { host: '::', port: 8080 }
   trustedProxies: 1
   keys:
     - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
@@ -43,5 +43,5 @@ definitions:
   publicKeyFile: /etc/etcd-kloset/definitions/signing.key.pub
 
 ops:
-  host: 0.0.0.0
+  host: '::'
   port: 9464

@@ -57,7 +57,7 @@ await describeWith(buildKustomizations(), 'the configuration for Kubernetes', (k
     expect(redis.source).toBe('configuration');
     expect(api.keys).toEqual([{ name: 'admin', role: 'admin', hash, clusters: undefined }]);
     // Clients and probes connect from outside the pod.
-    expect([api.listen.host, ops.host]).toEqual(['0.0.0.0', '0.0.0.0']);
+    expect([api.listen.host, ops.host]).toEqual(['::', '::']);
     expect(Object.keys(stores)).toEqual(
       name === 'overlays/replicated' ? ['main', 'offsite', 'vault'] : ['main'],
     );

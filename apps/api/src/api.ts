@@ -2,9 +2,10 @@ import { type AddressInfo } from 'node:net';
 import {
   type Boot,
   createNestLogger,
-  PlatformError,
   createTracingMiddleware,
   type FileNames,
+  PlatformError,
+  toListenOptions,
 } from '@etcd-kloset/platform';
 import { type DynamicModule, type INestApplicationContext } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
@@ -61,7 +62,8 @@ export async function startApi(module: DynamicModule, boot: Boot): Promise<INest
 async function listen(app: NestExpressApplication, { config }: Boot): Promise<void> {
   const { host, port } = config.api.listen;
   try {
-    await app.listen(port, host);
+    const options = toListenOptions({ host, port });
+    await (options.host === undefined ? app.listen(port) : app.listen(port, options.host));
   } catch (cause) {
     // The background tasks are already running, and must stop before Redis and the stores are closed.
     await app.close();

@@ -9,6 +9,11 @@ so every template includes this first. Including it again changes nothing.
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
 {{- include "etcd-kloset.setDefault" (list $values.controller "restores" dict) }}
+{{- include "etcd-kloset.splitImageName" . }}
+{{- include "etcd-kloset.setDefault" (list $values "terminationGracePeriodSeconds" (max 60 (add (include "etcd-kloset.shutdownSeconds" .) 10))) }}
+{{- /* The Redis image has a user of its own, who owns existing volumes. */}}
+{{- $redisUser := dict "runAsNonRoot" true "runAsUser" 999 "runAsGroup" 999 "fsGroup" 999 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- include "etcd-kloset.setDefault" (list $values.redis "podSecurityContext" $redisUser) }}
 {{- $hasSetup := not (empty $values.setup.recipient) }}
 {{- $needsVolume := or (not $hasSetup) (not (empty (include "etcd-kloset.hasStore" (dict "root" . "kind" "local")))) }}
 {{- include "etcd-kloset.setDefault" (list $values.persistence "enabled" $needsVolume) }}
@@ -41,6 +46,16 @@ so every template includes this first. Including it again changes nothing.
 {{- if not (hasKey (index . 0) (index . 1)) }}{{ $_ := set (index . 0) (index . 1) (index . 2) }}{{ end }}
 {{- end }}
 
+{{/* setup.recipient without the comments that age allows, and without the byte order mark that an editor may have added. */}}
+{{- define "etcd-kloset.recipients" -}}
+{{- regexReplaceAll "(?m)^\\x{FEFF}?\\s*(#.*$)?" .Values.setup.recipient "" }}
+{{- end }}
+
+{{/* Not empty if setup.recipient is set to an empty text, which `--set-file` does with an empty file. */}}
+{{- define "etcd-kloset.hasEmptyRecipient" -}}
+{{- if and (kindIs "string" .Values.setup.recipient) (not .Values.setup.recipient) }}true{{ end }}
+{{- end }}
+
 {{/* Rejects combinations of values that the schema cannot express. */}}
 {{- define "etcd-kloset.validate" -}}
 {{- if and (not .Values.persistence.enabled) (include "etcd-kloset.hasStore" (dict "root" . "kind" "local")) }}
@@ -58,11 +73,27 @@ so every template includes this first. Including it again changes nothing.
 {{- if and .Values.allInOne.enabled .Values.autoscaling.enabled }}
 {{- fail "autoscaling needs separate workers. Set allInOne.enabled to false." }}
 {{- end }}
+{{- range $_, $key := include "etcd-kloset.workers" . | fromYaml }}
+{{- $scaling := (get $.Values $key).autoscaling }}
+{{- if and $.Values.autoscaling.enabled (gt (int $scaling.minReplicas) (int $scaling.maxReplicas)) }}
+{{- fail (printf "%s.autoscaling.minReplicas is higher than its maxReplicas." $key) }}
+{{- end }}
+{{- end }}
+{{- if eq (toString .Values.config.api.listen.port) (toString .Values.config.ops.port) }}
+{{- fail "config.api.listen.port and config.ops.port are the same. The API's pods listen on both, so they must differ." }}
+{{- end }}
+{{- if and (not .Values.image.name) (regexMatch "@|:[^/]*$" .Values.image.repository) }}
+{{- fail "image.repository has a tag or a digest. Move it to image.tag or image.digests." }}
+{{- end }}
+{{- /* Without `setup`, only a variable or a URL can make the services read this key. */}}
+{{- if and (include "etcd-kloset.hasEmptyRecipient" .) (dig "data" "aws" "" .Values.remoteStores) (not (contains "stores/aws" (toJson .Values))) }}
+{{- fail "setup.recipient is empty, so no store would be created. If --set-file reads it, check that the file is the .pub file of `etcd-kloset keys generate`." }}
+{{- end }}
 {{- with .Values.setup.recipient }}
 {{- if contains "AGE-SECRET-KEY-" (upper .) }}
 {{- fail "setup.recipient contains a private key, which must not enter the cluster. Use the .pub file of `etcd-kloset keys generate`." }}
 {{- end }}
-{{- if not (regexMatch "^\\s*(age1[0-9a-z]+\\s*)+$" .) }}
+{{- if not (regexMatch "^\\s*(age1[0-9a-z]+\\s*)+$" (include "etcd-kloset.recipients" $)) }}
 {{- fail "setup.recipient must consist of age recipients (age1…), one per line. To read a file, use --set-file." }}
 {{- end }}
 {{- if not (hasKey $.Values.config.stores $.Values.setup.store) }}

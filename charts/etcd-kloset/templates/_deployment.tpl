@@ -131,7 +131,7 @@ spec:
             {{- toYaml ($own.readinessProbe | default $all.readinessProbe) | nindent 12 }}
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
-            {{- toYaml $own.resources | nindent 12 }}
+            {{- include "etcd-kloset.resources" . | nindent 12 }}
           volumeMounts:
             {{- if and $all.persistence.enabled (not $isController) }}
             - { name: store, mountPath: /var/lib/etcd-kloset{{ if not $reachesStores }}, readOnly: true{{ end }} }
@@ -259,7 +259,7 @@ spec:
         {{- end }}
         {{- if $reachesStores }}
         # The cache is used only for stores on S3, Azure and SFTP.
-        - { name: cache, emptyDir: { sizeLimit: 640Mi } }
+        - { name: cache, emptyDir: { sizeLimit: {{ include "etcd-kloset.cacheMebibytes" $root }}Mi } }
         {{- end }}
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }
         {{- with concat $all.extraVolumes ($own.extraVolumes | default list) }}

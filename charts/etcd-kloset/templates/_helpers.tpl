@@ -23,6 +23,10 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{/* The labels that all objects of the release share. */}}
 {{- define "etcd-kloset.labels" -}}
 {{ include "etcd-kloset.selector" . }}
+{{ include "etcd-kloset.releaseLabels" . }}
+{{- end }}
+
+{{- define "etcd-kloset.releaseLabels" -}}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
@@ -150,13 +154,6 @@ ports:
   {{- range . }}
   - { protocol: TCP, port: {{ . }} }
   {{- end }}
-{{- end }}
-
-{{/* Converts a Kubernetes quantity to whole MiB. */}}
-{{- define "etcd-kloset.mebibytes" -}}
-{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
-{{- $bytes := mulf (regexFind "^[0-9.]+" . | float64) (get $units (regexFind "[A-Za-z]*$" .)) }}
-{{- divf $bytes 1048576 | floor | int64 }}
 {{- end }}
 
 {{/* The workers that can be autoscaled, each with its key in the values. */}}

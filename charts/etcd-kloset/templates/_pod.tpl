@@ -1,18 +1,5 @@
 {{/* Parts that the pods of the services, the setup job and the test share. Each takes `root`, `service` and the service's `values`. */}}
 
-{{- define "etcd-kloset.image" -}}
-{{- $image := .root.Values.image }}
-{{- $tag := $image.tag | default .root.Chart.AppVersion }}
-{{- if $image.name -}}
-image: {{ $image.name }}:{{ $tag }}{{ with $image.digest }}@{{ . }}{{ end }}
-{{- else -}}
-image: {{ printf "%s/%s:%s" $image.repository .service $tag }}{{ with index $image.digests .service }}@{{ . }}{{ end }}
-{{- end }}
-{{- if ne $image.pullPolicy "IfNotPresent" }}
-imagePullPolicy: {{ $image.pullPolicy }}
-{{- end }}
-{{- end }}
-
 {{/* The user's tolerations, and with `kubeadm` one for control-plane nodes, which may be the only nodes. */}}
 {{- define "etcd-kloset.tolerations" -}}
 {{- $tolerations := .values.tolerations | default .root.Values.tolerations }}
@@ -25,20 +12,27 @@ tolerations:
 {{- end }}
 {{- end }}
 
+{{/* Not empty on OpenShift, which gives each namespace a range of user ids and rejects pods that ask for others. */}}
+{{- define "etcd-kloset.assignsUserIds" -}}
+{{- $mode := dig "compatibility" "openshift" "adaptSecurityContext" "auto" (.Values.global | default dict) }}
+{{- if or (eq $mode "force") (and (eq $mode "auto") (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}true{{ end }}
+{{- end }}
+
 {{- define "etcd-kloset.podSettings" -}}
 {{- $all := .root.Values }}
 {{- $own := .values }}
-{{- $isOnOneNode := include "etcd-kloset.isOnOneNode" .root -}}
+{{- $isOnOneNode := and (ne .service "redis") (include "etcd-kloset.isOnOneNode" .root) -}}
 enableServiceLinks: false
-{{- with $all.image.pullSecrets }}
-imagePullSecrets:
-  {{- toYaml . | nindent 2 }}
+{{- with include "etcd-kloset.pullSecrets" .root }}
+{{ . }}
 {{- end }}
 {{- with $own.priorityClassName | default $all.priorityClassName }}
 priorityClassName: {{ . }}
 {{- end }}
+{{- $security := $own.podSecurityContext | default $all.podSecurityContext | default dict }}
+{{- if include "etcd-kloset.assignsUserIds" .root }}{{ $security = omit $security "runAsUser" "runAsGroup" "fsGroup" }}{{ end }}
 securityContext:
-  {{- toYaml ($own.podSecurityContext | default $all.podSecurityContext) | nindent 2 }}
+  {{- toYaml $security | nindent 2 }}
 {{- $nodeSelector := deepCopy ($own.nodeSelector | default $all.nodeSelector) }}
 {{- if and $all.kubeadm.enabled (or $isOnOneNode (include "etcd-kloset.connectsToEtcd" .service)) }}
 {{- $_ := set $nodeSelector "node-role.kubernetes.io/control-plane" "" }}

@@ -26,7 +26,7 @@ spec:
         - installer
         - setup
         - --store={{ $all.setup.store }}
-        {{- range regexFindAll "\\S+" $all.setup.recipient -1 }}
+        {{- range regexFindAll "\\S+" (include "etcd-kloset.recipients" .root) -1 }}
         - --recipient={{ . }}
         {{- end }}
         {{- if $all.redis.enabled }}

@@ -5,6 +5,7 @@
 ---
 {{ $made := fromYaml $definition }}
 {{- $_ := set $made.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
+{{- with $.Values.commonLabels }}{{ $_ := set $made.metadata "labels" . }}{{ end }}
 {{- toYaml $made }}
 {{- end }}
 {{- end }}

@@ -49,7 +49,11 @@ spec:
   policyTypes: [Egress]
   egress:
     - ports:
-        - { protocol: TCP, port: {{ .Values.redis.port }} }
+        - { protocol: TCP, port: {{ .Values.redis.enabled | ternary 6379 .Values.redis.port }} }
+        {{- if not .Values.redis.enabled }}
+        # The usual port of Redis Sentinel.
+        - { protocol: TCP, port: 26379 }
+        {{- end }}
         {{- if eq (int .Values.redis.port) 10000 }}
         # Azure Managed Redis redirects clients to its nodes on these ports.
         - { protocol: TCP, port: 8500, endPort: 8599 }

@@ -8,5 +8,5 @@ metadata:
     {{- include "etcd-kloset.labels" . | nindent 4 }}
 data:
   redis.conf: |
-    {{- .Files.Get "files/redis.conf" | nindent 4 }}
+    {{- include "etcd-kloset.redisConfig" . | nindent 4 }}
 {{- end }}

@@ -1,11 +1,7 @@
 {{- include "etcd-kloset.applyDefaults" . }}
 {{- if .Values.redis.enabled }}
 {{- $isPersistent := .Values.redis.persistence.enabled }}
-{{- $resources := deepCopy (.Values.allInOne.enabled | default false | ternary .Values.allInOne.redisResources .Values.redis.resources) }}
-{{- /* Without a volume, the log of Redis counts as ephemeral storage. */}}
-{{- if and (not $isPersistent) (dig "limits" "ephemeral-storage" "" $resources) }}
-{{- $_ := set $resources.limits "ephemeral-storage" .Values.redis.persistence.size }}
-{{- end }}
+{{- $own := .Values.redis }}
 {{- $name := printf "%s-redis" (include "etcd-kloset.fullname" .) }}
 apiVersion: v1
 kind: ServiceAccount
@@ -13,6 +9,7 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "etcd-kloset.redisSelector" . | nindent 4 }}
+    {{- include "etcd-kloset.releaseLabels" . | nindent 4 }}
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -21,6 +18,7 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "etcd-kloset.redisSelector" . | nindent 4 }}
+    {{- include "etcd-kloset.releaseLabels" . | nindent 4 }}
 spec:
   clusterIP: None
   selector:
@@ -35,6 +33,7 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "etcd-kloset.redisSelector" . | nindent 4 }}
+    {{- include "etcd-kloset.releaseLabels" . | nindent 4 }}
 spec:
   {{- if $isPersistent }}
   serviceName: {{ $name }}
@@ -48,35 +47,23 @@ spec:
   template:
     metadata:
       annotations:
-        checksum/config: {{ .Files.Get "files/redis.conf" | sha256sum }}
+        checksum/config: {{ include "etcd-kloset.redisConfig" . | sha256sum }}
+        {{- with merge dict ($own.podAnnotations | default dict) .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       labels:
         {{- include "etcd-kloset.redisSelector" . | nindent 8 }}
+        {{- with merge dict ($own.podLabels | default dict) .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with include "etcd-kloset.tolerations" (dict "root" . "values" dict) }}
-      {{- . | nindent 6 }}
-      {{- end }}
       terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
-        fsGroup: 999
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+      {{- include "etcd-kloset.podSettings" (dict "root" . "service" "redis" "values" $own) | nindent 6 }}
       containers:
         - name: redis
-          image: {{ .Values.redis.image }}
+          image: {{ include "etcd-kloset.inRegistry" (list . $own.image) }}
           command: [redis-server, /etc/redis/redis.conf]
           ports:
             - { name: redis, containerPort: 6379 }
@@ -98,7 +85,7 @@ spec:
             periodSeconds: 5
           # The memory limit is twice maxmemory, because Redis forks while it rewrites its log.
           resources:
-            {{- toYaml $resources | nindent 12 }}
+            {{- include "etcd-kloset.redisResources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/redis, readOnly: true }
@@ -119,7 +106,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.redis.persistence.storageClass }}
-        storageClassName: {{ . }}
+        storageClassName: {{ eq . "-" | ternary "" . | quote }}
         {{- end }}
         resources: { requests: { storage: {{ .Values.redis.persistence.size }} } }
   {{- end }}

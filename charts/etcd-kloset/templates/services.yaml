@@ -14,6 +14,9 @@ spec:
   {{- if ne .Values.service.type "ClusterIP" }}
   type: {{ .Values.service.type }}
   {{- end }}
+  {{- if ne (.Values.service.ipFamilyPolicy | default "SingleStack") "SingleStack" }}
+  ipFamilyPolicy: {{ .Values.service.ipFamilyPolicy }}
+  {{- end }}
   selector:
     {{- include "etcd-kloset.selector" . | nindent 4 }}
     app.kubernetes.io/component: api

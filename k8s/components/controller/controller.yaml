@@ -659,7 +659,7 @@ data:
       secretsFolder: declared
     log: {}
     ops:
-      host: 0.0.0.0
+      host: '::'
       port: 9464
 ---
 # The controller watches its resources in all namespaces and writes their status.
@@ -801,7 +801,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 320Mi
+              ephemeral-storage: 512Mi
               memory: 512Mi
             requests:
               cpu: 50m

@@ -87,7 +87,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 22Gi
+              ephemeral-storage: 21632Mi
               memory: 8Gi
             requests:
               cpu: 250m

@@ -87,7 +87,7 @@ spec:
           # There is no CPU limit, because a throttled worker loses the locks of its jobs, which then run twice.
           resources:
             limits:
-              ephemeral-storage: 960Mi
+              ephemeral-storage: 1216Mi
               memory: 512Mi
             requests:
               cpu: 100m

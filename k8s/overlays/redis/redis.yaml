@@ -45,15 +45,16 @@ spec:
     spec:
       serviceAccountName: redis
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 60
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: redis
           image: redis:7.4.11-alpine
@@ -80,7 +81,7 @@ spec:
           resources:
             limits:
               ephemeral-storage: 64Mi
-              memory: 2Gi
+              memory: 2048Mi
             requests:
               cpu: 100m
               ephemeral-storage: 16Mi

@@ -46,7 +46,7 @@ export { type ConfigurationInput } from './config/schema/file-schema.ts';
 export { WEBHOOK_FORMATS } from './config/schema/webhooks-schema.ts';
 export { PlatformError, type PlatformErrorCode, WIDER_KEY_NEEDED } from './errors.ts';
 export { createHealthRegistry, type HealthReport } from './health/health-registry.ts';
-export { type OpsServer, startOpsServer } from './health/ops-server.ts';
+export { type OpsServer, startOpsServer, toListenOptions } from './health/ops-server.ts';
 export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
 export { findChannel, NotificationChannel } from './notifications/channel.ts';
 export { findRaisedProblem, listResolvedProblems } from './notifications/raised-and-resolved-problems.ts';

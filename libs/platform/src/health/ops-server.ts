@@ -27,13 +27,18 @@ interface OpsAnswer {
   readonly body: string;
 }
 
+/** Without a host, Node listens on `::`, and on `0.0.0.0` if the kernel has no IPv6. */
+export function toListenOptions({ host, port }: ListenConfig): { port: number; host?: string } {
+  return host === '::' ? { port } : { port, host };
+}
+
 /**
  * Serves `/healthz`, `/readyz` and `/metrics` for operators, without authentication. The responses contain no
  * secrets.
  */
 export async function startOpsServer({ listen, ...options }: OpsServerOptions): Promise<OpsServer> {
   const server = createServer((request, response) => void handleRequest(request, response, options));
-  server.listen(listen.port, listen.host);
+  server.listen(toListenOptions(listen));
   try {
     await once(server, 'listening');
   } catch (cause) {

@@ -14,16 +14,16 @@ const listenHostSchema = (fallback: string) =>
     otherwise: 'is not an address to listen on, such as 0.0.0.0',
   })
     .prefault(fallback)
-    .meta({ description: 'The address to listen on. 0.0.0.0 means all interfaces.' });
+    .meta({
+      description: 'The address to listen on. `::` means all addresses, and `0.0.0.0` all IPv4 addresses.',
+    });
 
 const portSchema = (fallback: number) =>
   integer(0, 65_535).prefault(fallback).meta({ description: 'The port. 0 picks a free one.' });
 
 const redisTls = z
   .strictObject({
-    caFile: filePath()
-      .optional()
-      .meta({ description: 'The trusted CAs. Default: those built into Node.js.' }),
+    caFile: filePath().optional().meta({ description: 'The trusted CAs. Default: those of the system.' }),
     certFile: filePath().optional().meta({ description: 'Client certificate.' }),
     keyFile: filePath().optional().meta({ description: 'Key of the client certificate.' }),
     serverName: text({ longest: 253 })
@@ -37,12 +37,14 @@ const redisTls = z
 
 export const redisSchema = z
   .strictObject({
-    url: text({ problemOf: redisUrlProblem })
-      .optional()
-      .meta({ description: 'Default: `redis://127.0.0.1:6379`. With TLS: `rediss://…`.' }),
-    urlFile: filePath()
-      .optional()
-      .meta({ description: 'A file with the URL on its first line, for a URL that contains a password.' }),
+    url: text({ problemOf: redisUrlProblem }).optional().meta({
+      description:
+        'Default: `redis://127.0.0.1:6379`. With TLS: `rediss://…`. With Sentinel: `redis+sentinel://HOST:26379,…/MASTER`.',
+    }),
+    urlFile: filePath().optional().meta({
+      description:
+        'A file with the URL on its first line, for a URL that contains a password. A new password needs no restart.',
+    }),
     tls: redisTls.optional(),
     prefix: text({
       pattern: /^[A-Za-z0-9._-]{1,60}$/,

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { decodeText, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
 import { PlatformError } from '../../errors.ts';
 
@@ -49,27 +50,32 @@ export function readSecretSync(file: string, namedBy: string): string {
 }
 
 /**
- * Substitutes `${NAME}` in a text. `$${` is a literal `${`. Values are not substituted again.
+ * Substitutes `${NAME}` in a text. `$${` is a literal `${`. Values are not substituted again. An IPv6 address
+ * gets brackets where it is the host of a URL or precedes a port, so that `https://${NODE_IP}:2379` suits any cluster.
  *
  * @returns the text, and error messages that never contain a value
  */
 export function interpolate(text: string, variables: Variables): { text: string; mistakes: string[] } {
   const mistakes: string[] = [];
-  const replaced = text.replace(/\$\$\{|\$\{([^}]*)\}|\$\{/g, (whole, name: string | undefined) => {
-    if (whole === '$${') return '${';
-    if (name === undefined || !/^[A-Za-z_]\w*$/.test(name)) {
-      mistakes.push('has a ${ that does not start a ${NAME}; write $${ for the literal characters.');
+  const replaced = text.replace(
+    /\$\$\{|\$\{([^}]*)\}|\$\{/g,
+    (whole, name: string | undefined, offset: number) => {
+      if (whole === '$${') return '${';
+      if (name === undefined || !/^[A-Za-z_]\w*$/.test(name)) {
+        mistakes.push('has a ${ that does not start a ${NAME}; write $${ for the literal characters.');
+        return '';
+      }
+      try {
+        const value = variables(name);
+        const isHostOfUrl = text.endsWith('://', offset) || /^:\d/.test(text.slice(offset + whole.length));
+        if (value !== undefined) return isHostOfUrl && isIPv6(value) ? `[${value}]` : value;
+        mistakes.push(`needs the environment variable ${name}, which is not set (nor is ${name}_FILE).`);
+      } catch (error) {
+        if (!isKlosetError(error)) throw error;
+        mistakes.push(`needs the environment variable ${name}. ${error.message}`);
+      }
       return '';
-    }
-    try {
-      const value = variables(name);
-      if (value !== undefined) return value;
-      mistakes.push(`needs the environment variable ${name}, which is not set (nor is ${name}_FILE).`);
-    } catch (error) {
-      if (!isKlosetError(error)) throw error;
-      mistakes.push(`needs the environment variable ${name}. ${error.message}`);
-    }
-    return '';
-  });
+    },
+  );
   return { text: replaced, mistakes };
 }
