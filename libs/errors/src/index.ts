@@ -1,4 +1,4 @@
-/* The error hierarchy, and helpers that decode, sanitise and match text from users. */
+/* The error hierarchy, and the helpers that read text from users and write messages for them. */
 
 export { KlosetError, isKlosetError, type ErrorContext, type KlosetErrorOptions } from './kloset-error.ts';
 export { describeError } from './describe-error.ts';
@@ -11,3 +11,8 @@ export {
 } from './decode-text.ts';
 export { printable } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
+export type { CommandName, CommandOptions } from './commands/command-options.ts';
+export { shellCommand } from './commands/shell-command.ts';
+export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';
+export { formatBytes, formatCount, formatTime, plural } from './format/numbers-and-times.ts';
+export { formatFields, formatTable } from './format/table.ts';

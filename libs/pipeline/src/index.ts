@@ -59,7 +59,7 @@ export {
   TRAILER_BYTES,
 } from './scan/scan-result.ts';
 export { readCompactRevision } from './scan/stream-scan.ts';
-export { shellCommand } from './shell-command.ts';
+export { shellCommand } from '@etcd-kloset/errors';
 export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './check-clock-skew.ts';
 export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
 export {

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
+import { requireValidSuggestions } from '@etcd-kloset/cli/testing';
 import { runInProcess } from '@etcd-kloset/testing';
 
 /** The folder of the built CLI. */
@@ -39,7 +40,7 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
       resolve({ code: code ?? undefined, stdout, stderr });
     });
   });
-  return { process: child, result };
+  return { process: child, result: result.then((ended) => requireValidSuggestions(args, ended)) };
 }
 
 /**
@@ -50,7 +51,7 @@ export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEn
   const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env)) : undefined;
   if (inProcess === undefined) return startCommand(args, env).result;
   const { code, ...output } = await inProcess;
-  return { code: code ?? undefined, ...output };
+  return requireValidSuggestions(args, { code: code ?? undefined, ...output });
 }
 
 /**

@@ -208,26 +208,10 @@ async function resolveTimeOption(
 }
 
 async function readGivenPlan(
-  { options, arguments: [reference] }: RecoverInvocation,
+  { options }: RecoverInvocation,
   context: RecoveryContext,
 ): Promise<RecoveryPlan | undefined> {
-  const isEarlier = options.revision !== undefined || options.time !== undefined;
-  if (reference !== undefined && options.fromMember === true) {
-    throw new UsageError('A snapshot and --from-member cannot be combined.', 'Give one of them.');
-  }
-  if (isEarlier && options.fromMember === true) {
-    throw new UsageError(
-      "--revision and --time cannot be combined with --from-member, which uses the member's current data.",
-      'Give one of them.',
-    );
-  }
   if (options.recoveryPlan === undefined) return undefined;
-  if (reference !== undefined || isEarlier || options.fromMember === true) {
-    throw new UsageError(
-      'The recovery plan already names the restore point.',
-      'Omit the snapshot, --revision, --time and --from-member.',
-    );
-  }
   return readPlan(options.recoveryPlan, context.requireStore().store.id);
 }
 

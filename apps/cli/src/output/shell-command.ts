@@ -1,1 +1,1 @@
-export { shellCommand } from '@etcd-kloset/pipeline';
+export { shellCommand } from '@etcd-kloset/errors';

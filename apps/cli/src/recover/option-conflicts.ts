@@ -23,6 +23,8 @@ const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason
     [...RESTORE_POINT, 'undo', 'bumpRevision'],
     'A returning host gets its data from the running cluster.',
   ],
+  ['recoveryPlan', ['revision', 'time', 'fromMember'], 'The recovery plan already names the restore point.'],
+  ['fromMember', ['revision', 'time'], "--from-member uses the member's current data."],
 ];
 
 /** @throws UsageError */
@@ -30,7 +32,7 @@ export function requireCompatibleOptions({
   options,
   sourceOf,
   arguments: [snapshot],
-}: Invocation<typeof recoverOptions>): void {
+}: Pick<Invocation<typeof recoverOptions>, 'options' | 'sourceOf' | 'arguments'>): void {
   const isOnCommandLine = (name: Name): boolean =>
     sourceOf(name) === 'command line' && options[name] !== false;
   for (const [mode, others, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {

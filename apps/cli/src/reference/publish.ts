@@ -1,5 +1,5 @@
 /**
- * Writes docs/reference/cli.md.
+ * Writes docs/reference/cli.md, and the types of `suggestCommand`.
  *
  *   npx node apps/cli/src/reference/publish.ts
  */
@@ -7,13 +7,22 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { renderCliReference } from './cli-reference.ts';
+import { renderCommandTypes } from './command-types.ts';
 import { findJsonOutputs, type JsonOutput } from './json-outputs.ts';
 
 export const ROOT = path.resolve(import.meta.dirname, '../../../..');
 export const PAGE = path.join(ROOT, 'docs/reference/cli.md');
+export const COMMAND_TYPES = path.join(ROOT, 'libs/errors/src/commands/command-options.ts');
 
 export async function generatePage(outputs: ReadonlyMap<string, readonly JsonOutput[]>): Promise<string> {
   return format(renderCliReference(outputs), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
 }
 
-if (import.meta.main) writeFileSync(PAGE, await generatePage(findJsonOutputs(ROOT)));
+export async function generateCommandTypes(): Promise<string> {
+  return format(renderCommandTypes(), { ...(await resolveConfig(COMMAND_TYPES)), parser: 'typescript' });
+}
+
+if (import.meta.main) {
+  writeFileSync(COMMAND_TYPES, await generateCommandTypes());
+  writeFileSync(PAGE, await generatePage(findJsonOutputs(ROOT)));
+}

@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { type CommandResult, run as runTool, runInProcess } from '@etcd-kloset/testing';
+import { requireValidSuggestions } from './printed-commands.ts';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
 
@@ -37,7 +38,11 @@ export async function buildProgram(): Promise<Program> {
     const isWatched = onStart !== undefined || onStderr !== undefined;
     const here =
       isWatched || built === undefined ? undefined : runInProcess(folder, words, buildEnvironment(env), cwd);
-    return here ?? runProcess(process.execPath, [path.join(folder, 'etcd-kloset.js'), ...words], options);
+    const program = path.join(folder, 'etcd-kloset.js');
+    return requireValidSuggestions(
+      words,
+      await (here ?? runProcess(process.execPath, [program, ...words], options)),
+    );
   };
   return {
     folder,

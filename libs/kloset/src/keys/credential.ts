@@ -165,6 +165,9 @@ function requireSameCluster(cluster: ClusterRef, name: string): string {
   throw new KlosetStoreError(
     'key.wrong-cluster',
     `This writer key is valid only for the cluster ${JSON.stringify(cluster.name)}, not for ${JSON.stringify(name)}.`,
-    { advice: "Ask the store's owner for a writer key of that cluster: etcd-kloset keys writer --cluster." },
+    {
+      advice:
+        "Ask the store's owner for a writer key of that cluster: `etcd-kloset keys writer --cluster NAME`.",
+    },
   );
 }

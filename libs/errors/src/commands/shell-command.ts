@@ -1,4 +1,4 @@
-import { printable } from '@etcd-kloset/errors';
+import { printable } from '../escape-control-characters.ts';
 
 /** Joins words into a command that can be pasted into a shell, quoting words with special characters. */
 export function shellCommand(words: readonly string[]): string {
@@ -24,5 +24,8 @@ function hasControlCharacters(text: string): boolean {
 function escapeForDollarQuotes(character: string): string {
   if (character === "'" || character === '\\') return `\\${character}`;
   if (!hasControlCharacters(character)) return character;
-  return Array.from(Buffer.from(character), (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
+  return Array.from(
+    new TextEncoder().encode(character),
+    (byte) => `\\${byte.toString(8).padStart(3, '0')}`,
+  ).join('');
 }

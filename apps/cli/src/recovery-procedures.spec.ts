@@ -3,9 +3,7 @@ import path from 'node:path';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { buildInspectCommands } from '@etcd-kloset/inspect';
 import { DISTRIBUTIONS, listRecoveryProcedures, type StoreDescription } from '@etcd-kloset/restore';
-import { type CommandDefinition } from '../commands/command.ts';
-import { resolveOptions } from '../options/resolve-options.ts';
-import { buildProgram } from '../program.ts';
+import { findInvalidCommands } from './testing/printed-commands.ts';
 
 /** The store that the manual's examples use. */
 const store: StoreDescription = {
@@ -53,26 +51,14 @@ describe('the commands that the API suggests', () => {
 
   it.each(own)('are accepted by the CLI: %s', async (line) => {
     expect(own.length).toBeGreaterThan(10);
-    const called: string[] = [];
-    const invoke = (
-      definition: CommandDefinition,
-      given: Parameters<typeof resolveOptions>[1],
-    ): Promise<void> => {
-      resolveOptions(definition.options, given, {});
-      called.push(definition.name);
-      return Promise.resolve();
-    };
-    const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
-    const [, ...words] = splitWords(line.replace(/ \| kubectl apply -f -$/, ''));
-    await buildProgram(invoke, output, words).parseAsync(words, { from: 'user' });
-    expect(called).toEqual(words.slice(0, 1));
+    expect(await findInvalidCommands(line, { isComplete: true })).toEqual([]);
   });
 
   it.each(ways.filter(({ distribution }) => distribution !== 'etcd'))(
     'match the manual page of $distribution, in the same order',
     ({ distribution, ways }) => {
       const page = readFileSync(
-        path.resolve(import.meta.dirname, `../../../../docs/kubernetes/${distribution}.md`),
+        path.resolve(import.meta.dirname, `../../../docs/kubernetes/${distribution}.md`),
         'utf8',
       );
       const [, end] = page.split('## Recover from a lost quorum');
@@ -89,13 +75,6 @@ describe('the commands that the API suggests', () => {
     },
   );
 });
-
-/** Splits a line into words, as a shell would. */
-function splitWords(line: string): string[] {
-  return [...line.matchAll(/(?:'[^']*'|\\.|[^\s'\\])+/g)].map(([word]) =>
-    word.replace(/'([^']*)'|\\(.)/g, (_all, quoted?: string, escaped?: string) => quoted ?? escaped!),
-  );
-}
 
 /** Replaces concrete ids and paths with the placeholders of the manual. */
 function toManualForm(line: string): string {

@@ -1,0 +1,138 @@
+/* Finds the `etcd-kloset` commands in a text, and checks each with the parser of the command line. */
+import { describeError } from '@etcd-kloset/errors';
+import { type Command } from 'commander';
+import { requireValidDestinationOptions } from '../actions/restore-option-conflicts.ts';
+import { allCommands, commandGroups } from '../commands/all-commands.ts';
+import { type CommandDefinition } from '../commands/command.ts';
+import { type Options } from '../options/option.ts';
+import { booleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/resolve-options.ts';
+import { buildProgram, CommanderError, isHelpOrVersion } from '../program.ts';
+import { requireCompatibleOptions } from '../recover/option-conflicts.ts';
+
+export interface PrintedCommand {
+  /** The words after the program's name, as a shell would pass them. */
+  readonly words: readonly string[];
+  /** Whether it is quoted inside a sentence. Such a command may leave out arguments. */
+  readonly isMention: boolean;
+}
+
+/** A word that stands for text which is known only at run time, such as an expression in a template. */
+export const UNKNOWN_TEXT = '…';
+
+const FIRST_WORDS = [...new Set(allCommands.map(({ name }) => name.split(' ')[0]!))].join('|');
+const MENTION = /`etcd-kloset ([a-z][^`\n]*)`/g;
+/** A command begins a line, or follows a colon, `sudo` or a shell operator. */
+const COMMAND = new RegExp(
+  String.raw`(?:^[ \t]*|(?:[:|&;]|\bsudo|\b[Rr]un) +)etcd-kloset ((?:${FIRST_WORDS})(?: .*)?)$`,
+  'gm',
+);
+const WORD = /(?:\$'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"|\\.|[^\s'"\\])+/g;
+const END_OF_COMMAND = /^(?:[|&;<>#]|\d>|\()/;
+
+export function findCommands(text: string): PrintedCommand[] {
+  const joined = text.replaceAll(/\\\n\s*/g, ' ');
+  return [
+    ...Array.from(joined.matchAll(MENTION), ([, line]) => ({ words: splitWords(line!), isMention: true })),
+    ...Array.from(joined.matchAll(COMMAND), ([, line]) => ({ words: splitWords(line!), isMention: false })),
+  ];
+}
+
+function splitWords(line: string): string[] {
+  const words = Array.from(line.matchAll(WORD), ([word]) => word);
+  const end = words.findIndex((word) => END_OF_COMMAND.test(word));
+  return words
+    .slice(0, end < 0 ? undefined : end)
+    .map((word) => word.replaceAll(/\$?'([^']*)'|"([^"]*)"|\\(.)/g, '$1$2$3'));
+}
+
+export interface CheckOptions {
+  /** Whether the command must also have the options that could come from the environment, such as `--store`. */
+  readonly isComplete?: boolean;
+}
+
+/**
+ * Returns one sentence for each command in the text that the command line would reject.
+ *
+ * @param text plain text, or a document whose strings are searched
+ */
+export async function findInvalidCommands(text: unknown, options: CheckOptions = {}): Promise<string[]> {
+  const problems = new Set<string>();
+  for (const command of listStrings(text).flatMap(findCommands)) {
+    await parseCommand(command, options).catch((error: unknown) => {
+      problems.add(`etcd-kloset ${command.words.join(' ')}: ${describeError(error)}`);
+    });
+  }
+  return [...problems];
+}
+
+/** Fails the test if a run of the command line has suggested a command that it would reject. */
+export async function requireValidSuggestions<Result extends { stdout: string; stderr: string }>(
+  words: readonly string[],
+  result: Result,
+): Promise<Result> {
+  // The help shows the syntax of commands, and completion scripts are code.
+  if (words.length === 0 || words.some((word) => /^(-h|--help|help|completion)$/.test(word))) return result;
+  const lines = [result.stdout, result.stderr].filter((text) => text.includes('etcd-kloset '));
+  const problems = await findInvalidCommands(lines.flatMap((text) => text.split('\n')).map(parseIfJson));
+  if (problems.length === 0) return result;
+  throw new Error(`\`${words.join(' ')}\` printed invalid commands:\n${problems.join('\n')}`);
+}
+
+function parseIfJson(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return line;
+  }
+}
+
+function listStrings(value: unknown): string[] {
+  if (typeof value === 'string') return [value];
+  return typeof value === 'object' && value !== null ? Object.values(value).flatMap(listStrings) : [];
+}
+
+/** The checks that a command makes after parsing, before it opens anything. */
+const OPTION_CHECKS: Readonly<Record<string, (invocation: never) => void>> = {
+  recover: requireCompatibleOptions,
+  restore: requireValidDestinationOptions,
+};
+
+async function parseCommand(
+  { words, isMention }: PrintedCommand,
+  { isComplete = false }: CheckOptions,
+): Promise<void> {
+  const isPartial = isMention || words.some((word) => word.includes(UNKNOWN_TEXT) || word.startsWith('$'));
+  if (isPartial && words[0]! in commandGroups && (words[1] ?? UNKNOWN_TEXT).includes(UNKNOWN_TEXT)) return;
+  const check = (definition: CommandDefinition, parsed: Command, positional: readonly string[]): void => {
+    if (definition.replacedBy !== undefined) throw new Error(`it is now called ${definition.replacedBy}`);
+    const options = relaxOptions(definition.options, isComplete && !isPartial);
+    const { values, sourceOf } = resolveOptions(options, parsed, {});
+    if (!isPartial)
+      OPTION_CHECKS[definition.name]?.({ options: values, sourceOf, arguments: positional } as never);
+  };
+  const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
+  const program = buildProgram((...call) => Promise.resolve(check(...call)), output, words);
+  try {
+    await program.parseAsync(normalizeBooleanFlags(words, booleanFlags(allCommands)), { from: 'user' });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    const isIncomplete = /missingArgument/i.test(error.code);
+    const hasUnknownWords = error.code === 'commander.excessArguments' && words.includes(UNKNOWN_TEXT);
+    if (!isHelpOrVersion(error) && !(isPartial && isIncomplete) && !hasUnknownWords) throw error;
+  }
+}
+
+/** Accepts placeholders, such as `TIME` or `$STORE`, as the value of any option. */
+function relaxOptions(options: Options, isComplete: boolean): Options {
+  const isPlaceholder = (text: string): boolean => /^[A-Z][A-Z_-]*$|^\$|…/.test(text);
+  return Object.fromEntries(
+    Object.entries(options).map(([name, option]) => [
+      name,
+      {
+        ...option,
+        required: option.required && isComplete,
+        parse: (text: string) => (isPlaceholder(text) ? text : option.parse(text)),
+      },
+    ]),
+  );
+}

@@ -1,0 +1,200 @@
+// Generated from the command line's definitions by `npx node apps/cli/src/reference/publish.ts`. Do not edit.
+
+export type CommandName = keyof CommandOptions;
+
+type Flags<Name extends string> = { readonly [Key in Name]?: boolean | undefined };
+type Values<Name extends string> = { readonly [Key in Name]?: string | number | undefined };
+type Lists<Name extends string> = { readonly [Key in Name]?: string | readonly string[] | undefined };
+
+export interface CommandArguments {
+  init: readonly [string?];
+  backup: readonly [];
+  follow: readonly [];
+  import: readonly [string];
+  restore: readonly [string, string?];
+  recover: readonly [string?];
+  'write-back': readonly [string, ...string[]];
+  drill: readonly [string?];
+  snapshots: readonly [];
+  show: readonly [string];
+  ls: readonly [string, string?];
+  get: readonly [string, ...string[]];
+  find: readonly [string, string, string?];
+  export: readonly [string, string?];
+  diff: readonly [string, string, string?];
+  log: readonly [string];
+  'restore-points': readonly [string?];
+  status: readonly [];
+  check: readonly [];
+  repair: readonly [];
+  copy: readonly [...string[]];
+  forget: readonly [...string[]];
+  prune: readonly [];
+  pin: readonly [string];
+  'keys generate': readonly [];
+  'keys list': readonly [];
+  'keys add': readonly [];
+  'keys remove': readonly [string];
+  'keys rotate': readonly [];
+  'keys writer': readonly [];
+  'keys keeper': readonly [];
+  'locks list': readonly [];
+  'locks extend': readonly [];
+  'services check': readonly [string?];
+  'services notify': readonly [string?];
+  'services api-key': readonly [];
+  'services signing-key': readonly [];
+  'services sign': readonly [];
+  completion: readonly [string];
+}
+
+// prettier-ignore
+export interface CommandOptions {
+  'init':
+    & Flags<'classic' | 'json' | 'quiet'>
+    & Values<'copyKeysFrom' | 'store' | 'retryTimeout'>
+    & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
+  'backup':
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'follow':
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'import':
+    & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'restore':
+    & Flags<'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'recover':
+    & Flags<'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'undo' | 'yes' | 'dropOtherMembers' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'storeId'>
+    & Lists<'ssh' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
+  'write-back':
+    & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'resume' | 'targetCluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
+  'drill':
+    & Flags<'record' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'snapshots':
+    & Flags<'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'storeId'>
+    & Lists<'label' | 'keyFile' | 'passphraseFile'>;
+  'show':
+    & Flags<'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'ls':
+    & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'get':
+    & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+  'find':
+    & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+  'export':
+    & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+  'diff':
+    & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'encryptionConfig' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
+  'log':
+    & Flags<'includeNoise' | 'showSecrets' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+  'restore-points':
+    & Flags<'prefix' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'at' | 'revision' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'status':
+    & Flags<'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'check':
+    & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'repair':
+    & Flags<'readAll' | 'yes' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'tempDir' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'copy':
+    & Flags<'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'latest' | 'since' | 'until' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
+    & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
+  'forget':
+    & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
+    & Lists<'label' | 'keyFile' | 'passphraseFile'>;
+  'prune':
+    & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'pin':
+    & Flags<'undo' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'keys generate':
+    & Flags<'json' | 'quiet'>
+    & Values<'output'>;
+  'keys list':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout'>
+    & Lists<'credential'>;
+  'keys add':
+    & Flags<'classic' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'storeId'>
+    & Lists<'recipient' | 'newPassphraseFile' | 'generateIdentity' | 'keyFile' | 'passphraseFile'>;
+  'keys remove':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'keys rotate':
+    & Flags<'classic' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'overlap' | 'storeId'>
+    & Lists<'revoke' | 'recipient' | 'newPassphraseFile' | 'generateIdentity' | 'keyFile' | 'passphraseFile'>;
+  'keys writer':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'keys keeper':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'output' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'locks list':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster'>;
+  'locks extend':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'services check':
+    & Flags<'connect' | 'json' | 'quiet'>;
+  'services notify':
+    & Flags<'json' | 'quiet'>
+    & Values<'config'>;
+  'services api-key':
+    & Flags<'showSecrets' | 'json' | 'quiet'>
+    & Values<'name' | 'secretsFolder'>
+    & Lists<'role' | 'label' | 'keyPrefix'>;
+  'services signing-key':
+    & Flags<'json' | 'quiet'>
+    & Values<'output'>;
+  'services sign':
+    & Flags<'yes' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'signingKeyFile' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'completion': Record<string, never>;
+}

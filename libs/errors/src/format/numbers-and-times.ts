@@ -1,0 +1,28 @@
+/** Formats numbers and times for display. Sizes are decimal: 1 MB is 1,000,000 bytes. */
+
+const SIZE_UNITS = ['kB', 'MB', 'GB', 'TB', 'PB'] as const;
+
+export function formatBytes(bytes: number): string {
+  if (bytes < 1000) return `${bytes} B`;
+  let scaled = bytes;
+  let unit = -1;
+  do {
+    scaled /= 1000;
+    unit++;
+    // 999,950 would be printed as 1000.0 of the smaller unit.
+  } while (scaled >= 999.95 && unit < SIZE_UNITS.length - 1);
+  return `${scaled.toFixed(1)} ${SIZE_UNITS[unit]!}`;
+}
+
+export function formatCount(count: number): string {
+  return String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+}
+
+/** `2026-11-24 20:11:32Z`, from RFC 3339 in UTC. */
+export function formatTime(time: string): string {
+  return `${time.slice(0, 10)} ${time.slice(11, 19)}Z`;
+}
+
+export function plural(count: number, one: string, many = `${one}s`): string {
+  return `${formatCount(count)} ${count === 1 ? one : many}`;
+}

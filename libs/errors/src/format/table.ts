@@ -1,0 +1,49 @@
+import { printable } from '../escape-control-characters.ts';
+
+interface Column {
+  readonly title: string;
+  /** Aligns the column to the right, as for numbers. */
+  readonly right?: boolean;
+}
+
+/** Formats a header line and rows, with columns two spaces apart. */
+export function formatTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
+  const widths = columns.map(({ title }, at) =>
+    Math.max(displayWidth(title), ...rows.map((row) => displayWidth(toSingleLine(row[at] ?? '')))),
+  );
+  const formatRow = (cells: readonly string[]): string =>
+    columns
+      .map(({ right = false }, at) => {
+        const cell = toSingleLine(cells[at] ?? '');
+        const padding = ' '.repeat(widths[at]! - displayWidth(cell));
+        return right ? padding + cell : cell + padding;
+      })
+      .join('  ')
+      .trimEnd();
+  return [formatRow(columns.map(({ title }) => title)), ...rows.map(formatRow)].join('\n');
+}
+
+/** Formats name-value pairs, one per line. Pairs without a value are omitted. */
+export function formatFields(
+  fields: readonly (readonly [name: string, value: string | undefined])[],
+): string {
+  const shown = fields.filter((field): field is readonly [string, string] => field[1] !== undefined);
+  const width = Math.max(0, ...shown.map(([name]) => displayWidth(name)));
+  return shown
+    .map(([name, text]) => {
+      // Continuation lines are indented to the value column, so that they cannot be mistaken for fields.
+      const lines = text.replace(/\n\s*/g, `\n${' '.repeat(width + 4)}`);
+      return `  ${name}${' '.repeat(width - displayWidth(name))}  ${lines}`;
+    })
+    .join('\n');
+}
+
+/** Keeps a cell on one line, whatever its text contains. */
+function toSingleLine(text: string): string {
+  return printable(text.replace(/\s*\n\s*/g, ' '));
+}
+
+/** Counts code points except zero-width joiners, which is accurate enough for cluster names. */
+function displayWidth(text: string): number {
+  return Array.from(text.replace(/[\u200c\u200d]/g, '')).length;
+}
