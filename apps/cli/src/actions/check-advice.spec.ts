@@ -16,7 +16,7 @@ const stepsFor = (changes: Partial<CheckProblem>, isNoted = true): string =>
 describe('the advice for a damaged store', () => {
   it('is to back up first, and then to repair the older snapshots', () => {
     expect(stepsFor({})).toMatch(
-      /^Back up the cluster now.*\nThen repair 2 older snapshots: etcd-kloset repair --store \/srv\/it --key-file FILE, with --from COPY/,
+      /^Back up the cluster now.*\nThen repair 2 older snapshots: `etcd-kloset repair --store \/srv\/it --key-file FILE`, with --from COPY/,
     );
   });
 

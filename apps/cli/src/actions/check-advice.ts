@@ -71,7 +71,7 @@ export function listRepairSteps(
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `Then repair ${whose}: ${commandForStore('repair', store)} --key-file FILE, with --from COPY if there is a copy of this store. It shows its plan first.${onlyKeyTells}`,
+      `Then repair ${whose}: \`${commandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${onlyKeyTells}`,
     );
     return [...steps, ...last];
   }

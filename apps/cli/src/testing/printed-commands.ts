@@ -23,7 +23,7 @@ const FIRST_WORDS = [...new Set(allCommands.map(({ name }) => name.split(' ')[0]
 const MENTION = /`etcd-kloset ([a-z][^`\n]*)`/g;
 /** A command begins a line, or follows a colon, `sudo` or a shell operator. */
 const COMMAND = new RegExp(
-  String.raw`(?:^[ \t]*|(?:[:|&;]|\bsudo|\b[Rr]un) +)etcd-kloset ((?:${FIRST_WORDS})(?: .*)?)$`,
+  String.raw`(?:^[ \t]*|(?:(?<!Usage)[:|&;]|\bsudo|\b[Rr]un) +)etcd-kloset ((?:${FIRST_WORDS})(?: .*)?)$`,
   'gm',
 );
 const WORD = /(?:\$'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"|\\.|[^\s'"\\])+/g;
@@ -103,15 +103,20 @@ async function parseCommand(
 ): Promise<void> {
   const isPartial = isMention || words.some((word) => word.includes(UNKNOWN_TEXT) || word.startsWith('$'));
   if (isPartial && words[0]! in commandGroups && (words[1] ?? UNKNOWN_TEXT).includes(UNKNOWN_TEXT)) return;
-  const check = (definition: CommandDefinition, parsed: Command, positional: readonly string[]): void => {
+  const check = (
+    definition: CommandDefinition,
+    parsed: Command,
+    positional: readonly string[],
+  ): Promise<void> => {
     if (definition.replacedBy !== undefined) throw new Error(`it is now called ${definition.replacedBy}`);
     const options = relaxOptions(definition.options, isComplete && !isPartial);
     const { values, sourceOf } = resolveOptions(options, parsed, {});
     if (!isPartial)
       OPTION_CHECKS[definition.name]?.({ options: values, sourceOf, arguments: positional } as never);
+    return Promise.resolve();
   };
   const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
-  const program = buildProgram((...call) => Promise.resolve(check(...call)), output, words);
+  const program = buildProgram(check, output, words);
   try {
     await program.parseAsync(normalizeBooleanFlags(words, booleanFlags(allCommands)), { from: 'user' });
   } catch (error) {
