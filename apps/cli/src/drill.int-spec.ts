@@ -70,7 +70,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
     const late = await program.run([...status, '--warn-age', '0s']);
     expect(late).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/It will be too old in .+\.\n/) as string,
+      stderr: expect.stringMatching(/It will be too old at .+Z\./) as string,
     });
     await run(programs['promtool']!, ['check', 'metrics'], { input: readFileSync(at('kloset.prom')) });
   });

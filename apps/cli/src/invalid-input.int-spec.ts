@@ -156,7 +156,7 @@ describe('invalid input', () => {
     ['check --store s --read-data --writer-key-file w.key', 1, "this needs the owner's key"],
     ['check --store nothing', 1, 'does not exist'],
     ['status --store s --writer-key-file w.key --max-age 2', 2, '--max-age 2 is not a duration'],
-    ['status --store s --writer-key-file w.key', 1, 'there is no backup of any cluster'],
+    ['status --store s --writer-key-file w.key', 1, 'There is no backup of any cluster'],
 
     ['keys add --store s --identity-file me.key', 2, 'No new owner is given'],
     ['keys add --store s --new-passphrase-file passphrase', 2, 'No key was given'],

@@ -335,7 +335,7 @@ metadata:
         newest: snapshot,
         newestProven: snapshot,
         snapshots: 1,
-        health: { status: 'healthy', problems: [] },
+        health: { status: 'healthy', problems: [], warnings: [] },
       });
     };
     const declareAndReconcile = async (): Promise<void> => {

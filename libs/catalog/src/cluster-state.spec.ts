@@ -26,8 +26,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { readClusterStates } from './cluster-state.ts';
-import { type HealthPolicy } from './health.ts';
+import { readClusterStates, type StatusOptions } from './cluster-state.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -53,7 +52,11 @@ const objectName = ({ kind, digest }: NeededObject): string =>
   (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
 
 /** A snapshot of `hours` ago that needs a chunk and a table of its own. */
-async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
+async function put(
+  hours: number,
+  proof: SnapshotSummary['proof'] = 'proven',
+  source: SnapshotSummary['source'] = 'cluster',
+) {
   const time = new Date(now.getTime() - hours * HOUR);
   const needs: NeededObject[] = [
     { kind: 'chunk', digest: `${hours}c`.padStart(64, '0'), size: 10 },
@@ -66,7 +69,7 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
       id: newTimestampedId(time),
       cluster: 'prod',
       time: time.toISOString(),
-      source: 'file',
+      source,
       proof,
     },
     ...{
@@ -88,7 +91,7 @@ async function put(hours: number, proof: SnapshotSummary['proof'] = 'proven') {
   return { id: summary.id, chunk: objectName(needs[0]!), table: objectName(needs[1]!) };
 }
 
-async function state(maxAgeHours: number, more: HealthPolicy = {}) {
+async function state(maxAgeHours: number, more: Partial<StatusOptions> = {}) {
   const clusters = await readClusterStates(cluster.store, cluster.ring, {
     now,
     rpoMs: maxAgeHours * HOUR,
@@ -114,7 +117,7 @@ describe('the state of a cluster', () => {
   it('is based on the newest verified snapshot', async () => {
     const proven = await put(3);
     const newest = await put(1, 'unproven');
-    expect(await state(4)).toEqual({
+    expect(await state(4)).toMatchObject({
       cluster: 'prod',
       newest: newest.id,
       newestProven: proven.id,
@@ -137,6 +140,22 @@ describe('the state of a cluster', () => {
       bytes: (await listClusterObjects(cluster)).bytes,
     });
     expect(await state(2)).toMatchObject({ state: 'too-old' });
+  });
+
+  it('counts an import towards the RPO, without calling it verified', async () => {
+    const imported = await put(1, 'unproven', 'file');
+    expect(await state(2)).toMatchObject({
+      newestProven: undefined,
+      restorable: { id: imported.id },
+      ageMs: HOUR,
+      health: { status: 'healthy', summary: 'The last imported backup is 1h 00m old.', warnings: [] },
+    });
+    expect((await state(0.5)).health.problems).toMatchObject([{ code: 'backup.too-old' }]);
+    await storage.delete(imported.chunk);
+    expect((await state(2)).health.problems).toMatchObject([
+      { code: 'backup.missing' },
+      { code: 'backup.incomplete' },
+    ]);
   });
 
   it('shows how far a restore reaches, and is unhealthy if the change log has a gap', async () => {

@@ -7,24 +7,17 @@ export {
 } from './restore-point-catalog.ts';
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
 export { findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
+export { acknowledge, readAcknowledgements } from './acknowledgements.ts';
 export {
-  type CatalogFindings,
   type ClusterState,
-  readCatalogFindings,
+  listProblemsOfUnavailableStore,
   readClusterStates,
+  readStoreStatus,
+  type StatusOptions,
+  type StoreStatus,
 } from './cluster-state.ts';
-export {
-  assessHealth,
-  assessRpo,
-  describeRevokedKey,
-  type Health,
-  HEALTH_PROBLEMS,
-  HEALTH_WARNINGS,
-  type HealthEvidence,
-  type HealthPolicy,
-  type HealthProblem,
-  isRestorable,
-} from './health.ts';
+export { type CatalogFindings, readCatalogFindings } from './stored-evidence.ts';
+export * from './problems/index.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';
 export {

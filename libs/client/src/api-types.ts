@@ -1598,12 +1598,24 @@ export interface components {
         advice: string;
         /** @enum {string} */
         code:
+          | 'redis.unavailable'
+          | 'redis.full'
           | 'store.unavailable'
+          | 'store.full'
+          | 'redis.emptied'
+          | 'api.interrupted'
+          | 'worker.stopped'
+          | 'follower.stopped'
+          | 'etcd.data-lost'
+          | 'etcd.mass-deletion'
           | 'name.ambiguous'
+          | 'backup.failed'
           | 'backup.missing'
           | 'backup.predates-cluster'
           | 'backup.in-the-future'
           | 'backup.too-old'
+          | 'backup.due'
+          | 'store.damaged'
           | 'backup.incomplete'
           | 'backup.revoked-key'
           | 'etcd.corrupt'
@@ -1612,19 +1624,88 @@ export interface components {
           | 'change-log.mismatch'
           | 'change-log.lagging'
           | 'drill.failed'
-          | 'drill.overdue';
+          | 'cluster.left-out'
+          | 'store.endangered'
+          | 'copy.lagging'
+          | 'restore.failed'
+          | 'restore.stuck'
+          | 'restore.refused'
+          | 'backup.unverified'
+          | 'etcd.near-quota'
+          | 'certificate.expiring'
+          | 'lock.expiring'
+          | 'host-files.missing'
+          | 'schedule.too-slow'
+          | 'retention.stopped'
+          | 'change-log.gap'
+          | 'drill.overdue'
+          | 'copy.failed'
+          | 'maintenance.failed'
+          | 'request.refused'
+          | 'thaw.failed'
+          | 'channel.failing'
+          | 'configuration.invalid'
+          | 'schedule.paused';
         message: string;
       }[];
       /**
-       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO.
+       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why.
        * @enum {string}
        */
-      status: 'healthy' | 'unhealthy' | 'unscheduled';
+      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown';
       summary: string;
       readonly warnings: {
         advice: string;
         /** @enum {string} */
-        code: 'backup.failed' | 'backup.due' | 'backup.unverified' | 'schedule.paused';
+        code:
+          | 'redis.unavailable'
+          | 'redis.full'
+          | 'store.unavailable'
+          | 'store.full'
+          | 'redis.emptied'
+          | 'api.interrupted'
+          | 'worker.stopped'
+          | 'follower.stopped'
+          | 'etcd.data-lost'
+          | 'etcd.mass-deletion'
+          | 'name.ambiguous'
+          | 'backup.failed'
+          | 'backup.missing'
+          | 'backup.predates-cluster'
+          | 'backup.in-the-future'
+          | 'backup.too-old'
+          | 'backup.due'
+          | 'store.damaged'
+          | 'backup.incomplete'
+          | 'backup.revoked-key'
+          | 'etcd.corrupt'
+          | 'etcd.alarm'
+          | 'change-log.unusable'
+          | 'change-log.mismatch'
+          | 'change-log.lagging'
+          | 'drill.failed'
+          | 'cluster.left-out'
+          | 'store.endangered'
+          | 'copy.lagging'
+          | 'restore.failed'
+          | 'restore.stuck'
+          | 'restore.refused'
+          | 'backup.unverified'
+          | 'etcd.near-quota'
+          | 'certificate.expiring'
+          | 'lock.expiring'
+          | 'host-files.missing'
+          | 'schedule.too-slow'
+          | 'retention.stopped'
+          | 'change-log.gap'
+          | 'drill.overdue'
+          | 'copy.failed'
+          | 'maintenance.failed'
+          | 'request.refused'
+          | 'thaw.failed'
+          | 'channel.failing'
+          | 'configuration.invalid'
+          | 'schedule.paused';
         message: string;
       }[];
     };

@@ -105,6 +105,7 @@ export {
   listReusableObjects,
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
+export { readMonitoringRecord, writeMonitoringRecord } from './cluster/monitoring-records.ts';
 export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './store/harmful-lifecycle-rules.ts';
 export {
   listClusterIds,
@@ -340,6 +341,7 @@ export { keepsNothing, validateRetentionRules, type RetentionRules } from './ret
 export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {
   collectActivity,
+  DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,
   isRoutinelyDeletedKind,
   MASS_DELETION_LOOKBACK_MS,

@@ -146,10 +146,9 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     expect(shown.stdout).toMatch(/rows +200, 40 of them new/);
     expect(shown.stdout).toContain('because the snapshot is in cold storage');
     await json('stats', '--store', url());
-    // The only complaint must be that the snapshot is unverified, as every import is.
     const { stdout, stderr } = await run('status', '--store', url());
     expect(stdout + stderr).not.toContain('cold');
-    expect(stderr).toContain('is unverified');
+    expect(stdout).toContain('(import)');
   });
 
   it('makes the inspection commands print a retrieval plan instead of data', async () => {

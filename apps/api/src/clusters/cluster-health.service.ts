@@ -1,4 +1,4 @@
-import { assessHealth, type Health } from '@etcd-kloset/catalog';
+import { assessHealth, listProblems, type ProblemList, toHealthDocument } from '@etcd-kloset/catalog';
 import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { effectiveRpoSeconds, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -28,7 +28,7 @@ export class ClusterHealthService {
       atRisk,
     }: Pick<ClusterView['status'], 'drill' | 'followed' | 'failed' | 'atRisk'>,
     now: Date,
-  ): Promise<Health> {
+  ): Promise<{ list: ProblemList; health: ClusterView['status']['health'] }> {
     const state = this.storeIndex.get(cluster.store);
     const {
       newest,
@@ -39,20 +39,32 @@ export class ClusterHealthService {
       findings,
     } = findNewestClusterSnapshots(state, cluster.name);
     const rpoSeconds = effectiveRpoSeconds(cluster);
+    const latest = newest && { ...newest, isImport: false, alarms: newest.alarms ?? [] };
+    const restorable = newestProven && { ...newestProven, isImport: false };
     const evidence = {
-      storeError:
-        state?.error?.message ?? (snapshots === undefined ? 'it has not been scanned yet.' : undefined),
-      ...{ latest: newest, verified: newestProven, incomplete, revoked, lastFailure: failed, isDue: atRisk },
-      changeLog: { ...findings?.changeLog, time: followed && new Date(followed.until) },
+      name: cluster.name,
+      store: cluster.store,
+      backups: snapshots === undefined ? undefined : { latest, restorable, incomplete, revoked },
+      lastFailure: failed,
+      changeLog: findings?.changeLog,
+      follower:
+        cluster.followSeconds === undefined
+          ? undefined
+          : {
+              storedUntil: followed?.until,
+              maxLagMs: computeLagThresholdSeconds(cluster.followSeconds) * 1000,
+            },
       drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
+      policy: {
+        rpoMs: rpoSeconds && rpoSeconds * 1000,
+        warnAgeMs: atRisk === true ? 0 : undefined,
+        inheritedSnapshot: await this.#readInheritedSnapshot(cluster.name),
+        isPaused: cluster.schedule?.paused,
+      },
     };
-    const policy = {
-      rpoMs: rpoSeconds && rpoSeconds * 1000,
-      maxLagMs: cluster.followSeconds && computeLagThresholdSeconds(cluster.followSeconds) * 1000,
-      inheritedSnapshot: await this.#readInheritedSnapshot(cluster.name),
-      isPaused: cluster.schedule?.paused,
-    };
-    return assessHealth(evidence, policy, now);
+    const stores = [{ name: cluster.store, error: state?.error }];
+    const list = listProblems({ clusters: [evidence], stores }, { now });
+    return { list, health: toHealthDocument(assessHealth(list, evidence), ({ remedy }) => remedy) };
   }
 
   /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */

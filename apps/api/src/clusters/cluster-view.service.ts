@@ -83,7 +83,7 @@ export class ClusterViewService {
       running: await this.#readRunningJob(cluster),
       nextRun: next?.toISOString(),
     };
-    return { health: await this.health.assess(registered, status, now), ...status };
+    return { health: (await this.health.assess(registered, status, now)).health, ...status };
   }
 
   async #assessRpo(

@@ -47,7 +47,9 @@ export class MetricsTasks extends BackgroundService {
       metrics.clusterRestorable.observe(() =>
         Promise.all(
           clustersWithSnapshots().map(async (cluster) => ({
-            value: Number(isRestorable(await this.health.assess(cluster, {}, new Date()))),
+            value: Number(
+              isRestorable((await this.health.assess(cluster, {}, new Date())).list, cluster.name),
+            ),
             labels: { cluster: cluster.name, store: cluster.store },
           })),
         ),

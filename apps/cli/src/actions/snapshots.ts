@@ -33,8 +33,8 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   const late = wanted.filter((each) => each.late === 'after').map(({ summary }) => summary);
   for (const [cluster, ofCluster] of Map.groupBy(late, (summary) => summary.cluster)) {
     const ids = ofCluster.map(({ id }) => id);
-    const { message, advice } = describeRevokedKey(ids);
-    report.warn(`${cluster}: ${message} ${advice}`);
+    const { cause, remedy } = describeRevokedKey(ids);
+    report.warn(`${cluster}: ${cause} ${remedy}`);
   }
   if (wanted.length === 0)
     report.note(options.forgotten === true ? 'there are no forgotten snapshots' : 'there are no snapshots');

@@ -1,29 +1,50 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type ClusterState } from '@etcd-kloset/catalog';
+import { type ClusterState, type ProblemList } from '@etcd-kloset/catalog';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 
 const time = '2026-11-24T20:00:00.000Z';
 const now = new Date('2026-11-24T20:30:00.000Z');
 const well = {
   ...{ cluster: 'the "best"\\one', state: 'ok', isLate: false, ageMs: 1_800_000, incomplete: [] },
-  ...{ newest: { proof: 'proven' }, newestProven: { time }, bytes: 5000, lastCheck: { time, sound: false } },
+  ...{ newest: { proof: 'proven' }, restorable: { time }, bytes: 5000, lastCheck: { time, sound: false } },
   ...{ drillState: 'ok', lastDrill: { passed: true, time, recoveryMs: 1500 } },
-  ...{ changeLog: { time: new Date(time) }, health: { problems: [{ code: 'name.ambiguous' }] } },
+  ...{ changeLog: { time: new Date(time) } },
 } as unknown as ClusterState;
 const none = {
   ...{ cluster: 'none', state: 'missing', isLate: false, ageMs: undefined, incomplete: [], bytes: 0 },
   ...{ newest: undefined, newestProven: undefined, drillState: 'missing' },
-  ...{ lastDrill: undefined, lastCheck: undefined, health: { problems: [] } },
+  ...{ lastDrill: undefined, lastCheck: undefined },
 } as unknown as ClusterState;
+
+const list: ProblemList = {
+  time: now.toISOString(),
+  problems: [
+    {
+      id: 'a',
+      code: 'name.ambiguous',
+      severity: 'critical',
+      store: 's3://b/etcd',
+      clusters: [well.cluster],
+      since: time,
+      cause: '',
+      remedy: '',
+    },
+  ],
+  pending: [],
+  unconfirmed: [],
+};
 
 describe('the file for node_exporter', () => {
   it('has a value for each cluster that has one, and says when it was written', () => {
-    const text = formatPrometheusMetrics([well, none], 's3://b/etcd', { rpoMs: 7_200_000 }, now);
+    const text = formatPrometheusMetrics({ clusters: [well, none], list }, 's3://b/etcd', {
+      rpoMs: 7_200_000,
+    });
     const at = (cluster: string): string => `{cluster="${cluster}",store="s3://b/etcd"}`;
     const best = at('the \\"best\\"\\\\one');
     expect(text.split('\n').filter((line) => !line.startsWith('#'))).toEqual([
+      String.raw`kloset_problem{code="name.ambiguous",severity="critical",store="s3://b/etcd",cluster="the \"best\"\\one"} 1`,
       `kloset_cluster_restorable${best} 0`,
       `kloset_backup_age_seconds${best} 1800`,
       `kloset_backup_timestamp_seconds${best} 1795550400`,

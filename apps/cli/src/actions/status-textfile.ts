@@ -1,13 +1,24 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, rename, rm, writeFile } from 'node:fs/promises';
-import { type ClusterState, type HealthPolicy, isRestorable } from '@etcd-kloset/catalog';
+import {
+  type ClusterState,
+  type HealthPolicy,
+  isRestorable,
+  listProblemSamples,
+  type ProblemList,
+  type StoreStatus,
+} from '@etcd-kloset/catalog';
 import { CliError } from '../cli-error.ts';
 
 /** A metric, and how to read its value for a cluster. A cluster without a value gets no sample. */
 interface Metric {
   readonly name: string;
   readonly help: string;
-  readonly read: (state: ClusterState, policy: HealthPolicy) => number | boolean | undefined;
+  readonly read: (
+    state: ClusterState,
+    policy: HealthPolicy,
+    list: ProblemList,
+  ) => number | boolean | undefined;
 }
 
 const toSeconds = (time: string | undefined): number | undefined =>
@@ -21,26 +32,26 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_cluster_restorable',
     help: '0 when the name of the cluster is ambiguous, or when its newest backups or its change log cannot be restored, 1 otherwise.',
-    read: ({ newest, health }) => newest && isRestorable(health),
+    read: ({ newest, cluster }, _, list) => newest && isRestorable(list, cluster),
   },
   {
     name: 'kloset_backup_age_seconds',
-    help: 'Seconds since the newest verified snapshot of the cluster was taken.',
+    help: 'Seconds since the newest verified or imported snapshot of the cluster was taken.',
     read: ({ ageMs }) => ageMs && ageMs / 1000,
   },
   {
     name: 'kloset_backup_timestamp_seconds',
-    help: 'When the newest verified snapshot of the cluster was taken, in seconds since 1970.',
-    read: ({ newestProven }) => toSeconds(newestProven?.time),
+    help: 'When the newest verified or imported snapshot of the cluster was taken, in seconds since 1970.',
+    read: ({ restorable }) => toSeconds(restorable?.time),
   },
   {
     name: 'kloset_backup_objective_seconds',
-    help: 'The age that the newest verified snapshot of the cluster must not exceed.',
+    help: 'The age that the newest verified or imported snapshot of the cluster must not exceed.',
     read: (_, { rpoMs }) => rpoMs && rpoMs / 1000,
   },
   {
     name: 'kloset_backup_objective_met',
-    help: '1 when the newest verified snapshot of the cluster is not too old, 0 when it is, or when there is none.',
+    help: '1 when the newest verified or imported snapshot of the cluster is not too old, 0 when it is, or when there is none.',
     read: ({ state }) => state === 'ok',
   },
   {
@@ -87,14 +98,13 @@ const METRICS: readonly Metric[] = [
 
 /** In Prometheus' text format. */
 export function formatPrometheusMetrics(
-  clusters: readonly ClusterState[],
+  { clusters, list }: StoreStatus,
   store: string,
   policy: HealthPolicy,
-  now: Date,
 ): string {
   const families = METRICS.map(({ name, help, read }) => {
     const samples = clusters.flatMap((state) => {
-      const value = read(state, policy);
+      const value = read(state, policy, list);
       if (value === undefined) return [];
       return [
         `${name}{cluster=${quoteLabelValue(state.cluster)},store=${quoteLabelValue(store)}} ${Number(value)}`,
@@ -102,12 +112,19 @@ export function formatPrometheusMetrics(
     });
     return samples.length === 0 ? [] : [...formatMetricHeader(name, help), ...samples];
   });
+  const problems = [
+    ...formatMetricHeader('kloset_problem', '1 for each open problem.'),
+    ...listProblemSamples(list).map((labels) => {
+      const pairs = Object.entries({ ...labels }).map(([name, value]) => `${name}=${quoteLabelValue(value)}`);
+      return `kloset_problem{${pairs.join(',')}} 1`;
+    }),
+  ];
   const written = 'kloset_status_timestamp_seconds';
   const own = [
     ...formatMetricHeader(written, 'When these metrics were written, in seconds since 1970.'),
-    `${written}{store=${quoteLabelValue(store)}} ${now.getTime() / 1000}`,
+    `${written}{store=${quoteLabelValue(store)}} ${toSeconds(list.time)!}`,
   ];
-  return [...families.flat(), ...own, ''].join('\n');
+  return [...problems, ...families.flat(), ...own, ''].join('\n');
 }
 
 function formatMetricHeader(name: string, help: string): string[] {

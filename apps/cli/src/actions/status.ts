@@ -1,8 +1,23 @@
-import { type ClusterState, type HealthProblem, readClusterStates } from '@etcd-kloset/catalog';
-import { suggestClusters } from '@etcd-kloset/kloset';
+import {
+  acknowledge,
+  type ClusterState,
+  formatRecoveryCommand,
+  isFailure,
+  listProblemsOfUnavailableStore,
+  type Problem,
+  type ProblemAction,
+  readStoreStatus,
+  type StatusOptions,
+  type StoreStatus,
+  toHealthDocument,
+} from '@etcd-kloset/catalog';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
+import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
+import { type Report } from '../output/report.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
@@ -19,42 +34,48 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       'Lower --warn-age, for example to three quarters of --max-age.',
     );
   }
-  const policy = { rpoMs: maxAge, maxLagMs: maxLag, maxDrillAgeMs: requireDrill };
   const now = new Date();
-  const { clusters, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
-    const clusters = await readClusterStates(store, ring, { ...policy, cluster, now });
-    const isUnknown = cluster !== undefined && clusters.every(({ newest }) => newest === undefined);
+  const policy = {
+    cluster,
+    now,
+    rpoMs: maxAge,
+    warnAgeMs: warnAge,
+    maxLagMs: maxLag,
+    maxDrillAgeMs: requireDrill,
+  };
+  const writeMetrics = async (result: StoreStatus, url: string): Promise<void> => {
+    if (textfile === undefined) return;
+    if (!textfile.endsWith('.prom'))
+      report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
+    await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
+  };
+  const { clusters, list, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
+    if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
+    const result = await readStoreStatus(store, ring, policy);
+    const isUnknown = cluster !== undefined && result.clusters.every(({ newest }) => newest === undefined);
     return {
-      clusters,
+      ...result,
       url: store.storage.url,
       suggestion: isUnknown ? await suggestClusters(store, ring, cluster) : undefined,
     };
+  }).catch(async (error: unknown) => {
+    // Otherwise the metrics of the last successful run would hide the failure.
+    if (isKlosetError(error) && !(error instanceof UsageError) && !invocation.signal.aborted) {
+      const url = redactUrl(options.store);
+      await writeMetrics({ clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) }, url);
+    }
+    throw error;
   });
-  if (textfile !== undefined) {
-    if (!textfile.endsWith('.prom'))
-      report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
-    await writeTextfile(textfile, formatPrometheusMetrics(clusters, url, policy, now));
+  await writeMetrics({ clusters, list }, url);
+  reportUnreadable(
+    clusters.flatMap(({ unreadable }) => unreadable),
+    report,
+  );
+  for (const problem of list.problems) {
+    const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
+    report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);
   }
-  const hasUnreadable =
-    reportUnreadable(
-      clusters.flatMap(({ unreadable }) => unreadable),
-      report,
-    ) !== 0;
-  if (clusters.length === 0) report.warn('there is no backup of any cluster');
-  const isLate = ({ state, ageMs }: ClusterState): boolean =>
-    state === 'ok' && ageMs! > (warnAge ?? Infinity);
-  for (const state of clusters) {
-    for (const { message, advice } of state.health.problems)
-      report.warn(`${state.cluster}: ${message} ${suggestion ?? advice}`);
-    if (isLate(state)) report.warn(describeLateBackup(state, maxAge));
-  }
-  // Monitoring scripts rely on the exit code: problems of etcd itself do not change it, and a failed drill only with --require-drill.
-  const causesFailure = ({ code }: HealthProblem): boolean =>
-    !code.startsWith('etcd.') && (code !== 'drill.failed' || requireDrill !== undefined);
-  const ok =
-    clusters.length > 0 &&
-    !hasUnreadable &&
-    !clusters.some(({ health }) => health.problems.some(causesFailure));
+  const ok = !list.problems.some(isFailure);
   const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
   report.answer(
     {
@@ -62,19 +83,57 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       maxAgeSeconds: toSeconds(maxAge),
       maxDrillAgeSeconds: toSeconds(requireDrill),
       maxBehindSeconds: toSeconds(maxLag),
-      clusters: clusters.map((state) => clusterDocument(state, isLate(state), now)),
+      problems: list.problems.map(problemDocument),
+      clusters: clusters.map((state) => clusterDocument(state, now)),
     },
     () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
   );
   return ok ? 0 : 1;
 };
 
-function describeLateBackup(
-  { cluster, ageMs, newestProven }: ClusterState,
-  maxAge: number | undefined,
-): string {
-  const soon = maxAge === undefined ? '' : ` It will be too old in ${formatDuration(maxAge - ageMs!)}.`;
-  return `${cluster}: The newest verified backup, ${newestProven!.id}, is ${formatDuration(ageMs!)} old.${soon}`;
+async function acknowledgeProblems(
+  store: Store,
+  ring: KeyRing,
+  policy: StatusOptions,
+  report: Report,
+): Promise<void> {
+  const { problems } = (await readStoreStatus(store, ring, policy)).list;
+  const open = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
+  if (open.length === 0) report.note('no open problem needs to be acknowledged');
+  for (const { clusters, acknowledgement, cause } of open) {
+    await acknowledge(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
+    report.note(`acknowledged for ${clusters[0]!}: ${cause}`);
+  }
+}
+
+/** How each action is carried out on the command line. */
+const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
+  'confirm-new-cluster': 'To confirm, run `etcd-kloset backup --new-cluster`.',
+  acknowledge: 'To acknowledge, run `etcd-kloset status --acknowledge`.',
+  'accept-retention': 'To accept, repeat `etcd-kloset forget` with --accept.',
+  drill: 'The command is `etcd-kloset drill`.',
+};
+
+function formatAdvice(problem: Problem): string {
+  const command = formatRecoveryCommand(problem, problem.store);
+  const hint = problem.action && ACTION_HINTS[problem.action];
+  return [problem.remedy, hint, command && `To restore the cluster, run: ${command}`]
+    .filter((sentence) => sentence !== undefined)
+    .join(' ');
+}
+
+function problemDocument(problem: Problem) {
+  const { id, code, severity, clusters, since, cause, causedBy } = problem;
+  return {
+    id,
+    code,
+    severity,
+    clusters,
+    since,
+    cause,
+    remedy: formatAdvice(problem),
+    causedBy: causedBy ?? null,
+  };
 }
 
 function clusterDocument(
@@ -94,14 +153,13 @@ function clusterDocument(
     verifiedUpTo,
     bytes,
   }: ClusterState,
-  late: boolean,
   now: Date,
 ) {
   return {
     cluster,
-    health,
+    health: toHealthDocument(health, formatAdvice),
     state,
-    late,
+    late: health.warnings.some(({ code }) => code === 'backup.due'),
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),
     newestProven: newestProven === undefined ? null : { snapshot: newestProven.id, time: newestProven.time },
     incomplete: incomplete.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
@@ -162,12 +220,14 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
       ...(hasChangeLog ? [{ title: 'CHANGE LOG' }] : []),
     ],
     clusters.map((each) => {
-      const { cluster, health, state, ageMs, newest, newestProven, lastDrill } = each;
+      const { cluster, health, state, ageMs, newest, restorable, lastDrill } = each;
       return [
         cluster,
         health.status,
-        newestProven?.id ?? '-',
-        newestProven === undefined ? '-' : formatTime(newestProven.time),
+        restorable === undefined
+          ? '-'
+          : `${restorable.id}${restorable.proof === 'proven' ? '' : ' (import)'}`,
+        restorable === undefined ? '-' : formatTime(restorable.time),
         ageMs === undefined ? '-' : formatDuration(Math.max(0, ageMs)),
         state,
         newest?.id ?? '-',

@@ -5,7 +5,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { value, withFormerName } from '../options/option.ts';
+import { confirmation, value, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -31,6 +31,9 @@ export const statusOptions = {
       duration,
     ),
   ),
+  acknowledge: confirmation(
+    'close the open mass deletions, and the alert for a follower that was stopped on purpose',
+  ),
   textfile: value(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',
@@ -46,11 +49,10 @@ export const statusOptions = {
 
 export const status = defineCommand({
   name: 'status',
-  about: 'check that each cluster has a recent verified backup',
-  details: `The exit code is 1 if a cluster's newest verified backup is too old or missing, if a record
-cannot be read, or if a verified backup lacks objects that it needs. Imported snapshots never count as
-verified. It is also 1 if the cluster's name is ambiguous, or if its change log is unusable or differs
-from etcd's hashes. Without --max-age, a cluster is "unscheduled" rather than "healthy". Use \`check\` to find corrupt objects.
+  about: 'list the open problems, and fail if a cluster is unhealthy',
+  details: `The exit code is 1 if a critical problem is open, such as a backup that is too old or missing, a
+follower that has stopped, damage, a failed drill, an etcd alarm or a loss of data. Other problems are printed as
+warnings. Without --max-age, a cluster is "unscheduled" rather than "healthy". Use \`check\` to find corrupt objects.
 
 --require-drill counts only drill reports that were signed with the owner key or a maintenance key.
 --max-lag also fails for a cluster without continuous backup.`,

@@ -14,10 +14,20 @@ export const STATES = {
     title: 'Mass deletion',
     test: ({ status }) => status.massDeletion !== undefined,
   },
+  unknown: {
+    tone: 'warning',
+    title: 'Unknown',
+    test: ({ status: { health } }) => health.status === 'unknown',
+  },
   warnings: {
     tone: 'warning',
     title: 'With warnings',
     test: ({ status: { health } }) => health.warnings.length > 0,
+  },
+  starting: {
+    tone: 'busy',
+    title: 'Starting',
+    test: ({ status: { health } }) => health.status === 'starting',
   },
   unscheduled: {
     tone: 'none',

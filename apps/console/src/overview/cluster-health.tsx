@@ -37,7 +37,13 @@ export function HealthFindings({ cluster }: ClusterProps) {
         <MassDeletionFinding cluster={name} deletion={status.massDeletion} />
       )}
       {findings.map(({ code, tone, message, advice }) => (
-        <Finding key={code + message} tone={tone} title={TITLES[code]} message={message} advice={advice}>
+        <Finding
+          key={code + message}
+          tone={tone}
+          title={TITLES[code] ?? code}
+          message={message}
+          advice={advice}
+        >
           <Remedy cluster={cluster} code={code} />
         </Finding>
       ))}
@@ -48,7 +54,7 @@ export function HealthFindings({ cluster }: ClusterProps) {
 type Code = Cluster['status']['health']['problems' | 'warnings'][number]['code'];
 
 /** Short headings for the API's problem and warning codes. */
-const TITLES: Record<Code, string> = {
+const TITLES: Partial<Record<Code, string>> = {
   'store.unavailable': 'Store unavailable',
   'name.ambiguous': 'Ambiguous cluster name',
   'backup.missing': 'No verified backup',

@@ -151,48 +151,40 @@ function buildReadyCondition(
   };
 }
 
-/** The reason of the condition `Protected` for each problem that the API reports. */
-const PROBLEM_REASONS: Readonly<Record<ClusterView['status']['health']['problems'][number]['code'], string>> =
-  {
-    'store.unavailable': 'StoreUnavailable',
-    'name.ambiguous': 'AmbiguousName',
-    'backup.missing': 'NoProvenBackup',
-    'backup.predates-cluster': 'NoProvenBackup',
-    'backup.in-the-future': 'BackupInTheFuture',
-    'backup.too-old': 'ObjectiveMissed',
-    'backup.incomplete': 'BackupIncomplete',
-    'backup.revoked-key': 'RevokedKeyInUse',
-    'etcd.corrupt': 'EtcdCorrupt',
-    'etcd.alarm': 'EtcdAlarm',
-    'change-log.unusable': 'ChangeLogUnusable',
-    'change-log.mismatch': 'ChangeLogMismatch',
-    'change-log.lagging': 'ChangeLogLagging',
-    'drill.failed': 'DrillFailed',
-    'drill.overdue': 'DrillOverdue',
-  };
+type ProblemCode = ClusterView['status']['health']['problems'][number]['code'];
 
-/** Translates the API's health verdict into the condition `Protected`. */
+/** The reasons of the condition `Protected` that are not the problem's code in camel case. */
+const PROBLEM_REASONS: Readonly<Partial<Record<ProblemCode, string>>> = {
+  'name.ambiguous': 'AmbiguousName',
+  'backup.missing': 'NoProvenBackup',
+  'backup.predates-cluster': 'NoProvenBackup',
+  'backup.too-old': 'ObjectiveMissed',
+  'backup.revoked-key': 'RevokedKeyInUse',
+};
+
+/** Translates the cluster's open problems into the condition `Protected`. */
 function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
   const type = 'Protected';
   if (view === undefined)
     return { type, status: 'False', reason: 'NotRegistered', message: 'The cluster is not backed up.' };
-  const { health, newestProven, failed } = view.status;
-  const why = failed === undefined ? '' : ` The last backup failed: ${formatWithAdvice(failed)}`;
+  const { health, newest, newestProven } = view.status;
+  const warnings = health.warnings.map((warning) => ` ${formatWithAdvice(warning)}`).join('');
   const [problem] = health.problems;
-  if (problem === undefined)
-    return {
-      type,
-      status: 'True',
-      // wording: released
-      reason: 'Proven',
-      message: `The backup of ${newestProven!.time} is verified.${why}`,
-    };
-  // A message that contains an age would change the resource in every round.
-  const message =
-    problem.code === 'backup.too-old'
-      ? `The newest verified backup is from ${newestProven!.time}, which is older than the RPO.`
-      : problem.code === 'change-log.lagging'
-        ? `Continuous backup is behind. ${problem.advice}`
-        : formatWithAdvice(problem);
-  return { type, status: 'False', reason: PROBLEM_REASONS[problem.code], message: message + why };
+  if (problem !== undefined) {
+    const reason =
+      PROBLEM_REASONS[problem.code] ??
+      problem.code.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase());
+    return { type, status: 'False', reason, message: formatWithAdvice(problem) + warnings };
+  }
+  const message = health.summary + warnings;
+  if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
+  if (health.status === 'starting')
+    return newestProven === undefined
+      ? { type, status: 'False', reason: 'NoProvenBackup', message }
+      : { type, status: 'Unknown', reason: 'Starting', message };
+  // The summary of a healthy cluster has an age, which would change the resource in every round.
+  const backup =
+    newestProven === undefined ? `${newest!.time} was imported` : `${newestProven.time} is verified`;
+  // wording: released
+  return { type, status: 'True', reason: 'Proven', message: `The backup of ${backup}.${warnings}` };
 }

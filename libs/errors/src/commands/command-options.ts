@@ -119,7 +119,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'at' | 'revision' | 'cacheDir' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
-    & Flags<'cache' | 'json' | 'quiet'>
+    & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'check':

@@ -22,6 +22,8 @@ export interface MassDeletionPolicy {
   readonly hold: number;
 }
 
+export const DEFAULT_MASS_DELETION_THRESHOLDS = { minKeys: 20, minPercent: 2 } as const;
+
 export interface MassDeletion {
   /** The start of its first minute, and the end of its last minute. */
   readonly since: Date;

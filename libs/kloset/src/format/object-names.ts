@@ -42,6 +42,7 @@ export type ObjectKind =
   | 'note'
   | 'doomed'
   | 'followed'
+  | 'monitoring'
   | MarkerKind
   | 'unknown';
 
@@ -81,6 +82,11 @@ export function epochId(epoch: number): string {
 
 export function deletionListName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}doomed/${id}`;
+}
+
+/** Monitoring records are outside the cluster folders, because an older prune stops at a name that it does not know. */
+export function monitoringPrefix(cluster: string): string {
+  return `monitoring/${cluster}/`;
 }
 
 export function changeLogPrefix(cluster: string): string {
@@ -173,6 +179,7 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
   ['config', /^clusters\/([0-9a-f]{32})\/config\/([0-9]{8})$/],
   ['epoch', /^clusters\/([0-9a-f]{32})\/epochs\/([0-9]{8})$/],
   ['epoch', /^(epochs)\/([0-9]{8})$/],
+  ['monitoring', /^(monitoring)\/[0-9a-f]{32}\/([a-z]+-[0-9]{8})$/],
   ['key', /^(keys)\/([a-z0-9._-]+-[0-9a-f]{16})\.age$/],
 ];
 

@@ -9,7 +9,7 @@ import { compress, decompress } from '../format/compress.ts';
 /** The identity of a metadata object. It is authenticated, but not stored in the object. */
 export interface MetadataKind {
   readonly magic: Magic;
-  readonly kind: 'table' | 'note' | 'config';
+  readonly kind: 'table' | 'note' | 'config' | 'monitoring';
   /** Empty for an object that is named after its digest. */
   readonly id: string;
 }

@@ -146,7 +146,7 @@ export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
 /** Whether a name is that of a key file or announcement, and the bytes match its digest or trailer. */
 export function isIntactRootFile(name: string, bytes: Uint8Array): boolean {
   const { kind, cluster } = parseObjectName(name);
-  if (kind === 'unknown' || kind === 'store' || cluster !== '') return false;
+  if ((kind !== 'key' && kind !== 'epoch') || cluster !== '') return false;
   try {
     if (kind === 'key') requireKeyFileMatchesDigest(name.slice(KEYS_PREFIX.length), bytes);
     else verifyChecksumTrailer(bytes, name);

@@ -32,7 +32,7 @@ import { defineRoute } from '../route.ts';
 import { jobSchema } from './backups.ts';
 import { drillSchema } from './maintenance.ts';
 import { alarms } from './snapshots.ts';
-import { HEALTH_PROBLEMS, HEALTH_WARNINGS } from '@etcd-kloset/catalog';
+import { HEALTH_STATUSES, PROBLEM_CODES } from '@etcd-kloset/catalog';
 import { massDeletionView } from './incidents.ts';
 
 /** The results of an hour's backups, from best to worst. */
@@ -57,17 +57,17 @@ const lastSnapshotSchema = z
 
 const healthSchema = z
   .object({
-    status: z.enum(['healthy', 'unhealthy', 'unscheduled']).meta({
+    status: z.enum(HEALTH_STATUSES).meta({
       description:
-        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO.',
+        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why.',
     }),
     summary: z.string(),
     problems: z
-      .array(z.object({ code: z.enum(HEALTH_PROBLEMS), message: z.string(), advice: z.string() }))
+      .array(z.object({ code: z.enum(PROBLEM_CODES), message: z.string(), advice: z.string() }))
       .readonly()
       .meta({ description: 'Why the cluster is unhealthy, the most serious reason first.' }),
     warnings: z
-      .array(z.object({ code: z.enum(HEALTH_WARNINGS), message: z.string(), advice: z.string() }))
+      .array(z.object({ code: z.enum(PROBLEM_CODES), message: z.string(), advice: z.string() }))
       .readonly(),
   })
   .meta({ id: 'ClusterHealth' });

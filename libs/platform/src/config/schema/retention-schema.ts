@@ -1,3 +1,4 @@
+import { DEFAULT_MASS_DELETION_THRESHOLDS } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { duration, text, boolean, integer } from './scalars.ts';
@@ -77,11 +78,11 @@ export const maintenanceSchema = z
 
 export const massDeletionSchema = z
   .strictObject({
-    minKeys: integer(1, 1_000_000_000).prefault(20).meta({
+    minKeys: integer(1, 1_000_000_000).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minKeys).meta({
       description:
         'The minimum number of keys deleted within five minutes. Routine kinds, such as events, leases and pods, do not count.',
     }),
-    minPercent: integer(0, 100).prefault(2).meta({
+    minPercent: integer(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
       description: 'The minimum number of deleted keys, as a percentage of the rows in the last snapshot.',
     }),
     hold: duration('0s', '366d').prefault('14d').meta({

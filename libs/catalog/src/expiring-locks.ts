@@ -1,0 +1,57 @@
+import {
+  chunkName,
+  type Cluster,
+  clusterConfigObjectName,
+  type ClusterListing,
+  ignoreObjectError,
+  readPlainRecord,
+  STORE_FILE,
+  tableName,
+} from '@etcd-kloset/kloset';
+import { isStorageError } from '@etcd-kloset/storage';
+import { type ExpiringLock } from './problems/evidence.ts';
+
+const DAY_MS = 86_400_000;
+const SAMPLED_OBJECTS = 4;
+
+/**
+ * Finds out whether the locks that protect a snapshot are about to expire. `locks extend` renews a lock when half of its period is
+ * left, so a quarter means that the command does not run. A sample is enough: it includes the oldest objects, which expire first.
+ *
+ * @returns undefined if the locks last, or if the store uses none
+ * @throws StorageError
+ */
+export async function findExpiringLock(
+  cluster: Cluster,
+  { configs }: Pick<ClusterListing, 'configs'>,
+  snapshot: string,
+  now: Date,
+): Promise<Pick<ExpiringLock, 'until'> | undefined> {
+  const { storage, created } = cluster.store;
+  const { lock } = storage;
+  if (lock === undefined) return undefined;
+  const periodMs = lock.wanted && lock.wanted.days * DAY_MS;
+  try {
+    if (periodMs === undefined && (await lock.getLock(STORE_FILE)) === undefined) return undefined;
+    const { needs = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
+    const names = [
+      STORE_FILE,
+      ...configs.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
+      ...needs
+        .slice(0, SAMPLED_OBJECTS)
+        .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
+    ];
+    const locks = await Promise.all(names.map((name) => lock.getLock(name)));
+    const until = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
+    // Writers cannot read a bucket's default period. It is at most the time from the store's creation to this expiry.
+    const warnMs =
+      periodMs === undefined
+        ? Math.min(2 * DAY_MS, (until - Date.parse(created)) / 4)
+        : Math.min(7 * DAY_MS, periodMs / 4);
+    return until - +now < warnMs ? { until: new Date(until).toISOString() } : undefined;
+  } catch (error) {
+    if (!isStorageError(error) || error.retryable) throw error;
+    const mayExpire = periodMs !== undefined && +now - Date.parse(created) > 0.75 * periodMs;
+    return mayExpire ? { until: undefined } : undefined;
+  }
+}

@@ -1,0 +1,173 @@
+/* The rules for the snapshots of one cluster. */
+import { formatBytes, formatTime } from '@etcd-kloset/errors';
+import { SKEW_MS } from '@etcd-kloset/kloset';
+import { formatDuration } from '@etcd-kloset/timing';
+import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
+import { asSentence, type Finding, formatList } from './problem.ts';
+
+/** Compares the newest backup with the RPO. */
+export function assessRpo(
+  backup: { readonly time: string } | undefined,
+  rpoMs: number | undefined,
+  now: Date,
+): 'ok' | 'too-old' | 'missing' | 'in-the-future' {
+  if (backup === undefined) return 'missing';
+  const ageMs = now.getTime() - Date.parse(backup.time);
+  return ageMs < -SKEW_MS ? 'in-the-future' : ageMs > (rpoMs ?? Infinity) ? 'too-old' : 'ok';
+}
+
+export function* findBackupProblems(
+  cluster: ClusterEvidence,
+  backups: BackupEvidence,
+  now: Date,
+): Generator<Finding> {
+  const { latest, restorable, incomplete, revoked } = backups;
+  if (latest !== undefined) yield* findEtcdProblems(latest, backups);
+  yield* findRpoProblems(cluster, backups, now);
+  if (incomplete.length > 0)
+    yield {
+      code: 'backup.incomplete',
+      cause: `Snapshot ${formatList(incomplete, 1)} cannot be restored, because objects are missing or truncated.`,
+      remedy: 'Take a new backup, and check the store.',
+      action: 'back-up',
+    };
+  if (revoked.length > 0) yield describeRevokedKey(revoked);
+  if (latest?.proof === 'unproven' && !latest.isImport && restorable !== undefined)
+    yield {
+      code: 'backup.unverified',
+      since: latest.time,
+      cause: `The newest snapshot, ${latest.id}, is unverified.`,
+      remedy: 'Take a backup while a quorum of the members is reachable.',
+      action: 'back-up',
+    };
+}
+
+/** @param snapshots the ids of those that were written with a revoked key */
+export function describeRevokedKey(snapshots: readonly string[]): Finding {
+  return {
+    code: 'backup.revoked-key',
+    cause: `A revoked key is still in use. Snapshot ${formatList(snapshots, 1)} cannot be trusted.`,
+    remedy:
+      'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen.',
+  };
+}
+
+function* findRpoProblems(
+  { policy: { rpoMs, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
+  { latest, restorable }: BackupEvidence,
+  now: Date,
+): Generator<Finding> {
+  const action = 'back-up';
+  if (restorable === undefined) {
+    const cause =
+      latest === undefined
+        ? 'There is no backup.'
+        : latest.proof === 'proven' || latest.isImport
+          ? 'No verified backup can be restored.'
+          : `There is no verified backup: the newest snapshot, ${latest.id}, is unverified.`;
+    const remedy = 'Take a backup while a quorum of the members is reachable.';
+    yield { code: 'backup.missing', cause, remedy, action };
+    return;
+  }
+  const backup = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
+  const takenAt = Date.parse(restorable.time);
+  const state = assessRpo(restorable, rpoMs, now);
+  const late = restorable.isImport
+    ? { remedy: 'Import a new snapshot, and find out why the scheduled imports stopped.' }
+    : ({ remedy: 'Take a backup, and find out why the scheduled ones stopped.', action } as const);
+  if (inheritedSnapshot !== undefined && restorable.id <= inheritedSnapshot)
+    yield {
+      code: 'backup.predates-cluster',
+      cause: `${backup} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
+      remedy: 'Take a backup.',
+      action,
+    };
+  else if (state === 'in-the-future')
+    yield {
+      code: 'backup.in-the-future',
+      cause: `${backup} is dated in the future.`,
+      remedy: 'Correct the clock of the host that takes the backups.',
+    };
+  else if (state === 'too-old')
+    yield {
+      code: 'backup.too-old',
+      since: new Date(takenAt + rpoMs!).toISOString(),
+      cause: `${backup} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs!)}.`,
+      ...late,
+    };
+  else if (warnAgeMs !== undefined && +now - takenAt > warnAgeMs) {
+    const deadline =
+      rpoMs === undefined
+        ? ''
+        : ` It will be too old at ${formatTime(new Date(takenAt + rpoMs).toISOString())}.`;
+    yield {
+      code: 'backup.due',
+      since: new Date(takenAt + warnAgeMs).toISOString(),
+      cause: `${backup} is from ${formatTime(restorable.time)}, and the next one is late.${deadline}`,
+      ...late,
+    };
+  }
+}
+
+/** etcd raises NOSPACE at its quota, and a compaction needs time to free space. */
+export const NEAR_QUOTA_SHARE = 0.8;
+
+function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
+  const { id, time: since, insteadOf, alarms, database } = latest;
+  if (dataLoss !== undefined)
+    yield {
+      code: 'etcd.data-lost',
+      since: dataLoss.detectedAt,
+      cause: asSentence(dataLoss.message),
+      remedy:
+        'Restore the cluster to the last write before the loss. If it was rebuilt on purpose, confirm that it is a new cluster.',
+      restorePoint: dataLoss.lastWriteAt === undefined ? undefined : { time: dataLoss.lastWriteAt },
+      action: 'confirm-new-cluster',
+    };
+  else if (insteadOf !== undefined)
+    yield {
+      code: 'name.ambiguous',
+      since,
+      cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${insteadOf}.`,
+      remedy:
+        'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
+      action: 'confirm-new-cluster',
+    };
+  if (latest.proof === 'mismatch')
+    yield {
+      code: 'etcd.corrupt',
+      since,
+      cause: `The etcd members held different data when snapshot ${id} was taken.`,
+      remedy: 'Replace the corrupt member, and take a new backup.',
+      action: 'back-up',
+    };
+  if (alarms.length > 0)
+    yield {
+      code: 'etcd.alarm',
+      since,
+      cause: `etcd had raised ${alarms.join(' and ')} when snapshot ${id} was taken.`,
+      remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
+      action: 'back-up',
+    };
+  if (database !== undefined && database.bytes >= NEAR_QUOTA_SHARE * database.quotaBytes)
+    yield { ...describeNearQuota(database), since };
+}
+
+function describeNearQuota({
+  bytes,
+  bytesInUse,
+  quotaBytes,
+  largestPrefixes = [],
+}: NonNullable<SnapshotEvidence['database']>): Finding {
+  const prefixes = largestPrefixes.map((each) => `${each.prefix} (${formatBytes(each.bytes)})`);
+  const largest = prefixes.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixes.join(', '))}`;
+  return {
+    code: 'etcd.near-quota',
+    cause: `etcd's database has ${formatBytes(bytes)}, ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}. At the quota, etcd rejects writes.${largest}`,
+    remedy:
+      bytesInUse < bytes / 2
+        ? `Defragment the members with \`etcdctl defrag\`, because only ${formatBytes(bytesInUse)} is in use. Then take a new backup.`
+        : 'Delete the keys that are not needed, and compact and defragment etcd, or raise its --quota-backend-bytes. Then take a new backup.',
+    action: 'back-up',
+  };
+}

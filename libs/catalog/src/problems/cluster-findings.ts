@@ -1,0 +1,178 @@
+/* The rules for one cluster. Those for its snapshots are in backup-findings.ts. */
+import { formatTime } from '@etcd-kloset/errors';
+import { formatDuration } from '@etcd-kloset/timing';
+import { assessRpo, findBackupProblems } from './backup-findings.ts';
+import { type ClusterEvidence, type MassDeletionEvidence } from './evidence.ts';
+import { asSentence, type Finding, formatList } from './problem.ts';
+
+const DAY_MS = 86_400_000;
+/** A mass deletion that no operator has acknowledged is reported for this long. */
+export const MASS_DELETION_OPEN_MS = DAY_MS;
+/** cert-manager renews a certificate of 90 days when 30 are left, so a warning at 30 days would be premature. */
+const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
+
+export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
+  const { backups, lastFailure, massDeletions = [] } = cluster;
+  if (lastFailure !== undefined)
+    yield {
+      code: 'backup.failed',
+      since: lastFailure.at,
+      cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
+      remedy: lastFailure.advice ?? 'Retry the backup.',
+      action: 'back-up',
+      hasOwnCause: lastFailure.code.startsWith('etcd.'),
+    };
+  if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
+  yield* massDeletions.map(describeMassDeletionProblem);
+  yield* findChangeLogProblems(cluster, now);
+  yield* findMaintenanceProblems(cluster, now);
+  yield* findSetupProblems(cluster, now);
+}
+
+function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
+  const { since, deleted, kinds, namespaces = [], deletedNamespaces = [], revisionBefore } = deletion;
+  const counts = Object.entries(kinds)
+    .sort(([, a], [, b]) => b - a)
+    .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
+  const others = namespaces.filter((name) => !deletedNamespaces.includes(name));
+  const formatNamespaces = (names: readonly string[]): string =>
+    `namespace${names.length === 1 ? '' : 's'} ${formatList(names)}`;
+  const formatVerb = (count: number): string => (count === 1 ? 'was' : 'were');
+  const sentences = [
+    deletedNamespaces.length > 0 &&
+      `The ${formatNamespaces(deletedNamespaces)} ${formatVerb(deletedNamespaces.length)} deleted.`,
+    `${deleted} object${deleted === 1 ? '' : 's'} ${formatVerb(deleted)} deleted after revision ${revisionBefore} (${formatList(counts, 4)}).`,
+    others.length > 0 && `The ${formatNamespaces(others)} lost objects.`,
+  ];
+  return {
+    code: 'etcd.mass-deletion',
+    subject: String(revisionBefore),
+    since,
+    cause: sentences.filter((sentence) => sentence !== false).join(' '),
+    remedy:
+      'If that was a mistake, restore the deleted objects or the whole cluster. Then acknowledge the deletion.',
+    restorePoint: { revision: revisionBefore },
+    action: 'acknowledge',
+    // The deletion of a further namespace in the following minutes extends this one, and must be reported again.
+    acknowledgement: `deletion/${revisionBefore}/${deletedNamespaces.length}`,
+  };
+}
+
+function* findChangeLogProblems({ changeLog, follower }: ClusterEvidence, now: Date): Generator<Finding> {
+  if (changeLog?.unusable !== undefined)
+    yield {
+      code: 'change-log.unusable',
+      cause: `Recent changes cannot be restored: ${changeLog.unusable}.`,
+      remedy: 'Take a full backup, and check the store.',
+      action: 'back-up',
+    };
+  if (changeLog?.mismatch !== undefined)
+    yield {
+      code: 'change-log.mismatch',
+      cause: `Verification failed: ${changeLog.mismatch}.`,
+      remedy: 'Take a full backup. Its verification shows whether an etcd member is corrupt.',
+      action: 'back-up',
+    };
+  if (follower === undefined) return;
+  const { storedUntil, maxLagMs, isOptional = false } = follower;
+  if (storedUntil !== undefined && +now - Date.parse(storedUntil) <= maxLagMs) return;
+  const remedy = 'Check that the follower is running and can reach both etcd and the store.';
+  yield {
+    code: 'change-log.lagging',
+    since: storedUntil && new Date(Date.parse(storedUntil) + maxLagMs).toISOString(),
+    cause:
+      storedUntil === undefined
+        ? 'Continuous backup has stored nothing.'
+        : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
+    remedy: isOptional ? `${remedy} If it was stopped on purpose, acknowledge that.` : remedy,
+    ...(isOptional && { action: 'acknowledge', acknowledgement: `follower/${storedUntil ?? ''}` }),
+  };
+}
+
+/** Compares the last drill with the greatest allowed age. */
+export function assessDrill(
+  drill: ClusterEvidence['drill'],
+  maxAgeMs: number | undefined,
+  now: Date,
+): 'ok' | 'too-old' | 'missing' | 'failed' {
+  if (drill === undefined) return 'missing';
+  return !drill.passed ? 'failed' : assessRpo(drill, maxAgeMs, now) === 'ok' ? 'ok' : 'too-old';
+}
+
+function* findMaintenanceProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
+  const { drill, policy, damageFoundAt, unreadableRecords = 0, retentionStop } = cluster;
+  const maxAgeMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
+  const state = assessDrill(drill, maxAgeMs, now);
+  if (state === 'failed')
+    yield {
+      code: 'drill.failed',
+      since: drill!.time,
+      cause: `The last drill (test restore) failed: ${asSentence(drill!.message ?? 'no reason was recorded')}`,
+      remedy: 'Fix the cause, and run the drill again.',
+      action: 'drill',
+    };
+  else if (state !== 'ok' && maxAgeMs !== undefined)
+    yield {
+      code: 'drill.overdue',
+      severity: policy.maxDrillAgeMs === undefined ? 'warning' : 'critical',
+      cause:
+        drill === undefined
+          ? 'No drill (test restore) has been run.'
+          : `The last drill (test restore) is older than ${formatDuration(maxAgeMs)}.`,
+      remedy: 'Run a drill.',
+      action: 'drill',
+    };
+  if (damageFoundAt !== undefined || unreadableRecords > 0)
+    yield {
+      code: 'store.damaged',
+      since: damageFoundAt,
+      cause:
+        damageFoundAt === undefined
+          ? `${unreadableRecords} of the cluster's snapshot records cannot be read.`
+          : `The check of ${formatTime(damageFoundAt)} found corrupt or missing objects.`,
+      remedy: 'Repair the store with `etcd-kloset repair`, and check it again.',
+      action: 'check',
+    };
+  if (retentionStop === undefined) return;
+  const isAnomaly = retentionStop.code.startsWith('retention.');
+  yield {
+    code: 'retention.stopped',
+    cause: `Retention removes no snapshots: ${asSentence(retentionStop.message)}`,
+    remedy: isAnomaly
+      ? 'Review the snapshots. If they are legitimate, accept them.'
+      : (retentionStop.advice ?? 'Check the store.'),
+    action: isAnomaly ? 'accept-retention' : 'check',
+  };
+}
+
+function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
+  const { policy, backups, lacksHostFiles } = cluster;
+  const expiresAt = cluster.certificateExpiresAt ?? backups?.latest?.certificateExpiresAt;
+  if (expiresAt !== undefined && Date.parse(expiresAt) - +now < CERTIFICATE_WARNING_MS)
+    yield {
+      code: 'certificate.expiring',
+      cause: `The client certificate for etcd ${Date.parse(expiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(expiresAt)}. Backups fail from then on.`,
+      remedy: 'Renew the certificate, and take a backup with it.',
+      action: 'back-up',
+    };
+  if (lacksHostFiles === true)
+    yield {
+      code: 'host-files.missing',
+      cause:
+        'No backup has the certificate authority and the manifests of this kubeadm cluster, so lost hosts cannot be replaced.',
+      remedy: 'Take a backup with `--attach-preset kubeadm` on a control-plane host.',
+    };
+  if (policy.scheduleWarning !== undefined)
+    yield {
+      code: 'schedule.too-slow',
+      cause: policy.scheduleWarning,
+      remedy: 'Back up more often, or raise the RPO.',
+    };
+  if (policy.isPaused === true)
+    yield {
+      code: 'schedule.paused',
+      cause: 'The backup schedule is paused.',
+      remedy: 'Resume the schedule.',
+      action: 'resume-schedule',
+    };
+}

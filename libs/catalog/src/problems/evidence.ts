@@ -1,0 +1,204 @@
+import { isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type ProblemCode } from './problem-kinds.ts';
+import { type Problem } from './problem.ts';
+
+/** Everything that the list of problems is derived from. All times are RFC 3339. */
+export interface Evidence {
+  readonly clusters: readonly ClusterEvidence[];
+  readonly stores: readonly StoreEvidence[];
+  /** Absent without the services. */
+  readonly services?: ServiceEvidence | undefined;
+}
+
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  readonly advice?: string | undefined;
+}
+
+interface PartialEvidence {
+  /** The kinds of problem whose evidence could not be read. Open problems of these kinds stay open. */
+  readonly undecided?: readonly ProblemCode[] | undefined;
+}
+
+export interface ClusterEvidence extends PartialEvidence {
+  readonly name: string;
+  readonly store: string;
+  readonly policy: HealthPolicy;
+  /** Undefined if the store has not been read. */
+  readonly backups: BackupEvidence | undefined;
+  /** The last backup, if it failed. */
+  readonly lastFailure?: (Failure & { readonly at: string }) | undefined;
+  readonly changeLog?:
+    { readonly unusable?: string | undefined; readonly mismatch?: string | undefined } | undefined;
+  /** Set if continuous backup is expected. */
+  readonly follower?: FollowerEvidence | undefined;
+  readonly massDeletions?: readonly MassDeletionEvidence[] | undefined;
+  /** The tokens of the problems that an operator has acknowledged. */
+  readonly acknowledged?: readonly string[] | undefined;
+  readonly drill?:
+    { readonly time: string; readonly passed: boolean; readonly message?: string | undefined } | undefined;
+  /** The time of the last check, if it found damage. */
+  readonly damageFoundAt?: string | undefined;
+  /** The number of snapshot records that cannot be read. */
+  readonly unreadableRecords?: number | undefined;
+  readonly retentionStop?: Failure | undefined;
+  /** When the client certificate expires. Default: that of the latest snapshot. */
+  readonly certificateExpiresAt?: string | undefined;
+  readonly lacksHostFiles?: boolean | undefined;
+}
+
+/** What the operator expects of a cluster. */
+export interface HealthPolicy {
+  /** The recovery point objective: the greatest allowed age of the newest backup. */
+  readonly rpoMs?: number | undefined;
+  /** The age from which the next backup is late. */
+  readonly warnAgeMs?: number | undefined;
+  /** A cluster without a passed drill of this age is unhealthy. */
+  readonly maxDrillAgeMs?: number | undefined;
+  /** A cluster without a drill of this age gets a warning. */
+  readonly warnDrillAgeMs?: number | undefined;
+  /** When the cluster was registered. It is starting until its first backup is due. */
+  readonly registeredAt?: string | undefined;
+  /** The id of the newest snapshot that the name had when this cluster was registered. It may belong to a deleted cluster. */
+  readonly inheritedSnapshot?: string | undefined;
+  readonly isPaused?: boolean | undefined;
+  /** Why the schedule cannot meet the RPO. */
+  readonly scheduleWarning?: string | undefined;
+}
+
+export interface BackupEvidence {
+  /** The snapshot that `latest` means. */
+  readonly latest: SnapshotEvidence | undefined;
+  /** The newest snapshot that counts towards the RPO and has all its objects. */
+  readonly restorable: Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> | undefined;
+  /** Ids of newer snapshots that would count, but have lost objects. */
+  readonly incomplete: readonly string[];
+  /** Ids of snapshots that were written with a revoked key. */
+  readonly revoked: readonly string[];
+  /** Set if etcd lost its data before the latest snapshot. */
+  readonly dataLoss?: DataLossEvidence | undefined;
+}
+
+export interface DataLossEvidence {
+  readonly detectedAt: string;
+  readonly message: string;
+  /** The time of the last write before the loss. */
+  readonly lastWriteAt: string | undefined;
+}
+
+export interface FollowerEvidence {
+  /** All changes up to this time are stored. Undefined if the follower has not reported. */
+  readonly storedUntil: string | undefined;
+  readonly maxLagMs: number;
+  /** When continuous backup was enabled. The follower has `maxLagMs` from then to start. */
+  readonly enabledAt?: string | undefined;
+  /** Only the store shows that a follower ran, so an operator can acknowledge that it was stopped on purpose. */
+  readonly isOptional?: boolean | undefined;
+}
+
+export interface MassDeletionEvidence {
+  readonly since: string;
+  readonly deleted: number;
+  readonly kinds: Readonly<Record<string, number>>;
+  /** The namespaces that lost objects, and those of them that were deleted. */
+  readonly namespaces?: readonly string[] | undefined;
+  readonly deletedNamespaces?: readonly string[] | undefined;
+  readonly revisionBefore: number;
+}
+
+/** The facts in a snapshot's summary that problems are derived from. */
+export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 'proof' | 'insteadOf'> {
+  readonly isImport: boolean;
+  readonly alarms: readonly string[];
+  readonly certificateExpiresAt?: string | undefined;
+  readonly database?: DatabaseUsage | undefined;
+}
+
+interface DatabaseUsage {
+  readonly bytes: number;
+  readonly bytesInUse: number;
+  readonly quotaBytes: number;
+  readonly largestPrefixes?: readonly { readonly prefix: string; readonly bytes: number }[] | undefined;
+}
+
+export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
+  const { id, time, proof, insteadOf, etcd } = summary;
+  return {
+    id,
+    time,
+    proof,
+    insteadOf,
+    isImport: isCompleteImport(summary),
+    alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
+  };
+}
+
+/** No cluster can verify an imported file, so it counts towards the RPO if it was intact and could be decoded. */
+function isCompleteImport({ id, source, encoding, proof }: SnapshotSummary): boolean {
+  return source === 'file' && proof === 'unproven' && encoding === 'rows' && !isBackdatedId(id);
+}
+
+export function countsTowardsRpo({ proof, isImport }: Pick<SnapshotEvidence, 'proof' | 'isImport'>): boolean {
+  return proof === 'proven' || isImport;
+}
+
+export interface StoreEvidence extends PartialEvidence {
+  readonly name: string;
+  /** Why the store cannot be read, or rejects backups. */
+  readonly error?: Failure | undefined;
+  /** The clusters in the store are not known, because it has not been read. */
+  readonly hasUnknownClusters?: boolean | undefined;
+  /** The store was expected to have backups, but has no cluster. */
+  readonly isEmpty?: boolean | undefined;
+  /** The write that the store rejected for lack of space. */
+  readonly full?: Failure | undefined;
+  /** The queues of this store's backups that have jobs and no worker. */
+  readonly unservedQueues?: readonly string[] | undefined;
+  /** Descriptions of the lifecycle rules that would destroy the store. */
+  readonly harmfulRules?: readonly string[] | undefined;
+  readonly locks?: readonly ExpiringLock[] | undefined;
+  /** Registered clusters whose definitions cannot be read or verified. */
+  readonly leftOut?: readonly { readonly cluster: string; readonly message: string }[] | undefined;
+  /** The maintenance tasks that have failed or are overdue. */
+  readonly failedTasks?: readonly (Omit<Failure, 'code'> & { readonly task: string })[] | undefined;
+  /** The replication into this store, by source. */
+  readonly copies?: readonly ReplicationEvidence[] | undefined;
+}
+
+export interface ExpiringLock {
+  readonly cluster: string;
+  /** Undefined if the lock is older than most of its period, and cannot be read. */
+  readonly until: string | undefined;
+}
+
+interface ReplicationEvidence {
+  readonly from: string;
+  /** The clusters that have snapshots which should have been copied by now. */
+  readonly late: readonly string[];
+  readonly failed: readonly { readonly cluster: string; readonly error: Failure | undefined }[];
+}
+
+export interface ServiceEvidence extends PartialEvidence {
+  /** Why Redis cannot be used. */
+  readonly redisError?: Failure | undefined;
+  /** Redis has lost its data since the previous list. */
+  readonly wasRedisEmptied?: boolean | undefined;
+  /** The queues that all backups need, and that have jobs and no worker. */
+  readonly unservedQueues?: readonly string[] | undefined;
+  readonly hasFollower?: boolean | undefined;
+  readonly failingChannels?: readonly { readonly name: string; readonly error: Failure }[] | undefined;
+  /** Why the configuration file was rejected. */
+  readonly configurationError?: string | undefined;
+  /** Problems that only another component can see, such as the controller. */
+  readonly reported?: readonly ReportedProblem[] | undefined;
+}
+
+export interface ReportedProblem extends Pick<Problem, 'code' | 'cause' | 'remedy'> {
+  /** The problem opens at this time, so a component can report in advance what holds if it falls silent. */
+  readonly since: string;
+  readonly severity?: Problem['severity'] | undefined;
+  /** Distinguishes several problems of one kind, such as `NAMESPACE/NAME` of a resource. */
+  readonly subject: string;
+  readonly cluster?: string | undefined;
+}

@@ -1,0 +1,101 @@
+/* The views of the problem list that other components show: the health of one cluster, and the samples of a metric. */
+import { formatDuration } from '@etcd-kloset/timing';
+import { type ClusterEvidence } from './evidence.ts';
+import { PROBLEM_KINDS, type ProblemCode, type Severity } from './problem-kinds.ts';
+import { type Problem, type ProblemList } from './problem.ts';
+
+export const HEALTH_STATUSES = ['healthy', 'unhealthy', 'unscheduled', 'starting', 'unknown'] as const;
+
+export interface Health {
+  /** `unscheduled`: there is no problem, but no RPO says how old the backups may become. */
+  readonly status: (typeof HEALTH_STATUSES)[number];
+  /** One sentence: the first problem, the reason for the lack of evidence, or the age of the last backup. */
+  readonly summary: string;
+  /** The critical problems, the most serious one first. */
+  readonly problems: readonly Problem[];
+  /** The other problems. */
+  readonly warnings: readonly Problem[];
+}
+
+export function assessHealth(list: ProblemList, { name, backups, policy }: ClusterEvidence): Health {
+  const outageIds = listOutageIds(list, ({ endedAt }) => endedAt === undefined);
+  // During an outage, the cluster shows the outage. Afterwards, it shows what it still has to catch up on.
+  const shown = list.problems.filter(
+    ({ clusters, causedBy, endedAt }) =>
+      endedAt === undefined && !outageIds.has(causedBy) && clusters.includes(name),
+  );
+  const problems = shown.filter(({ severity }) => severity === 'critical');
+  const warnings = shown.filter(({ severity }) => severity !== 'critical');
+  if (problems[0] !== undefined)
+    return { status: 'unhealthy', summary: problems[0].cause, problems, warnings };
+  const unconfirmed = list.unconfirmed.find(({ cluster }) => cluster === name);
+  if (unconfirmed !== undefined)
+    return { status: unconfirmed.status, summary: unconfirmed.reason, problems, warnings };
+  const { time, isImport } = backups!.restorable!;
+  const age = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
+  const last = `The last ${isImport ? 'imported' : 'verified'} backup is ${age} old.`;
+  return policy.rpoMs === undefined
+    ? { status: 'unscheduled', summary: `${last} No schedule or RPO is set.`, problems, warnings }
+    : { status: 'healthy', summary: last, problems, warnings };
+}
+
+/** The health of a cluster in the JSON of `status` and of the API. @param formatAdvice the remedy for that interface */
+export function toHealthDocument(
+  { status, summary, problems, warnings }: Health,
+  formatAdvice: (problem: Problem) => string,
+) {
+  const toEntry = (problem: Problem) => ({
+    code: problem.code,
+    message: problem.cause,
+    advice: formatAdvice(problem),
+  });
+  return { status, summary, problems: problems.map(toEntry), warnings: warnings.map(toEntry) };
+}
+
+/** The problems that make `status` and heartbeats fail. */
+export function isFailure({ severity, endedAt }: Problem): boolean {
+  return severity === 'critical' && endedAt === undefined;
+}
+
+/** Problems that make a restore of `latest` fail or return the wrong data. */
+const UNRESTORABLE: ReadonlySet<ProblemCode> = new Set([
+  'etcd.data-lost',
+  'name.ambiguous',
+  'backup.incomplete',
+  'change-log.unusable',
+  'change-log.mismatch',
+]);
+
+export function isRestorable({ problems }: ProblemList, cluster: string): boolean {
+  return !problems.some(({ code, clusters }) => UNRESTORABLE.has(code) && clusters.includes(cluster));
+}
+
+/** The labels of `kloset_problem`. An outage has no cluster, so that it raises one alert. */
+export interface ProblemLabels {
+  readonly code: ProblemCode;
+  readonly severity: Severity;
+  readonly store: string;
+  readonly cluster: string;
+}
+
+/** The samples of `kloset_problem`. The consequences of an outage have none, and raise its severity instead. */
+export function listProblemSamples(list: ProblemList): ProblemLabels[] {
+  const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);
+  const samples = list.problems.flatMap(({ id, code, severity, store = '', clusters, causedBy }) => {
+    if (outageIds.has(causedBy)) return [];
+    const worst = outageIds.has(id)
+      ? list.problems.find((each) => [each.id, each.causedBy].includes(id))
+      : undefined;
+    const cluster = worst === undefined && clusters.length === 1 ? clusters[0]! : '';
+    return [{ code, severity: worst?.severity ?? severity, store, cluster }];
+  });
+  return [...new Map(samples.map((labels) => [JSON.stringify(labels), labels])).values()];
+}
+
+function listOutageIds(
+  { problems }: Pick<ProblemList, 'problems'>,
+  isSelected: (outage: Problem) => boolean,
+): ReadonlySet<string | undefined> {
+  const outages = problems.filter((problem) => PROBLEM_KINDS[problem.code].isOutage && isSelected(problem));
+  return new Set(outages.map(({ id }) => id));
+}

@@ -1,0 +1,28 @@
+export { assessRpo, describeRevokedKey } from './backup-findings.ts';
+export * from './evidence.ts';
+export {
+  assessHealth,
+  type Health,
+  HEALTH_STATUSES,
+  isFailure,
+  isRestorable,
+  listProblemSamples,
+  toHealthDocument,
+} from './health.ts';
+export { type Incident, listIncidents } from './link-causes.ts';
+export { listProblems } from './list-problems.ts';
+export {
+  PROBLEM_CODES,
+  PROBLEM_KINDS,
+  type ProblemCode,
+  SEVERITIES,
+  type Severity,
+} from './problem-kinds.ts';
+export {
+  formatList,
+  formatRecoveryCommand,
+  type Problem,
+  PROBLEM_ACTIONS,
+  type ProblemAction,
+  type ProblemList,
+} from './problem.ts';

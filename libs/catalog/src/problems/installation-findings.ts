@@ -1,0 +1,165 @@
+/* The rules for stores and for the services. */
+import { formatTime } from '@etcd-kloset/errors';
+import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import { asSentence, type Finding } from './problem.ts';
+
+export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
+  const { name, error, full, harmfulRules = [], locks = [], leftOut = [], failedTasks = [] } = store;
+  if (error !== undefined)
+    yield {
+      code: 'store.unavailable',
+      cause: `The store ${name} is unavailable: ${asSentence(error.message)}`,
+      remedy: error.advice ?? 'Make the store reachable. Until then nothing can be backed up or restored.',
+    };
+  if (store.isEmpty === true)
+    yield { code: 'backup.missing', cause: 'There is no backup of any cluster.', remedy: 'Take a backup.' };
+  if (full !== undefined)
+    yield {
+      code: 'store.full',
+      cause: `The store ${name} is full, so its backups wait: ${asSentence(full.message)}`,
+      remedy: 'Enlarge the volume or raise the quota, or forget snapshots and prune the store.',
+    };
+  yield* findUnservedQueues(store);
+  if (harmfulRules.length > 0)
+    yield {
+      code: 'store.endangered',
+      cause: `Lifecycle rules will delete or archive objects that the store ${name} needs. ${harmfulRules.map(asSentence).join(' ')}`,
+      remedy: "Remove the rules, or exclude the store's prefix from them.",
+    };
+  if (locks.length > 0) yield describeExpiringLocks(name, locks, now);
+  for (const { cluster, message } of leftOut)
+    yield {
+      code: 'cluster.left-out',
+      subject: cluster,
+      clusters: [cluster],
+      cause: `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
+      remedy: 'Register the cluster again, or sign its definition.',
+    };
+  for (const { task, message, advice } of failedTasks)
+    yield {
+      code: 'maintenance.failed',
+      subject: task,
+      clusters: [],
+      cause: `The ${task} of the store ${name} does not succeed: ${asSentence(message)}`,
+      remedy: advice ?? 'Check that a maintenance worker is running, and read its log.',
+    };
+  yield* findReplicationProblems(store);
+}
+
+function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
+  const [until] = locks.flatMap((lock) => lock.until ?? []).sort();
+  const hasExpired = until !== undefined && Date.parse(until) <= +now;
+  const subject = `Object locks that protect the newest backups in the store ${store}`;
+  const remedy = 'Run `etcd-kloset locks extend` every day.';
+  return {
+    code: 'lock.expiring',
+    severity: hasExpired ? 'error' : 'warning',
+    clusters: locks.map(({ cluster }) => cluster),
+    cause:
+      until === undefined
+        ? `${subject} expire soon unless they were extended. That is unknown, because the credentials may not read locks.`
+        : `${subject} ${hasExpired ? 'have expired' : `expire at ${formatTime(until)}`}.`,
+    remedy: until === undefined ? `${remedy} Allow these credentials to read object locks.` : remedy,
+  };
+}
+
+function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
+  for (const { from, late, failed } of copies) {
+    if (late.length > 0)
+      yield {
+        code: 'copy.lagging',
+        subject: from,
+        clusters: late,
+        cause: `Replication from the store ${from} to the store ${name} is further behind than replication.lagAfter allows.`,
+        remedy: `Check that a storage writer serves the store ${name}.`,
+      };
+    for (const { cluster, error } of failed)
+      yield {
+        code: 'copy.failed',
+        subject: `${from}/${cluster}`,
+        clusters: [cluster],
+        cause: `A snapshot could not be copied from the store ${from} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
+        remedy: error?.advice ?? 'Check both stores. The copy is retried every hour.',
+      };
+  }
+}
+
+function* findUnservedQueues({
+  unservedQueues = [],
+}: Pick<StoreEvidence, 'unservedQueues'>): Generator<Finding> {
+  for (const queue of unservedQueues) {
+    const worker = queue.startsWith('backups.')
+      ? 'snapshot worker'
+      : queue.startsWith('puts.')
+        ? 'storage writer'
+        : 'chunk worker';
+    yield {
+      code: 'worker.stopped',
+      subject: queue,
+      cause: `Backups wait in the queue ${queue}, and no ${worker} takes them.`,
+      remedy: `Start a ${worker}, or read its log to find out why it is not ready.`,
+    };
+  }
+}
+
+/** The API derives a list every few seconds, so a longer pause means that it was not running. */
+const INTERRUPTION_MS = 5 * 60_000;
+
+/**
+ * @param laggingClusters the clusters whose continuous backup is behind
+ * @param previousTime when the previous list was derived
+ */
+export function* findServiceProblems(
+  services: ServiceEvidence,
+  laggingClusters: readonly string[],
+  previousTime: string | undefined,
+  now: Date,
+): Generator<Finding> {
+  const { redisError, failingChannels = [], configurationError, reported = [] } = services;
+  const catchingUp = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
+  if (redisError !== undefined)
+    yield {
+      code: redisError.code === 'redis.full' ? 'redis.full' : 'redis.unavailable',
+      cause: `${asSentence(redisError.message)} No backup can start, and continuous backup cannot be monitored.`,
+      remedy: redisError.advice ?? 'Check that Redis is running.',
+    };
+  else if (services.wasRedisEmptied === true)
+    yield {
+      code: 'redis.emptied',
+      cause: 'Redis lost its data, including the running jobs. Clusters and backups are kept in the stores.',
+      ...catchingUp,
+    };
+  else if (previousTime !== undefined && +now - Date.parse(previousTime) > INTERRUPTION_MS)
+    yield {
+      code: 'api.interrupted',
+      since: previousTime,
+      cause: `The API scheduled no backups from ${formatTime(previousTime)} to ${formatTime(now.toISOString())}.`,
+      ...catchingUp,
+    };
+  yield* findUnservedQueues(services);
+  if (services.hasFollower === false && laggingClusters.length > 0)
+    yield {
+      code: 'follower.stopped',
+      clusters: laggingClusters,
+      cause: 'No follower is running, so continuous backup has stopped.',
+      remedy: 'Start a follower, or read its log to find out why it is not ready.',
+    };
+  for (const { name, error } of failingChannels)
+    yield {
+      code: 'channel.failing',
+      subject: name,
+      clusters: [],
+      cause: `The last delivery to the channel ${name} failed: ${asSentence(error.message)}`,
+      remedy: `${error.advice ?? 'Check the receiver.'} Then send a test to the channel.`,
+    };
+  if (configurationError !== undefined)
+    yield {
+      code: 'configuration.invalid',
+      clusters: [],
+      cause: `The configuration file was rejected, and the previous one is still in use: ${asSentence(configurationError)}`,
+      remedy: 'Correct the file. The services would not start with it.',
+    };
+  for (const { cluster, ...problem } of reported)
+    if (Date.parse(problem.since) <= +now)
+      yield { ...problem, clusters: cluster === undefined ? [] : [cluster] };
+}

@@ -1,0 +1,110 @@
+/*
+ * Finds the problems that are consequences of another one, so that one cause is one incident.
+ *
+ * Invariants:
+ * - A problem that was already open on its own never becomes a consequence, because its cause cannot have begun later.
+ * - A consequence always refers to a problem that is in the list and is no consequence itself.
+ * - After an outage, a cluster has one RPO period to catch up. Then its problems are reported on their own.
+ */
+import { type ClusterEvidence } from './evidence.ts';
+import { PROBLEM_KINDS, SEVERITIES, type Severity } from './problem-kinds.ts';
+import { type Problem, type ProblemList } from './problem.ts';
+
+export interface Candidate {
+  readonly problem: Problem;
+  readonly hasOwnCause?: boolean | undefined;
+  /** The time of the newest evidence, which can be later than the start of the problem. */
+  readonly evidenceAt?: string | undefined;
+}
+
+interface LinkOptions {
+  readonly now: Date;
+  readonly previous: ProblemList | undefined;
+  readonly settleMs: number;
+  readonly clustersByName: ReadonlyMap<string, ClusterEvidence>;
+}
+
+/** The least time that backups have to catch up after an outage. */
+const CATCH_UP_MS = 15 * 60_000;
+
+/**
+ * Sets `causedBy`, and drops the outages that are over and have no consequences left.
+ *
+ * @param candidates in the order of `PROBLEM_KINDS`
+ */
+export function linkCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
+  const earlier = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
+  const causes: Problem[] = [];
+  const linked = candidates.map((candidate): Problem => {
+    const before = earlier.get(candidate.problem.id);
+    const possible =
+      before !== undefined && before.causedBy === undefined
+        ? []
+        : causes.filter((cause) => explains(cause, candidate, before, options));
+    // A failure that persists is a better explanation than an outage that is over.
+    const cause = possible.find(({ endedAt }) => endedAt === undefined) ?? possible[0];
+    const problem = { ...candidate.problem, causedBy: cause?.id };
+    if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);
+    return problem;
+  });
+  const consequences = Map.groupBy(linked, ({ causedBy }) => causedBy);
+  return linked.flatMap((problem) => {
+    if (problem.endedAt === undefined) return [problem];
+    // An interruption is noticed only afterwards, and its consequences only when the stores have been read again.
+    const waitMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
+    if (+options.now - Date.parse(problem.endedAt) < waitMs) return [problem];
+    const remaining = consequences.get(problem.id);
+    const clusters = [...new Set(remaining?.flatMap((each) => each.clusters))];
+    return remaining === undefined ? [] : [{ ...problem, clusters, hasUnknownClusters: undefined }];
+  });
+}
+
+function explains(
+  cause: Problem,
+  { problem, hasOwnCause, evidenceAt }: Candidate,
+  before: Problem | undefined,
+  { now, clustersByName }: LinkOptions,
+): boolean {
+  const { explains: codes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
+  if (!codes.includes(problem.code)) return false;
+  const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
+  if (!isOutage) return sharesCluster();
+  if (hasOwnCause === true) return false;
+  const isInPlace = cause.store === undefined || cause.store === problem.store;
+  // A copy also depends on the store of its clusters.
+  if (!isInPlace && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
+  if (cause.endedAt === undefined) return true;
+  const endedAt = Date.parse(cause.endedAt);
+  // A backup that fails, or a worker that is missing, after the outage has another cause.
+  if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > endedAt) return false;
+  if (PROBLEM_KINDS[problem.code].isOutage && problem.endedAt === undefined) return false;
+  const rpoMs = clustersByName.get(problem.clusters[0] ?? '')?.policy.rpoMs ?? 0;
+  return +now - endedAt < Math.max(CATCH_UP_MS, before?.causedBy === cause.id ? rpoMs : 0);
+}
+
+/** A problem with its consequences. It is what a person is notified of. */
+export interface Incident {
+  readonly problem: Problem;
+  readonly consequences: readonly Problem[];
+  /** The highest severity of the problem and its consequences. */
+  readonly severity: Severity;
+  /** The clusters of the problem and its consequences. */
+  readonly clusters: readonly string[];
+}
+
+/** The most serious incident first. The consequences of a pending problem are left out until it opens. */
+export function listIncidents({ problems }: Pick<ProblemList, 'problems'>): Incident[] {
+  const byCause = Map.groupBy(problems, ({ causedBy }) => causedBy);
+  return (byCause.get(undefined) ?? [])
+    .map((problem): Incident => {
+      const consequences = byCause.get(problem.id) ?? [];
+      const all = [problem, ...consequences];
+      return {
+        problem,
+        consequences,
+        severity: SEVERITIES.find((severity) => all.some((each) => each.severity === severity))!,
+        clusters: [...new Set(all.flatMap(({ clusters }) => clusters))],
+      };
+    })
+    .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+}

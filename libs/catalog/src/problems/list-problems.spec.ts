@@ -1,0 +1,243 @@
+import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import { assessHealth, listProblemSamples } from './health.ts';
+import { listIncidents } from './link-causes.ts';
+import { listProblems } from './list-problems.ts';
+import { type ProblemList } from './problem.ts';
+
+const START = Date.parse('2026-05-01T00:00:00Z');
+const MINUTE = 60_000;
+const at = (minute: number): string => new Date(START + minute * MINUTE).toISOString();
+const STORE_DOWN = { error: { code: 'storage.unreachable', message: 'No answer.' } };
+const REDIS_DOWN = { redisError: { code: 'redis.unreachable', message: 'Redis does not answer.' } };
+
+/** A cluster with an RPO of ten minutes, whose last backup is from that minute. */
+function cluster(
+  name: string,
+  minute: number | undefined,
+  more: Partial<ClusterEvidence> = {},
+): ClusterEvidence {
+  const latest =
+    minute === undefined
+      ? undefined
+      : ({ id: at(minute), time: at(minute), proof: 'proven', isImport: false, alarms: [] } as const);
+  const backups = { latest, restorable: latest, incomplete: [], revoked: [] };
+  return { name, store: 'main', backups, ...more, policy: { rpoMs: 10 * MINUTE, ...more.policy } };
+}
+
+let list: ProblemList | undefined;
+let evidence: Evidence;
+beforeEach(() => {
+  list = undefined;
+});
+
+/** Derives the next list. @returns its incidents */
+function derive(
+  minute: number,
+  clusters: readonly ClusterEvidence[],
+  store: Partial<StoreEvidence> = {},
+  services: ServiceEvidence = {},
+): string[] {
+  evidence = { clusters, stores: [{ name: 'main', ...store }, { name: 'other' }], services };
+  // The API derives a list every few seconds, and the tests skip those in which nothing changes.
+  const previous = list && (JSON.parse(JSON.stringify({ ...list, time: at(minute) })) as ProblemList);
+  list = listProblems(evidence, { now: new Date(at(minute)), previous, settleMs: MINUTE });
+  return listIncidents(list).map(({ problem, clusters }) => `${problem.code} ${clusters.join()}`);
+}
+
+const health = (name: string) =>
+  assessHealth(
+    list!,
+    evidence.clusters.find((each) => each.name === name)!,
+  );
+
+describe('an outage', () => {
+  const elsewhere = (minute: number) => cluster('c', minute, { store: 'other' });
+
+  it('is one incident from its start until the last cluster has caught up', () => {
+    const stale = [cluster('a', 0), cluster('b', 0)];
+    expect(derive(1, [...stale, elsewhere(1)], STORE_DOWN)).toEqual([]);
+    expect(health('a')).toMatchObject({
+      status: 'unknown',
+      summary: 'The store main is unavailable: No answer.',
+    });
+    expect(derive(2, [...stale, elsewhere(2)], STORE_DOWN)).toEqual(['store.unavailable a,b']);
+    expect(derive(30, [...stale, elsewhere(30)], STORE_DOWN)).toEqual(['store.unavailable a,b']);
+    expect(health('a').problems).toMatchObject([{ code: 'store.unavailable', since: at(1) }]);
+    expect(health('c').status).toBe('healthy');
+    expect(listProblemSamples(list!)).toEqual([
+      { code: 'store.unavailable', severity: 'critical', store: 'main', cluster: '' },
+    ]);
+    expect(derive(31, stale)).toEqual(['store.unavailable a,b']);
+    expect(derive(33, [cluster('a', 32), cluster('b', 0)])).toEqual(['store.unavailable b']);
+    expect([health('a').status, health('b').problems[0]?.code]).toEqual(['healthy', 'backup.too-old']);
+    expect(derive(34, [cluster('a', 32), cluster('b', 34)])).toEqual([]);
+  });
+
+  it('is not reported if it ends within the settling time', () => {
+    expect(derive(1, [cluster('a', 0)], {}, REDIS_DOWN)).toEqual([]);
+    expect(derive(1.5, [cluster('a', 0)])).toEqual([]);
+    expect(derive(2.2, [cluster('a', 0)], {}, REDIS_DOWN)).toEqual([]);
+  });
+
+  it('stays the same incident if it returns within the settling time, and is a new one later', () => {
+    const run = (minute: number, store = {}) => derive(minute, [cluster('a', minute)], store);
+    for (const [minute, store] of [
+      [1, STORE_DOWN],
+      [2, STORE_DOWN],
+      [3, {}],
+      [3.5, STORE_DOWN],
+    ] as const)
+      run(minute, store);
+    expect(list!.problems).toMatchObject([{ since: at(1) }]);
+    for (const [minute, store] of [
+      [4, {}],
+      [5, {}],
+      [6, STORE_DOWN],
+      [7, STORE_DOWN],
+    ] as const)
+      run(minute, store);
+    expect(list!.problems).toMatchObject([{ since: at(6) }]);
+  });
+
+  it('does not hide a cluster that fails to catch up', () => {
+    for (const minute of [1, 30]) derive(minute, [cluster('a', 0), cluster('b', 0)], STORE_DOWN);
+    derive(31, [cluster('a', 0), cluster('b', 0)]);
+    const lastFailure = { code: 'backup.spool-full', message: 'No space.', at: at(32) };
+    const clusters = [cluster('a', 0, { lastFailure }), cluster('b', 0)];
+    expect(derive(33, clusters)).toEqual(['store.unavailable b', 'backup.failed a']);
+    expect(derive(47, clusters)).toEqual(['backup.too-old b', 'backup.failed a']);
+  });
+
+  it('does not absorb a problem that was open before it, or a failure of etcd', () => {
+    const lastFailure = { code: 'etcd.unreachable', message: 'No member answered.', at: at(12) };
+    derive(11, [cluster('a', 0), cluster('b', 11)]);
+    derive(12, [cluster('a', 0), cluster('b', 11)], STORE_DOWN);
+    expect(derive(13, [cluster('a', 0), cluster('b', 11, { lastFailure })], STORE_DOWN)).toEqual([
+      'store.unavailable a,b',
+      'backup.too-old a',
+      'backup.failed b',
+    ]);
+  });
+
+  it('explains the late backups after the API was not running', () => {
+    derive(0, [cluster('a', 0)]);
+    list = listProblems(evidence, { now: new Date(at(30)), previous: list, settleMs: MINUTE });
+    expect(listIncidents(list)).toMatchObject([
+      { problem: { code: 'api.interrupted' }, severity: 'critical' },
+    ]);
+    derive(31, [cluster('a', 31)]);
+    expect(listIncidents(list)).toMatchObject([{ severity: 'info' }]);
+  });
+
+  it('of all followers is one incident', () => {
+    const follower = { storedUntil: at(0), maxLagMs: 5 * MINUTE };
+    const clusters = [cluster('a', 6, { follower }), cluster('b', 6, { follower }), cluster('c', 6)];
+    expect(derive(6, clusters, {}, { hasFollower: false })).toEqual([]);
+    expect(derive(7, clusters, {}, { hasFollower: false })).toEqual(['follower.stopped a,b']);
+  });
+});
+
+describe('a cluster whose backups stop', () => {
+  it('has one incident, which becomes critical when the RPO is missed', () => {
+    const late = cluster('a', 0, { policy: { warnAgeMs: 8 * MINUTE } });
+    derive(9, [late]);
+    const [due] = list!.problems;
+    derive(11, [late]);
+    expect([due?.code, due?.severity]).toEqual(['backup.due', 'warning']);
+    expect(list!.problems).toMatchObject([{ id: due!.id, since: due!.since, severity: 'critical' }]);
+  });
+
+  it('reports the failed backup as the cause', () => {
+    const failing = cluster('a', 0, { lastFailure: { code: 'etcd.unreachable', message: 'No.', at: at(5) } });
+    expect(derive(5, [failing])).toEqual(['backup.failed a']);
+    expect(health('a').status).toBe('healthy');
+    expect(derive(11, [failing])).toEqual(['backup.failed a']);
+    expect([listIncidents(list!)[0]?.severity, health('a').status]).toEqual(['critical', 'unhealthy']);
+  });
+});
+
+describe('missing evidence', () => {
+  const drill = { time: at(0), passed: false };
+
+  it.each<[string, readonly ClusterEvidence[], Partial<StoreEvidence>]>([
+    ['its record is lost', [cluster('a', 1, { undecided: ['drill.failed'] })], {}],
+    ['the store has not been read', [cluster('a', 1, { backups: undefined })], {}],
+    ['the clusters are not known', [], { hasUnknownClusters: true }],
+  ])('leaves a problem open when %s', (_, clusters, store) => {
+    derive(0, [cluster('a', 0, { drill })]);
+    expect(derive(1, clusters, store)).toEqual(['drill.failed a']);
+    expect(derive(2, [cluster('a', 1, { drill: { ...drill, passed: true } })])).toEqual([]);
+  });
+
+  it('leaves a failed backup open until there is a newer snapshot', () => {
+    derive(1, [cluster('a', 0, { lastFailure: { code: 'etcd.unreachable', message: 'No.', at: at(1) } })]);
+    expect(derive(2, [cluster('a', 0)])).toEqual(['backup.failed a']);
+    expect(derive(3, [cluster('a', 3)])).toEqual([]);
+  });
+
+  it('makes a cluster unknown, with the reason', () => {
+    derive(0, [cluster('a', 0, { backups: undefined })]);
+    expect(health('a')).toMatchObject({
+      status: 'unknown',
+      summary: 'The store main has not been read yet.',
+    });
+  });
+
+  it('is not assumed for a cluster that was removed', () => {
+    derive(0, [cluster('a', 0, { drill })]);
+    expect(derive(1, [])).toEqual([]);
+  });
+});
+
+describe('a cluster that was just added', () => {
+  const added = (minute: number) => [cluster('a', undefined, { policy: { registeredAt: at(minute) } })];
+
+  it('is starting for one RPO period, and does not start again when Redis loses the time', () => {
+    expect(derive(9, added(0))).toEqual([]);
+    expect(health('a').status).toBe('starting');
+    expect(derive(11, added(0))).toEqual(['backup.missing a']);
+    expect(derive(12, added(12))).toEqual(['backup.missing a']);
+  });
+
+  it('is starting until its follower reports', () => {
+    const follower = { storedUntil: undefined, maxLagMs: 5 * MINUTE, enabledAt: at(0) };
+    derive(1, [cluster('a', 1, { follower })]);
+    expect(health('a').status).toBe('starting');
+    expect(derive(6, [cluster('a', 1, { follower })])).toEqual(['change-log.lagging a']);
+  });
+});
+
+describe('a mass deletion', () => {
+  const deletion = {
+    since: at(0),
+    deleted: 7,
+    kinds: { namespaces: 1, 'cert-manager.io/certificates': 6 },
+    namespaces: ['shop', 'web'],
+    deletedNamespaces: ['shop'],
+    revisionBefore: 41,
+  };
+
+  it('names the namespaces, and stays open until it is acknowledged or a further namespace is deleted', () => {
+    derive(1, [cluster('a', 1, { massDeletions: [deletion] })]);
+    const [problem] = list!.problems;
+    expect(problem?.cause).toBe(
+      'The namespace shop was deleted. 7 objects were deleted after revision 41 (certificates: 6, namespaces: 1). The namespace web lost objects.',
+    );
+    const acknowledged = [problem!.acknowledgement!];
+    expect(derive(2, [cluster('a', 1, { massDeletions: [deletion], acknowledged })])).toEqual([]);
+    const massDeletions = [{ ...deletion, deletedNamespaces: ['shop', 'web'] }];
+    expect(derive(3, [cluster('a', 1, { massDeletions, acknowledged })])).toEqual(['etcd.mass-deletion a']);
+  });
+
+  it('closes after a day', () => {
+    expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([]);
+  });
+});
+
+it('opens a reported problem when its start time has passed', () => {
+  const reported = [
+    { code: 'restore.stuck', subject: 'ns/run', cluster: 'x', since: at(5), cause: 'C.', remedy: 'R.' },
+  ] as const;
+  expect(derive(4, [], {}, { reported })).toEqual([]);
+  expect(derive(5, [], {}, { reported })).toEqual(['restore.stuck x']);
+});

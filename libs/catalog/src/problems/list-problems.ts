@@ -1,0 +1,163 @@
+/*
+ * Derives the list of open problems. The exit code of `status`, notifications, heartbeats, metrics, the console and the controller's
+ * conditions all come from this list.
+ *
+ * Invariants:
+ * - Missing evidence neither opens nor closes a problem, and a cluster without evidence is never healthy.
+ * - A problem keeps its id and its start time for as long as it is open.
+ * - The function is pure. Without the previous list, it derives what the evidence alone shows.
+ */
+import { findClusterProblems, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
+import { type ClusterEvidence, type Evidence } from './evidence.ts';
+import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
+import { type Candidate, linkCauses } from './link-causes.ts';
+import { PROBLEM_CODES, PROBLEM_KINDS, type ProblemCode, SEVERITIES } from './problem-kinds.ts';
+import { type Finding, type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
+
+export interface ListOptions {
+  readonly now: Date;
+  readonly previous?: ProblemList | undefined;
+  /** How long an outage must last to be reported, and must be over to be closed. Default: 0. */
+  readonly settleMs?: number | undefined;
+}
+
+/** Where a problem is: in a cluster, in a store, or else in the services. */
+interface Place {
+  readonly store?: string | undefined;
+  readonly cluster?: string | undefined;
+}
+
+export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }: ListOptions): ProblemList {
+  const earlier = new Map(
+    [...(previous?.problems ?? []), ...(previous?.pending ?? [])].map((problem) => [problem.id, problem]),
+  );
+  const openIds = new Set(previous?.problems.map(({ id }) => id));
+  const candidates = new Map<string, Candidate>();
+  const add = (finding: Finding, place: Place, clusters: readonly string[], hasUnknownClusters = false) => {
+    const { subject, hasOwnCause, ...fields } = finding;
+    const id = buildProblemId(finding.code, place, subject);
+    const problem: Problem = {
+      ...fields,
+      id,
+      severity: finding.severity ?? PROBLEM_KINDS[finding.code].severity,
+      store: place.store,
+      clusters: finding.clusters ?? clusters,
+      hasUnknownClusters: (hasUnknownClusters && finding.clusters === undefined) || undefined,
+      since: earlier.get(id)?.since ?? finding.since ?? now.toISOString(),
+    };
+    candidates.set(id, { problem, hasOwnCause, evidenceAt: finding.since });
+  };
+
+  const unconfirmed: UnconfirmedCluster[] = [];
+  for (const cluster of evidence.clusters) {
+    const place = { store: cluster.store, cluster: cluster.name };
+    let startingReason: string | undefined;
+    for (const finding of findClusterProblems(cluster, now)) {
+      const isOpen = openIds.has(buildProblemId(finding.code, place, finding.subject));
+      const reason = isOpen ? undefined : findStartingReason(finding, cluster, now);
+      if (reason === undefined) add(finding, place, [cluster.name]);
+      startingReason ??= reason;
+    }
+    const unknownReason = findUnknownReason(cluster, evidence);
+    const reason = unknownReason ?? startingReason;
+    const status = unknownReason === undefined ? 'starting' : 'unknown';
+    if (reason !== undefined) unconfirmed.push({ cluster: cluster.name, status, reason });
+  }
+  for (const store of evidence.stores) {
+    const clusters = evidence.clusters.filter((each) => each.store === store.name).map(({ name }) => name);
+    for (const finding of findStoreProblems(store, now))
+      add(finding, { store: store.name }, clusters, store.hasUnknownClusters);
+  }
+  if (evidence.services !== undefined) {
+    const lagging = [...candidates.values()].flatMap(({ problem }) =>
+      problem.code === 'change-log.lagging' ? problem.clusters : [],
+    );
+    const clusters = evidence.clusters.map(({ name }) => name);
+    const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
+    for (const finding of findServiceProblems(evidence.services, lagging, previous?.time, now))
+      add(finding, {}, clusters, hasUnknownClusters);
+  }
+
+  const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
+  for (const problem of previous?.problems ?? []) {
+    if (candidates.has(problem.id)) continue;
+    if (isUndecided(problem, evidence, clustersByName)) candidates.set(problem.id, { problem });
+    else if (PROBLEM_KINDS[problem.code].isOutage)
+      candidates.set(problem.id, { problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() } });
+  }
+
+  const current = [...candidates.values()]
+    .filter(({ problem }) => !isDismissed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
+    .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
+  const linked = linkCauses(current, { now, previous, settleMs, clustersByName });
+  const isPending = ({ id, code, since }: Problem): boolean =>
+    PROBLEM_KINDS[code].settles === true && !openIds.has(id) && +now - Date.parse(since) < settleMs;
+  return {
+    time: now.toISOString(),
+    problems: linked
+      .filter((problem) => !isPending(problem))
+      .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity)),
+    pending: linked.filter(isPending),
+    unconfirmed,
+  };
+}
+
+function buildProblemId(code: ProblemCode, { store, cluster }: Place, subject: string | undefined): string {
+  // The name is encoded, so that a slash in it cannot be taken for the start of the subject.
+  const parts = [store ?? '', encodeURIComponent(cluster?.toWellFormed() ?? ''), subject ?? ''];
+  return [PROBLEM_KINDS[code].family ?? code, ...parts].join('/').replace(/\/+$/, '');
+}
+
+function isAboutCluster({ id, store = '', code }: Problem): boolean {
+  const prefix = `${PROBLEM_KINDS[code].family ?? code}/${store}/`;
+  return id.startsWith(prefix) && id[prefix.length] !== '/';
+}
+
+/** A cluster without an RPO has this long for its first backup. */
+const FIRST_BACKUP_MS = 3_600_000;
+
+/** Why a finding is not yet a problem for a cluster that was just added. */
+function findStartingReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
+  const { policy, backups, lastFailure, follower } = cluster;
+  const isWithin = (since: string | undefined, ms: number): boolean =>
+    since !== undefined && +now - Date.parse(since) <= ms;
+  if (code === 'change-log.lagging' && isWithin(follower?.enabledAt, follower!.maxLagMs))
+    return 'Continuous backup is starting, and has not reported its position yet.';
+  const hasOwnSnapshot = (backups?.latest?.id ?? '') > (policy.inheritedSnapshot ?? '');
+  const awaitsFirstBackup =
+    (code === 'backup.missing' || code === 'backup.predates-cluster') &&
+    !hasOwnSnapshot &&
+    lastFailure === undefined &&
+    isWithin(policy.registeredAt, policy.rpoMs ?? FIRST_BACKUP_MS);
+  return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
+}
+
+function findUnknownReason({ store, backups }: ClusterEvidence, evidence: Evidence): string | undefined {
+  const storeError = evidence.stores.find(({ name }) => name === store)?.error;
+  if (storeError !== undefined) return `The store ${store} is unavailable: ${storeError.message}`;
+  if (evidence.services?.redisError !== undefined) return evidence.services.redisError.message;
+  return backups === undefined ? `The store ${store} has not been read yet.` : undefined;
+}
+
+/** Whether the evidence is silent about a problem that was open. */
+function isUndecided(
+  problem: Problem,
+  { stores, services }: Evidence,
+  clustersByName: ReadonlyMap<string, ClusterEvidence>,
+): boolean {
+  const { code, since } = problem;
+  if (problem.store === undefined) return services?.undecided?.includes(code) === true;
+  const store = stores.find(({ name }) => name === problem.store);
+  if (!isAboutCluster(problem)) return store?.undecided?.includes(code) === true;
+  const cluster = clustersByName.get(problem.clusters[0]!);
+  if (cluster === undefined) return store?.hasUnknownClusters === true;
+  if (cluster.backups === undefined || cluster.undecided?.includes(code) === true) return true;
+  // The record of a failure can be lost, so only a newer snapshot shows that it is over.
+  return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
+}
+
+function isDismissed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
+  const { code, since, acknowledgement } = problem;
+  if (acknowledgement !== undefined && cluster?.acknowledged?.includes(acknowledgement) === true) return true;
+  return code === 'etcd.mass-deletion' && +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
+}

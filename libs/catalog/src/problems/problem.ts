@@ -1,0 +1,95 @@
+import { suggestCommand } from '@etcd-kloset/errors';
+import { type ProblemCode, type Severity } from './problem-kinds.ts';
+
+/** The remedies that the product can carry out. Each interface offers them in its own way: as a command, a route or a button. */
+export const PROBLEM_ACTIONS = [
+  'back-up',
+  'confirm-new-cluster',
+  'acknowledge',
+  'accept-retention',
+  'drill',
+  'check',
+  'resume-schedule',
+] as const;
+export type ProblemAction = (typeof PROBLEM_ACTIONS)[number];
+
+/** An open problem. Its texts contain no ages, so they change only when the facts do. */
+export interface Problem {
+  /** The same for as long as the problem is open. Together with `since`, it identifies one occurrence. */
+  readonly id: string;
+  readonly code: ProblemCode;
+  readonly severity: Severity;
+  readonly store?: string | undefined;
+  /** The affected clusters. The texts name no cluster, because a reader may be allowed to see only some of them. */
+  readonly clusters: readonly string[];
+  /** The problem may affect further clusters, whose definitions cannot be read. */
+  readonly hasUnknownClusters?: boolean | undefined;
+  /** When the problem began, or else when it was first seen (RFC 3339). */
+  readonly since: string;
+  readonly cause: string;
+  readonly remedy: string;
+  readonly action?: ProblemAction | undefined;
+  /** The last state before a loss of data. */
+  readonly restorePoint?: { readonly revision: number } | { readonly time: string } | undefined;
+  /** The token that closes the problem when it is stored as acknowledged. */
+  readonly acknowledgement?: string | undefined;
+  /** The id of the problem that explains this one. Notifications report only that problem. */
+  readonly causedBy?: string | undefined;
+  /** When an outage ended (RFC 3339). It stays open while its clusters catch up. */
+  readonly endedAt?: string | undefined;
+}
+
+/** The open problems of an installation. It is plain JSON, and it is the input for the next list. */
+export interface ProblemList {
+  /** When the list was derived (RFC 3339). */
+  readonly time: string;
+  /** The most serious one first. */
+  readonly problems: readonly Problem[];
+  /** Problems that have not yet lasted for the settling time. */
+  readonly pending: readonly Problem[];
+  /** The clusters that lack the evidence to be healthy. */
+  readonly unconfirmed: readonly UnconfirmedCluster[];
+}
+
+export interface UnconfirmedCluster {
+  readonly cluster: string;
+  readonly status: 'unknown' | 'starting';
+  readonly reason: string;
+}
+
+/** What one rule has found. `listProblems` adds the identity, the start time and the relations. */
+export interface Finding extends Pick<
+  Problem,
+  'code' | 'cause' | 'remedy' | 'action' | 'restorePoint' | 'acknowledgement' | 'endedAt'
+> {
+  /** Distinguishes several problems of one kind in the same place. */
+  readonly subject?: string | undefined;
+  readonly since?: string | undefined;
+  /** Replaces the severity of the kind. */
+  readonly severity?: Severity | undefined;
+  /** For a finding about a store or the services: the affected clusters. Default: all of their clusters. */
+  readonly clusters?: readonly string[] | undefined;
+  /** The evidence shows a cause of its own, so that no outage explains the finding. */
+  readonly hasOwnCause?: boolean | undefined;
+}
+
+/** The command that restores the state before a loss of data. @param storeAddress default: a placeholder */
+export function formatRecoveryCommand(
+  { restorePoint, clusters: [cluster] }: Pick<Problem, 'restorePoint' | 'clusters'>,
+  storeAddress = 'STORE',
+): string | undefined {
+  if (restorePoint === undefined || cluster === undefined) return undefined;
+  const target = 'time' in restorePoint ? restorePoint : { revision: String(restorePoint.revision) };
+  return suggestCommand('recover', ['latest'], { store: storeAddress, cluster, ...target });
+}
+
+/** The first few items, and the number of the others. */
+export function formatList(items: readonly string[], limit = 5): string {
+  const shown = items.slice(0, limit).join(', ');
+  return items.length > limit ? `${shown} and ${items.length - limit} more` : shown;
+}
+
+/** Ends a text with a full stop, unless it has one. */
+export function asSentence(text: string): string {
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}

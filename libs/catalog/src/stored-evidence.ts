@@ -1,0 +1,185 @@
+/* Reads what a store holds about one cluster. It needs no owner key. */
+import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
+import {
+  type Cluster,
+  type ClusterListing,
+  DEFAULT_MASS_DELETION_THRESHOLDS,
+  findLatestIntact,
+  ignoreObjectError,
+  listClusterObjects,
+  type Marker,
+  planForget,
+  readForgottenIds,
+  readMassDeletions,
+  readSummary,
+  type SnapshotSummary,
+  type UnreadableSnapshot,
+} from '@etcd-kloset/kloset';
+import { readAcknowledgements } from './acknowledgements.ts';
+import { type ChangeLogState, readChangeLogState } from './change-log-state.ts';
+import { extractChangeLogReports } from './change-log-verification-reports.ts';
+import { findExpiringLock } from './expiring-locks.ts';
+import { listMissingObjects } from './missing-objects.ts';
+import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
+import {
+  type ClusterEvidence,
+  countsTowardsRpo,
+  type ExpiringLock,
+  type Failure,
+  toSnapshotEvidence,
+} from './problems/evidence.ts';
+import { readSnapshotCatalog } from './restore-point-catalog.ts';
+
+/** A verified snapshot that cannot be restored, because objects are missing or truncated. */
+interface IncompleteSnapshot {
+  readonly id: string;
+  /** The names of those objects, or of the marker that records a permanent loss. */
+  readonly missing: readonly string[];
+}
+
+/** What a store holds about one cluster. */
+export interface StoredEvidence {
+  /** The snapshot that `latest` means. */
+  readonly newest: SnapshotSummary | undefined;
+  /** The newest verified snapshot whose objects all exist. Only a check shows whether they are intact. */
+  readonly newestProven: SnapshotSummary | undefined;
+  /** The same for the snapshots that count towards the RPO, which include imports. */
+  readonly restorable: SnapshotSummary | undefined;
+  /** Newer verified snapshots that cannot be restored, newest first. */
+  readonly incomplete: readonly IncompleteSnapshot[];
+  /** Ids of snapshots that were written with a revoked key. */
+  readonly endedKeys: readonly string[];
+  readonly unreadable: readonly UnreadableSnapshot[];
+  readonly lastDrill: (DrillReport & Marker) | undefined;
+  readonly lastCheck: { readonly time: string; readonly sound: boolean } | undefined;
+  /** Undefined for a cluster without continuous backup. */
+  readonly changeLog: (ChangeLogState & { readonly mismatch: string | undefined }) | undefined;
+  /** The newest revision of the current timeline that was verified against etcd's hashes. */
+  readonly verifiedUpTo: number | undefined;
+  /** The size of all objects of the cluster. */
+  readonly bytes: number;
+  readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
+  readonly operations?: Pick<ClusterEvidence, 'massDeletions' | 'acknowledged' | 'retentionStop'>;
+}
+
+/**
+ * @param hasChangeLog false saves the requests for the change log
+ * @throws StorageError
+ */
+export async function readStoredEvidence(
+  cluster: Cluster,
+  hasChangeLog: boolean,
+  now: Date,
+): Promise<StoredEvidence> {
+  const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
+  // The objects are listed after the records were read, because a backup stores its record last.
+  const listing = await listClusterObjects(cluster);
+  const complete = await findNewestRestorable(cluster, listing, counting);
+  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
+  const newest = intact.at(-1);
+  return {
+    ...complete,
+    newest,
+    endedKeys: revoked,
+    unreadable,
+    lastDrill: drill !== undefined && isDrillReport(drill) ? drill : undefined,
+    lastCheck: check && { time: check.time, sound: check['sound'] === true },
+    ...(await readChangeLogEvidence(cluster, hasChangeLog ? newest : undefined, complete.newestProven, [
+      check,
+      drill,
+    ])),
+    bytes: listing.bytes,
+    expiringLock: newest && (await findExpiringLock(cluster, listing, newest.id, now)),
+    operations: {
+      retentionStop: await findRetentionStop(cluster),
+      ...(hasChangeLog && {
+        massDeletions: (
+          await readMassDeletions(
+            cluster,
+            DEFAULT_MASS_DELETION_THRESHOLDS,
+            new Date(+now - MASS_DELETION_OPEN_MS),
+          )
+        ).map((deletion) => ({ ...deletion, since: deletion.since.toISOString() })),
+        acknowledged: await readAcknowledgements(cluster),
+      }),
+    },
+  };
+}
+
+/** The anomaly that would stop `forget`. Until retention has run, frequent backups are none, because no interval is known. */
+async function findRetentionStop(cluster: Cluster): Promise<Failure | undefined> {
+  const { stopped, history } = await planForget(cluster, { rules: { last: -1 } });
+  return history.accepted !== undefined || stopped?.code === 'retention.collapse' ? stopped : undefined;
+}
+
+/** What a cache of the snapshot listing cannot know about a cluster. */
+export interface CatalogFindings {
+  /** The id of the snapshot that `latest` means. */
+  readonly latest?: string | undefined;
+  readonly forgotten: readonly string[];
+  readonly changeLog?: ClusterEvidence['changeLog'];
+  readonly verifiedUpTo?: number | undefined;
+}
+
+/** @throws StorageError */
+export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
+  const listing = await listClusterObjects(cluster);
+  const latest = await findLatestIntact(cluster, listing);
+  const found = { latest: latest?.id, forgotten: [...(await readForgottenIds(cluster, listing))] };
+  const summary =
+    latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
+  if (summary === undefined) return found;
+  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
+  const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
+    cluster,
+    summary,
+    summary.proof === 'proven' ? summary : undefined,
+    [check, drill],
+  );
+  return {
+    ...found,
+    changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
+    verifiedUpTo,
+  };
+}
+
+async function readChangeLogEvidence(
+  cluster: Cluster,
+  latest: SnapshotSummary | undefined,
+  verified: SnapshotSummary | undefined,
+  reports: readonly (Marker | undefined)[],
+): Promise<Pick<StoredEvidence, 'changeLog' | 'verifiedUpTo'>> {
+  if (latest === undefined) return { changeLog: undefined, verifiedUpTo: verified?.revision };
+  const state = await readChangeLogState(cluster, latest);
+  const results = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
+  const isCurrent = verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
+  const revisions = [
+    ...(isCurrent ? [verified.revision] : []),
+    ...results.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
+  ];
+  return {
+    changeLog: {
+      ...state,
+      mismatch: state.disagreement ?? results.find(({ status }) => status === 'mismatch')?.reason,
+    },
+    verifiedUpTo: revisions.length === 0 ? undefined : Math.max(...revisions),
+  };
+}
+
+async function findNewestRestorable(
+  cluster: Cluster,
+  listing: ClusterListing,
+  oldestFirst: readonly SnapshotSummary[],
+): Promise<Pick<StoredEvidence, 'newestProven' | 'restorable' | 'incomplete'>> {
+  const incomplete: IncompleteSnapshot[] = [];
+  let restorable: SnapshotSummary | undefined;
+  for (const summary of oldestFirst.toReversed()) {
+    const isVerified = summary.proof === 'proven';
+    if (restorable === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified) continue;
+    const missing = await listMissingObjects(cluster, listing, summary.id);
+    if (missing.length === 0) restorable ??= summary;
+    else if (restorable === undefined) incomplete.push({ id: summary.id, missing });
+    if (missing.length === 0 && isVerified) return { newestProven: summary, restorable, incomplete };
+  }
+  return { newestProven: undefined, restorable, incomplete };
+}
