@@ -45,6 +45,7 @@ COPY libs/jobs/package.json libs/jobs/
 COPY libs/kloset/package.json libs/kloset/
 COPY libs/kubernetes/package.json libs/kubernetes/
 COPY libs/mvcc/package.json libs/mvcc/
+COPY libs/notify/package.json libs/notify/
 COPY libs/pipeline/package.json libs/pipeline/
 COPY libs/platform/package.json libs/platform/
 COPY libs/replication/package.json libs/replication/

@@ -41,7 +41,7 @@ const features = [
   'replication',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
-const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,storage,kubernetes,${features.join(',')}}`;
+const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,notify,storage,kubernetes,${features.join(',')}}`;
 
 /** Dependencies point one way: apps → feature libraries, jobs, platform → kloset, etcd → storage, bbolt, mvcc, kubernetes, hosts → errors, timing. */
 const layers = [
@@ -74,6 +74,18 @@ const layers = [
     ],
   })),
   { sourceTag: 'layer:jobs', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
+  {
+    // Only tests import the platform, for its configuration.
+    sourceTag: 'layer:notify',
+    onlyDependOnLibsWithTags: [
+      'layer:base',
+      'layer:http',
+      'layer:catalog',
+      'layer:jobs',
+      'layer:platform',
+      'layer:testing',
+    ],
+  },
   { sourceTag: 'layer:client', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'layer:console', onlyDependOnLibsWithTags: ['layer:base', 'layer:client'] },
   {
@@ -100,6 +112,7 @@ const layers = [
       'layer:kubernetes',
       ...featureTags,
       'layer:jobs',
+      'layer:notify',
       'layer:platform',
       'layer:testing',
     ],
@@ -140,6 +153,7 @@ const layers = [
       'layer:hosts',
       ...featureTags,
       'layer:jobs',
+      'layer:notify',
       'layer:platform',
       'layer:service',
       'layer:testing',

@@ -31,6 +31,7 @@ export type ApiErrorCode =
   /** The OpenID Connect provider is unavailable or sent an invalid response. */
   | 'openid.unreachable'
   | 'job.not-found'
+  | 'problem.not-found'
   /** Redis restarted and lost the job right after accepting it. */
   | 'job.lost'
   /** The cluster has too many unfinished backups. */

@@ -10,6 +10,7 @@ import { InspectionModule } from './inspection/inspection.module.ts';
 import { MaintenanceModule } from './maintenance/maintenance.module.ts';
 import { MonitoringModule } from './monitoring/monitoring.module.ts';
 import { ServiceInfoModule } from './pages/service-info.module.ts';
+import { ProblemsModule } from './problems/problems.module.ts';
 import { QueuesModule } from './queues/queues.module.ts';
 import { RecoveryModule } from './recovery/recovery.module.ts';
 import { RedisModule } from './redis/redis.module.ts';
@@ -30,6 +31,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     HttpModule,
     AuthModule,
     ClustersModule,
+    ProblemsModule,
     BackupsModule,
     RequestsModule,
     SchedulesModule,

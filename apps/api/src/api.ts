@@ -24,6 +24,7 @@ import { sendProblem } from './http/problem.filter.ts';
 import { createConsoleRouter } from './pages/console.ts';
 import { createSwaggerRouter } from './pages/swagger-ui.ts';
 import { createBullBoardRouter } from './pages/bull-board.ts';
+import { reportWaitForRedis } from './problems/problem-monitor.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
 
@@ -58,6 +59,8 @@ export async function startApi(module: DynamicModule, boot: Boot): Promise<INest
   boot.log.info('Listening.', { url: serverUrl(app), keys: boot.config.api.keys.length });
   return app;
 }
+
+startApi.whileWaitingForRedis = reportWaitForRedis;
 
 async function listen(app: NestExpressApplication, { config }: Boot): Promise<void> {
   const { host, port } = config.api.listen;

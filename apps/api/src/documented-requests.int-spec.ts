@@ -21,10 +21,10 @@ const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'htt
 
 /**
  * Expected refusals: the fixtures are a configured cluster and a job that has not failed, and no copy, dead
- * letter, key, ticket, provider or snapshot from an example exists.
+ * letter, key, ticket, problem, provider or snapshot from an example exists.
  */
 const REFUSED =
-  'createCluster deleteCluster patchCluster putCluster retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
+  'createCluster deleteCluster patchCluster putCluster acknowledgeProblem retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
     ' ',
   );
 

@@ -1,11 +1,20 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { emitEvent, keys, openQueue, webhookQueue } from '@etcd-kloset/jobs/internal';
+import {
+  connectRedis,
+  emitEvent,
+  keys,
+  type RedisHandle,
+  recordDrill,
+  recordMassDeletion,
+} from '@etcd-kloset/jobs/internal';
+import { buildDedupKey } from '@etcd-kloset/notify';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { sampleBackupResult } from './spec-support/backup-worker.ts';
 import { call, until } from './spec-support/call.ts';
@@ -18,6 +27,7 @@ const ERROR = { code: 'etcd.unreachable', message: 'No member answered.' };
 
 await describeWith(requireRedis(), 'notification channels', (program) => {
   let redis: RedisServer;
+  let admin: RedisHandle;
   let store: TestStore;
   let server: Server;
   let origin: string;
@@ -25,8 +35,41 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
   const received: { path: string; body: string }[] = [];
   const statuses = new Map<string, number>();
 
+  function start(): Promise<TestApi> {
+    const routingKeyFile = path.join(folder, 'routing-key');
+    writeFileSync(routingKeyFile, 'R0UT1NG');
+    const cluster = (team: string) => ({
+      store: 'main',
+      endpoints: [origin],
+      objective: '1h',
+      labels: { team },
+    });
+    const hook = (name: string, team?: string) => ({
+      name,
+      url: `${origin}/${name}/t0ken`,
+      allowPrivate: true,
+      ...(team === undefined ? {} : { clusters: { team } }),
+    });
+    return startTestApi({
+      redisUrl: redis.url,
+      stores: { main: store },
+      config: {
+        clusters: { fresh: cluster('red'), late: cluster('blue') },
+        webhooks: [
+          { ...hook('slack', 'red'), format: 'slack' },
+          { ...hook('pager', 'red'), format: 'pagerduty', routingKeyFile },
+          { ...hook('blue', 'blue'), format: 'pagerduty', routingKeyFile },
+          { ...hook('ops'), format: 'slack', events: ['webhook.dead', 'backup.committed'] },
+          { ...hook('beat-red', 'red'), format: 'heartbeat' },
+          { ...hook('beat-all'), format: 'heartbeat' },
+        ],
+      },
+    });
+  }
+
   beforeAll(async () => {
     [redis, store] = await Promise.all([RedisServer.start(program), makeTestStore()]);
+    admin = connectRedis({ url: redis.url });
     server = createServer((request, response) => {
       void text(request).then((body) => {
         const status = statuses.get(request.url!) ?? 200;
@@ -36,56 +79,30 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     }).listen(0, '127.0.0.1');
     await once(server, 'listening');
     origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const routingKeyFile = path.join(folder, 'routing-key');
-    writeFileSync(routingKeyFile, 'R0UT1NG');
     await putRecords(store, 'fresh', [{ time: new Date() }]);
     await putRecords(store, 'late', [{ time: new Date(Date.now() - 86_400_000) }]);
-    const cluster = (team: string) => ({
-      store: 'main',
-      endpoints: [origin],
-      objective: '1h',
-      labels: { team },
-    });
-    const hook = (name: string, team?: string) => ({
-      ...{ name, url: `${origin}/${name}/t0ken`, allowPrivate: true },
-      ...(team === undefined ? {} : { clusters: { team } }),
-    });
-    api = await startTestApi({
-      ...{ redisUrl: redis.url, stores: { main: store } },
-      config: {
-        clusters: { fresh: cluster('red'), late: cluster('blue') },
-        webhooks: [
-          { ...hook('slack', 'red'), format: 'slack' },
-          { ...hook('pager', 'red'), format: 'pagerduty', routingKeyFile },
-          { ...hook('ops'), format: 'slack', events: ['webhook.dead'] },
-          { ...hook('beat-red', 'red'), format: 'heartbeat' },
-          { ...hook('beat-all'), format: 'heartbeat' },
-        ],
-      },
-    });
-    const { client, prefix } = api.boot.redis;
-    await until(
-      () => client.xinfo('GROUPS', keys.events(prefix)).catch(() => []),
-      (groups) => JSON.stringify(groups).includes('webhooks'),
+    // Release 0.2 has left two alerts open. The problem of one of them is over.
+    await admin.client.hset(
+      keys.webhookState(admin.prefix, 'blue', 'problems'),
+      'cluster.overdue/main/late',
+      'x',
     );
+    await admin.client.hset(
+      keys.webhookState(admin.prefix, 'blue', 'problems'),
+      'backup.failed/main/late',
+      'y',
+    );
+    api = await start();
   });
   beforeEach(() => statuses.clear());
   afterAll(async () => {
     await api.close();
+    await admin.close();
     await redis.stop();
     server.close();
     store.remove();
   });
 
-  const of = { cluster: 'fresh', store: 'main' };
-  const fail = (error = ERROR) =>
-    emitEvent(api.boot.redis, 'backup.failed', { ...of, backup: randomUUID(), error });
-  const commit = () =>
-    emitEvent(api.boot.redis, 'backup.committed', {
-      ...of,
-      backup: randomUUID(),
-      result: sampleBackupResult('fresh', 's'),
-    });
   /** Waits for `count` requests to a path, and removes and returns all that arrived. */
   async function take(name: string, count: number, suffix = ''): Promise<string[]> {
     const find = () => received.filter((each) => each.path === `/${name}/t0ken${suffix}`);
@@ -94,91 +111,177 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     return found.map(({ body }) => body);
   }
   const field = (name: string) => (body: string) => (JSON.parse(body) as Record<string, string>)[name];
+  const titles = async (count: number, name = 'slack') => (await take(name, count)).map(field('text'));
   const status = async (name: string) =>
     (await call(api, 'listWebhooks', 200)).body.items.find((each) => each.name === name)!;
+  const drill = (passed: boolean) =>
+    recordDrill(api.boot.redis, 'main', '0'.repeat(32), {
+      cluster: 'fresh',
+      snapshot: '20260101t000000000z-00000000',
+      at: new Date().toISOString(),
+      passed,
+    });
 
-  it('get a failure and the backup that resolves it, but no other backups; a pager gets no warnings', async () => {
-    await commit();
-    await fail({ code: 'backup.cancelled', message: 'Cancelled.' });
-    await emitEvent(api.boot.redis, 'cluster.gap', { ...of, after: 5, reason: 'Compacted.' });
-    await fail();
-    await commit();
-    await commit();
-    await emitEvent(api.boot.redis, 'drill.failed', { ...of, snapshot: 's', error: ERROR });
-    expect((await take('slack', 4)).map(field('text'))).toEqual([
-      '[WARNING] The change log of cluster "fresh" has a gap after revision 5.',
-      '[ERROR] The backup of cluster "fresh" failed (etcd.unreachable).',
-      '[RESOLVED] The backup of cluster "fresh" at revision 7 is in store main (proof: proven).',
-      '[CRITICAL] The test restore of cluster "fresh" failed (etcd.unreachable).',
+  it('send a heartbeat while their clusters are healthy, and a failure otherwise', async () => {
+    expect((await take('beat-red', 1))[0]).toBe('Clusters checked: 1. None has a problem.');
+    expect((await take('beat-all', 1, '/fail'))[0]).toMatch(
+      /^late: The newest verified backup, .* the RPO is 1h/,
+    );
+    expect(await take('beat-all', 0)).toEqual([]);
+  });
+
+  it('take over the open alerts of the previous release', async () => {
+    const resolution = (alert: string) => ({
+      event_action: 'resolve',
+      dedup_key: buildDedupKey('/etcd-kloset', alert),
+    });
+    const pages = async () => (await take('blue', 1)).map((body) => JSON.parse(body) as unknown);
+    expect(await pages()).toMatchObject([resolution('backup.failed/main/late')]);
+    await putRecords(store, 'late', [{ time: new Date() }]);
+    expect(await pages()).toMatchObject([resolution('cluster.overdue/main/late')]);
+  });
+
+  it('get an incident once, whether Redis is emptied, the API restarts, or both', async () => {
+    await drill(false);
+    expect(await titles(1)).toEqual(['[CRITICAL] Drill failed (cluster "fresh").']);
+    const [trigger] = await take('pager', 1);
+    const codes = async () => (await call(api, 'listOpenProblems', 200)).body.items.map(({ code }) => code);
+    await admin.client.flushall();
+    expect(await until(codes, (open) => open.includes('redis.emptied'))).toEqual([
+      'drill.failed',
+      'redis.emptied',
     ]);
-    const pages = await take('pager', 3);
-    expect(pages.map(field('event_action'))).toEqual(['trigger', 'resolve', 'trigger']);
-    expect(new Set(pages.slice(0, 2).map(field('dedup_key'))).size).toBe(1);
+    for (const isEmptied of [false, true]) {
+      await api.close();
+      if (isEmptied) await admin.client.flushall();
+      await take('beat-red', 0, '/fail');
+      api = await start();
+      expect((await take('beat-red', 1, '/fail'))[0]).toMatch(/^fresh: The last drill/);
+    }
+    await drill(true);
+    expect(await titles(1)).toEqual(['[RESOLVED] Drill failed (cluster "fresh").']);
+    expect((await take('pager', 1)).map((body) => JSON.parse(body) as unknown)).toMatchObject([
+      { event_action: 'resolve', dedup_key: field('dedup_key')(trigger!) },
+    ]);
   });
 
-  it.each([
-    ['reopen an alert that was resolved', [fail, commit], ['resolve']],
-    ['resolve an alert that was triggered again', [fail, commit, fail], ['trigger', 'trigger']],
-  ])('do not %s while a delivery waited for its retry', async (_name, steps, expected) => {
-    const queue = openQueue(api.boot.redis, webhookQueue('pager'));
-    const idle = () =>
-      until(
-        () => status('pager'),
-        ({ pending }) => pending === 0,
+  it('are told once of an outage of the store or of Redis, although two replicas run', async () => {
+    const replica = await start();
+    const away = `${store.url}-away`;
+    await rename(store.url, away);
+    expect(await titles(1)).toEqual(['[CRITICAL] Store unavailable (cluster "fresh").']);
+    await rename(away, store.url);
+    expect(await titles(1)).toEqual(['[RESOLVED] Store unavailable (cluster "fresh").']);
+    await admin.client.config('SET', 'maxmemory', '1');
+    expect(await titles(1)).toEqual(['[CRITICAL] Redis is full (cluster "fresh").']);
+    for (const each of [api, replica])
+      await until(
+        () => call(each, 'readCluster', 200, { params: { cluster: 'fresh' } }),
+        ({ body }) => body.status.health.problems[0]?.code === 'redis.full',
       );
-    for (const step of steps.slice(0, -2)) await step();
-    await take('pager', steps.length - 2).then((early) =>
-      received.push(...early.map((body) => ({ path: '/pager/t0ken', body }))),
-    );
-    statuses.set('/pager/t0ken', 503);
-    await steps.at(-2)!();
-    await until(
-      () => queue.getDelayedCount(),
-      (count) => count === 1,
-    );
-    await queue.pause();
-    statuses.clear();
-    await steps.at(-1)!();
-    await until(
-      () => status('pager'),
-      ({ pending }) => pending === 2,
-    );
-    await queue.promoteJobs();
-    await queue.resume();
-    await idle();
-    await queue.close();
-    expect((await take('pager', expected.length)).map(field('event_action'))).toEqual(expected);
-    await take('slack', steps.length);
+    await admin.client.config('SET', 'maxmemory', '0');
+    expect(await titles(1)).toEqual(['[RESOLVED] Redis is full (cluster "fresh").']);
+    await replica.close();
+    expect((await take('pager', 4)).map(field('event_action'))).toEqual([
+      'trigger',
+      'resolve',
+      'trigger',
+      'resolve',
+    ]);
+    expect(await take('blue', 4)).toHaveLength(4);
   });
 
-  it('report a broken channel in the API, in a metric, and once in another channel', async () => {
-    statuses.set('/slack/t0ken', 404);
-    await fail();
-    await fail();
-    await until(
-      () => status('slack'),
-      ({ deadLetters }) => deadLetters === 2,
+  it('get a mass deletion until an operator of that cluster acknowledges it', async () => {
+    const now = new Date().toISOString();
+    const deletion = {
+      since: now,
+      until: now,
+      heldUntil: now,
+      deleted: 30,
+      kinds: { secrets: 30 },
+      revisionBefore: 7,
+      command: '',
+    };
+    await recordMassDeletion(api.boot.redis, 'main', { ...deletion, cluster: 'fresh' });
+    expect((await take('slack', 1))[0]).toContain(
+      `etcd-kloset recover latest --store ${store.url} --cluster fresh --revision 7`,
     );
+    const [problem] = (await call(api, 'listOpenProblems', 200, { key: 'red-viewer' })).body.items;
+    expect(problem).toMatchObject({ action: 'acknowledge', restorePoint: { revision: 7 } });
+    expect(problem!.command).toContain('--store STORE');
+    const { items } = (await call(api, 'listOpenProblems', 200, { key: 'green-admin' })).body;
+    expect(items).toEqual([]);
+    const request = { params: { cluster: 'fresh' }, body: { problem: problem!.id } };
+    await call(api, 'acknowledgeProblem', 404, { ...request, params: { cluster: 'late' } });
+    await call(api, 'acknowledgeProblem', 204, { ...request, key: 'red-operator' });
+    expect(await titles(1)).toEqual(['[RESOLVED] Mass deletion (cluster "fresh").']);
+    await call(api, 'acknowledgeProblem', 404, request);
+    await take('pager', 2);
+  });
+
+  it("get the problems that a controller reports, which cannot concern another team's cluster", async () => {
+    const item = {
+      code: 'restore.refused',
+      subject: 'ns/run',
+      since: new Date().toISOString(),
+      cause: 'C.',
+      remedy: 'R.',
+    };
+    const report = (items: object[]) =>
+      call(api, 'reportProblems', 204, {
+        key: 'red-operator',
+        params: { source: 'controller' },
+        body: { items },
+      });
+    await report([
+      { ...item, cluster: 'fresh' },
+      { ...item, subject: 'ns/other', cluster: 'late', severity: 'critical' },
+    ]);
+    expect(await titles(1)).toEqual(['[WARNING] Restore refused (cluster "fresh").']);
+    expect(
+      (await call(api, 'readCluster', 200, { params: { cluster: 'late' } })).body.status.health.status,
+    ).toBe('healthy');
+    await report([]);
+    expect(await titles(1)).toEqual(['[RESOLVED] Restore refused (cluster "fresh").']);
+  });
+
+  it('get the other events that they list', async () => {
+    const { client, prefix } = api.boot.redis;
+    await until(
+      () => client.xinfo('GROUPS', keys.events(prefix)).catch(() => []),
+      (groups) => JSON.stringify(groups).includes('webhooks'),
+    );
+    await emitEvent(api.boot.redis, 'webhook.dead', { webhook: 'other', event: 'x', error: ERROR });
+    const result = sampleBackupResult('fresh', 's');
+    await emitEvent(api.boot.redis, 'backup.committed', {
+      cluster: 'fresh',
+      store: 'main',
+      backup: randomUUID(),
+      result,
+    });
+    expect(await titles(1, 'ops')).toEqual([
+      '[INFO] The backup of cluster "fresh" at revision 7 is in store main (proof: proven).',
+    ]);
+  });
+
+  it('report a broken channel in the API, in a metric and in another channel, and deliver once it works', async () => {
+    statuses.set('/slack/t0ken', 404);
+    await drill(false);
+    expect(await titles(1, 'ops')).toEqual(['[WARNING] Notifications are not delivered.']);
     expect(await status('slack')).toMatchObject({
-      format: 'slack',
       server: origin,
+      pending: 1,
       error: { code: 'webhook.refused' },
     });
     const metrics = await fetch(`${api.url}/metrics`, {
       headers: { authorization: `Bearer ${api.tokens.admin}` },
     });
-    expect(await metrics.text()).toMatch(/^kloset_webhook_failing\{webhook="slack".*\} 1$/m);
-    await emitEvent(api.boot.redis, 'webhook.dead', { webhook: 'ops', event: 'its-own', error: ERROR });
-    await emitEvent(api.boot.redis, 'webhook.dead', {
-      webhook: 'pager',
-      event: 'slack/dead/x',
-      error: ERROR,
-    });
-    await emitEvent(api.boot.redis, 'webhook.dead', { webhook: 'last', event: 'x', error: ERROR });
-    expect((await take('ops', 2)).map(field('text'))).toEqual([
-      '[WARNING] An event could not be delivered to webhook slack (webhook.refused).',
-      '[WARNING] An event could not be delivered to webhook last (etcd.unreachable).',
-    ]);
+    const samples = await metrics.text();
+    expect(samples).toMatch(/^kloset_webhook_failing\{webhook="slack".*\} 1$/m);
+    expect(samples).toMatch(/^kloset_problem\{code="channel.failing",severity="warning".*\} 1$/m);
+    statuses.clear();
+    expect(await titles(1)).toEqual(['[CRITICAL] Drill failed (cluster "fresh").']);
+    expect(await titles(1, 'ops')).toEqual(['[RESOLVED] Notifications are not delivered.']);
   });
 
   it('are tested by administrators, and listed without secrets', async () => {
@@ -199,11 +302,5 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     expect(JSON.stringify((await call(api, 'listWebhooks', 200)).body) + api.lines.join('')).not.toMatch(
       /t0ken|R0UT1NG/,
     );
-  });
-
-  it('send a heartbeat while their clusters meet the RPO, and a failure otherwise', async () => {
-    expect((await take('beat-red', 1))[0]).toBe('Clusters checked: 1. None has a problem.');
-    expect((await take('beat-all', 1, '/fail'))[0]).toBe('late: It has no verified backup within its RPO.');
-    expect(await take('beat-all', 0)).toEqual([]);
   });
 });

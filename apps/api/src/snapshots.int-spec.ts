@@ -101,19 +101,19 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     expect(status).toMatchObject({ newestProven: { id: ids[1] }, objective: 'met', snapshots: 2 });
     const never = (await call(api, 'readCluster', 200, { params: { cluster: 'never' } })).body;
     // A new cluster has one RPO period for its first backup.
-    const missing = {
+    const missing = (health: object) => ({
       rpoSeconds: 3600,
       snapshots: 0,
       recentHours: Array<string>(24).fill('none'),
-      health: expect.objectContaining({ summary: 'There is no backup.' }) as unknown,
-    };
-    expect(never.status).toEqual({ objective: 'unknown', ...missing });
+      health: expect.objectContaining(health) as unknown,
+    });
+    expect(never.status).toEqual({ objective: 'unknown', ...missing({ status: 'starting' }) });
     const { client, prefix } = api.boot.redis;
     const seen = keys.schedule(prefix, 'first-seen');
     await client.hset(seen, 'never', Date.now() - 3_601_000);
     const late = (await call(api, 'readCluster', 200, { params: { cluster: 'never' } })).body;
     await client.hset(seen, 'never', Date.now());
-    expect(late.status).toEqual({ objective: 'missed', ...missing });
+    expect(late.status).toEqual({ objective: 'missed', ...missing({ summary: 'There is no backup.' }) });
     // The metrics use the cluster list from the last request.
     await call(api, 'listClusters', 200);
     const metrics = await api.boot.telemetry.metricsText();
@@ -403,7 +403,10 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
       );
     }
     await call(other, 'readSnapshot', 200, { params: { snapshot: lockedId } });
-    const never = (await call(other, 'readCluster', 200, { params: { cluster: 'never' } })).body;
+    const { body: never } = await until(
+      () => call(other, 'readCluster', 200, { params: { cluster: 'never' } }),
+      ({ body }) => body.status.health.problems[0]?.code === 'store.unavailable',
+    );
     expect(never.status).toEqual({
       objective: 'unknown',
       rpoSeconds: 3600,

@@ -5,6 +5,7 @@ import {
   type ClusterListing,
   ignoreObjectError,
   readPlainRecord,
+  type Store,
   STORE_FILE,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -29,10 +30,9 @@ export async function findExpiringLock(
 ): Promise<Pick<ExpiringLock, 'until'> | undefined> {
   const { storage, created } = cluster.store;
   const { lock } = storage;
-  if (lock === undefined) return undefined;
+  if (lock === undefined || !(await usesLocks(cluster.store))) return undefined;
   const periodMs = lock.wanted && lock.wanted.days * DAY_MS;
   try {
-    if (periodMs === undefined && (await lock.getLock(STORE_FILE)) === undefined) return undefined;
     const { needs = [] } = (await ignoreObjectError(readPlainRecord(cluster, snapshot))) ?? {};
     const names = [
       STORE_FILE,
@@ -53,5 +53,17 @@ export async function findExpiringLock(
     if (!isStorageError(error) || error.retryable) throw error;
     const mayExpire = periodMs !== undefined && +now - Date.parse(created) > 0.75 * periodMs;
     return mayExpire ? { until: undefined } : undefined;
+  }
+}
+
+/** Whether new objects are locked, by the store's address or by the bucket's default. @throws StorageError */
+export async function usesLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
+  try {
+    return (
+      lock !== undefined && (lock.wanted !== undefined || (await lock.getLock(STORE_FILE)) !== undefined)
+    );
+  } catch (error) {
+    if (!isStorageError(error) || error.retryable) throw error;
+    return false;
   }
 }

@@ -7,7 +7,6 @@ export {
 } from './restore-point-catalog.ts';
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
 export { findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
-export { acknowledge, readAcknowledgements } from './acknowledgements.ts';
 export {
   type ClusterState,
   listProblemsOfUnavailableStore,
@@ -17,6 +16,7 @@ export {
   type StoreStatus,
 } from './cluster-state.ts';
 export { type CatalogFindings, readCatalogFindings } from './stored-evidence.ts';
+export { usesLocks } from './expiring-locks.ts';
 export * from './problems/index.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';

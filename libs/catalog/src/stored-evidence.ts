@@ -9,13 +9,13 @@ import {
   listClusterObjects,
   type Marker,
   planForget,
+  readAcknowledgements,
   readForgottenIds,
   readMassDeletions,
   readSummary,
   type SnapshotSummary,
   type UnreadableSnapshot,
 } from '@etcd-kloset/kloset';
-import { readAcknowledgements } from './acknowledgements.ts';
 import { type ChangeLogState, readChangeLogState } from './change-log-state.ts';
 import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { findExpiringLock } from './expiring-locks.ts';
@@ -119,13 +119,18 @@ export interface CatalogFindings {
   readonly forgotten: readonly string[];
   readonly changeLog?: ClusterEvidence['changeLog'];
   readonly verifiedUpTo?: number | undefined;
+  readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
 }
 
 /** @throws StorageError */
 export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
   const listing = await listClusterObjects(cluster);
   const latest = await findLatestIntact(cluster, listing);
-  const found = { latest: latest?.id, forgotten: [...(await readForgottenIds(cluster, listing))] };
+  const found = {
+    latest: latest?.id,
+    forgotten: [...(await readForgottenIds(cluster, listing))],
+    expiringLock: latest && (await findExpiringLock(cluster, listing, latest.id, new Date())),
+  };
   const summary =
     latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
   if (summary === undefined) return found;

@@ -134,6 +134,26 @@ export interface paths {
     patch: operations['patchCluster'];
     trace?: never;
   };
+  '/v1/clusters/{cluster}/acknowledgements': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Acknowledge a mass deletion, which closes the problem
+     * @description Needs the role `operator`.
+     */
+    post: operations['acknowledgeProblem'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/clusters/{cluster}/backups': {
     parameters: {
       query?: never;
@@ -544,6 +564,50 @@ export interface paths {
      *     Needs the role `operator`.
      */
     post: operations['retryJob'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/problems': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * List the open problems, the most serious first
+     * @description The health of each cluster, the notifications, the heartbeats and `kloset_problem` are all derived from this list.
+     *
+     *     Any API key is sufficient.
+     */
+    get: operations['listOpenProblems'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/problems/reports/{source}': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    /**
+     * Replace the problems that a controller reports
+     * @description A problem that the new report omits is resolved. A report that is not renewed expires after a week.
+     *
+     *     Needs the role `operator`.
+     */
+    put: operations['reportProblems'];
+    post?: never;
     delete?: never;
     options?: never;
     head?: never;
@@ -1329,6 +1393,10 @@ export interface components {
        */
       snapshot: string;
     };
+    Acknowledgement: {
+      /** @description The id of the problem. Default: all open mass deletions of the cluster. */
+      problem?: string;
+    };
     Activity: {
       deletions: number;
       routineDeletions: number;
@@ -1420,6 +1488,8 @@ export interface components {
       | components['schemas']['EventStoreCheckedOutput']
       | components['schemas']['EventStoreDamagedOutput']
       | components['schemas']['EventStoreEndangeredOutput']
+      | components['schemas']['EventProblemOpenedOutput']
+      | components['schemas']['EventProblemResolvedOutput']
       | components['schemas']['EventWebhookDeadOutput']
       | components['schemas']['EventWebhookTestOutput'];
     Cluster: {
@@ -1959,6 +2029,8 @@ export interface components {
           | 'store.checked'
           | 'store.damaged'
           | 'store.endangered'
+          | 'problem.opened'
+          | 'problem.resolved'
           | 'webhook.dead'
           | 'webhook.test';
       };
@@ -3410,6 +3482,136 @@ export interface components {
        * @enum {string}
        */
       type: 'drill.passed';
+    };
+    EventProblemOpened: {
+      data: {
+        cause: string;
+        clusters: string[];
+        code: string;
+        command?: string;
+        consequences: string[];
+        problem: string;
+        remedy: string;
+        /** @enum {string} */
+        severity: 'critical' | 'error' | 'warning' | 'info';
+        since: string;
+        store?: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'problem.opened';
+    };
+    EventProblemOpenedOutput: {
+      data: {
+        cause: string;
+        clusters: string[];
+        code: string;
+        command?: string;
+        consequences: string[];
+        problem: string;
+        remedy: string;
+        /** @enum {string} */
+        severity: 'critical' | 'error' | 'warning' | 'info';
+        since: string;
+        store?: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'problem.opened';
+    };
+    EventProblemResolved: {
+      data: {
+        cause: string;
+        clusters: string[];
+        code: string;
+        command?: string;
+        consequences: string[];
+        problem: string;
+        remedy: string;
+        /** @enum {string} */
+        severity: 'critical' | 'error' | 'warning' | 'info';
+        since: string;
+        store?: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'problem.resolved';
+    };
+    EventProblemResolvedOutput: {
+      data: {
+        cause: string;
+        clusters: string[];
+        code: string;
+        command?: string;
+        consequences: string[];
+        problem: string;
+        remedy: string;
+        /** @enum {string} */
+        severity: 'critical' | 'error' | 'warning' | 'info';
+        since: string;
+        store?: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'problem.resolved';
     };
     EventRequestRefused: {
       data: {
@@ -5102,6 +5304,116 @@ export interface components {
       reason: 'secret' | 'owned' | 'not-an-object';
       resource?: string;
     };
+    OpenProblem: {
+      /**
+       * @description The request that carries out the remedy. `back-up` and `confirm-new-cluster` (with `newCluster`): POST /v1/clusters/{cluster}/backups. `acknowledge`: POST /v1/clusters/{cluster}/acknowledgements. `accept-retention`: POST /v1/clusters/{cluster}/retention/accept. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.
+       * @enum {string}
+       */
+      action?:
+        | 'back-up'
+        | 'confirm-new-cluster'
+        | 'acknowledge'
+        | 'accept-retention'
+        | 'drill'
+        | 'check'
+        | 'resume-schedule';
+      cause: string;
+      /** @description The id of the problem that explains this one. Notifications report only that problem. */
+      causedBy?: string;
+      /** @description The affected clusters that the caller may see. */
+      clusters: string[];
+      /** @enum {string} */
+      code:
+        | 'redis.unavailable'
+        | 'redis.full'
+        | 'store.unavailable'
+        | 'store.full'
+        | 'redis.emptied'
+        | 'api.interrupted'
+        | 'worker.stopped'
+        | 'follower.stopped'
+        | 'etcd.data-lost'
+        | 'etcd.mass-deletion'
+        | 'name.ambiguous'
+        | 'backup.failed'
+        | 'backup.missing'
+        | 'backup.predates-cluster'
+        | 'backup.in-the-future'
+        | 'backup.too-old'
+        | 'backup.due'
+        | 'store.damaged'
+        | 'backup.incomplete'
+        | 'backup.revoked-key'
+        | 'etcd.corrupt'
+        | 'etcd.alarm'
+        | 'change-log.unusable'
+        | 'change-log.mismatch'
+        | 'change-log.lagging'
+        | 'drill.failed'
+        | 'cluster.left-out'
+        | 'store.endangered'
+        | 'copy.lagging'
+        | 'restore.failed'
+        | 'restore.stuck'
+        | 'restore.refused'
+        | 'backup.unverified'
+        | 'etcd.near-quota'
+        | 'certificate.expiring'
+        | 'lock.expiring'
+        | 'host-files.missing'
+        | 'schedule.too-slow'
+        | 'retention.stopped'
+        | 'change-log.gap'
+        | 'drill.overdue'
+        | 'copy.failed'
+        | 'maintenance.failed'
+        | 'request.refused'
+        | 'thaw.failed'
+        | 'channel.failing'
+        | 'configuration.invalid'
+        | 'schedule.paused';
+      /** @description The command that restores the whole cluster to that state. */
+      command?: string;
+      /**
+       * Format: date-time
+       * @description When an outage ended. It stays open while its clusters catch up.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      endedAt?: string;
+      /** @description The same while the problem is open. With `since`, it identifies one occurrence. */
+      id: string;
+      remedy: string;
+      /** @description The last state before a loss of data. */
+      restorePoint?: {
+        revision?: number;
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        time?: string;
+      };
+      /**
+       * @description A critical problem makes its clusters unhealthy.
+       * @enum {string}
+       */
+      severity: 'critical' | 'error' | 'warning' | 'info';
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      since: string;
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store?: string;
+      title: string;
+    };
+    OpenProblemPage: {
+      items: components['schemas']['OpenProblem'][];
+      /** @description The cursor of the next page. */
+      next?: string;
+    };
     PinRequest: {
       /**
        * Format: date-time
@@ -5152,6 +5464,9 @@ export interface components {
       title: string;
       /** @description `urn:etcd-kloset:problem:` and the code. */
       type: string;
+    };
+    ProblemReport: {
+      items: components['schemas']['ReportedProblem'][];
     };
     PruneRun: {
       /**
@@ -5276,6 +5591,30 @@ export interface components {
       title: string;
       /** @description When this procedure applies. */
       when: string;
+    };
+    ReportedProblem: {
+      cause: string;
+      /**
+       * @description The affected cluster. It need not be registered.
+       * @example prod-1
+       */
+      cluster?: string;
+      /** @enum {string} */
+      code: 'restore.failed' | 'restore.stuck' | 'restore.refused';
+      remedy: string;
+      /**
+       * @description Default: that of the code.
+       * @enum {string}
+       */
+      severity?: 'critical' | 'error' | 'warning';
+      /**
+       * Format: date-time
+       * @description The problem opens at this time, which may be in the future.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      since: string;
+      /** @description Identifies the problem within the report, such as `NAMESPACE/NAME`. */
+      subject: string;
     };
     RestoreAuthentication: {
       /** @description Whether the restored cluster has authentication enabled. It is absent for an opaque snapshot. */
@@ -6192,6 +6531,8 @@ export interface components {
         | 'store.checked'
         | 'store.damaged'
         | 'store.endangered'
+        | 'problem.opened'
+        | 'problem.resolved'
         | 'webhook.dead'
         | 'webhook.test'
       )[];
@@ -7248,6 +7589,141 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `credentials.unreadable`, `redis.unreachable`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  acknowledgeProblem: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: {
+      content: {
+        /**
+         * @example {
+         *       "problem": "etcd.mass-deletion/main/prod/81734"
+         *     }
+         */
+        'application/json': components['schemas']['Acknowledgement'];
+      };
+    };
+    responses: {
+      /** @description The acknowledgement is in the store. */
+      204: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content?: never;
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `problem.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -9083,6 +9559,8 @@ export interface operations {
           | 'store.checked'
           | 'store.damaged'
           | 'store.endangered'
+          | 'problem.opened'
+          | 'problem.resolved'
           | 'webhook.dead'
           | 'webhook.test'
         )[];
@@ -9529,6 +10007,227 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  listOpenProblems: {
+    parameters: {
+      query?: {
+        /** @description Only the problems that affect this cluster. */
+        cluster?: string;
+        /** @description The `next` value of the previous page. */
+        cursor?: string;
+        limit?: number;
+      };
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description A page of problems. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['OpenProblemPage'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  reportProblems: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description Names the reporting component. */
+        source: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "items": []
+         *     }
+         */
+        'application/json': components['schemas']['ProblemReport'];
+      };
+    };
+    responses: {
+      /** @description The report is stored. */
+      204: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content?: never;
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */

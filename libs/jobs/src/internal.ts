@@ -10,12 +10,13 @@ export { recordArrival } from './backup/recently-stored-snapshots.ts';
 export { type ReportedChunk } from './backup/chunk-job.ts';
 export { deriveEventId } from './events/cloud-event.ts';
 export { wasCommitEmitted } from './events/emit-event.ts';
-export { summarizeEvent } from './events/summarize-event.ts';
 export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
 export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
-export { toRedisError } from './redis/redis-errors.ts';
+export { findRetriedFailures, findUnservedQueues } from './queues/queue-depths.ts';
+export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
+export { hasLiveFollower } from './stores/follower-assignment.ts';
 export { countStoredChunks } from './staging/staging.ts';
 export { type NumberedChunk } from './staging/watch-stored-chunks.ts';
 export { recordDailySizes } from './stores/daily-sizes.ts';
@@ -30,6 +31,5 @@ export {
   recordRun,
 } from './stores/last-runs.ts';
 export { maintenanceJobSchema, type MaintenanceJob } from './stores/store-jobs.ts';
-export { postToWebhook, type ReadFailure, toWebhookError, type WebhookTarget } from './webhooks/deliver.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';

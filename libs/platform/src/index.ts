@@ -48,9 +48,11 @@ export { PlatformError, type PlatformErrorCode, WIDER_KEY_NEEDED } from './error
 export { createHealthRegistry, type HealthReport } from './health/health-registry.ts';
 export { type OpsServer, startOpsServer, toListenOptions } from './health/ops-server.ts';
 export { createLogger, type Logger, createNestLogger, withLogFields } from './logs/logger.ts';
-export { findChannel, NotificationChannel } from './notifications/channel.ts';
-export { findRaisedProblem, listResolvedProblems } from './notifications/raised-and-resolved-problems.ts';
-export { readWebhookSecrets } from './notifications/webhook-secrets.ts';
+export {
+  findChannelSettings,
+  listChannelSettings,
+  readWebhookSecrets,
+} from './notifications/channel-settings.ts';
 export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/registry-types.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
 export {

@@ -166,13 +166,19 @@ await describeWith(requireRedis(), 'the CLI, the API and the controller', (redis
     await system.stop();
   });
 
-  async function expectFromApiAndController(name: string, problem: Scenario['problem']): Promise<void> {
+  async function expectFromApiAndController(
+    name: string,
+    problem: Scenario['problem'],
+    status = problem === undefined ? 'healthy' : 'unhealthy',
+  ): Promise<void> {
     let view!: ClusterView;
     await eventually(`the API assesses ${name}`, 60_000, async () => {
       view = await getJson<ClusterView>(system, `/v1/clusters/${name}`);
-      return view.status.health.problems[0]?.code === problem?.[0] ? undefined : JSON.stringify(view.status);
+      const { health } = view.status;
+      const isExpected =
+        health.status === status && (status === 'starting' || health.problems[0]?.code === problem?.[0]);
+      return isExpected ? undefined : JSON.stringify(view.status);
     });
-    expect(view.status.health.status).toBe(problem === undefined ? 'healthy' : 'unhealthy');
     const target = { metadata: { name, uid: 'uid', generation: 1 }, spec: {} } as Parameters<
       typeof buildTargetStatus
     >[0];
@@ -231,7 +237,7 @@ await describeWith(requireRedis(), 'the CLI, the API and the controller', (redis
       headers: { authorization: `Bearer ${system.apiKey}` },
     });
     await register(cluster);
-    await expectFromApiAndController('rollback', ['backup.predates-cluster', 'NoProvenBackup']);
+    await expectFromApiAndController('rollback', ['backup.predates-cluster', 'NoProvenBackup'], 'starting');
     await cluster.backUp();
     await expectFromApiAndController('rollback', undefined);
   });

@@ -7,21 +7,20 @@ import { type ClusterView } from '../contract/routes/clusters.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { computeLagThresholdSeconds } from '../schedules/continuous-backup-lag.ts';
 import { nextRuns } from '../schedules/due-times.ts';
-import { readFirstSeenTime, computeRpoTimes } from '../schedules/rpo.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import {
-  type Newest,
-  type StoreState,
-  findIndexedCluster,
-  findNewestClusterSnapshots,
-} from '../store-index/store-state.ts';
+import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { describeConnection } from './connection-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
-import { ClusterHealthService } from './cluster-health.service.ts';
-import { assessRpo } from '@etcd-kloset/catalog';
+import { ProblemsService } from '../problems/problems.service.ts';
+import {
+  assessHealth,
+  assessRpo,
+  type ClusterEvidence,
+  type ProblemCode,
+  toHealthDocument,
+} from '@etcd-kloset/catalog';
 
 const MASS_DELETION_SHOWN_MS = 24 * 3_600_000;
 
@@ -31,7 +30,7 @@ export class ClusterViewService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
-  @Inject(ClusterHealthService) private readonly health!: ClusterHealthService;
+  @Inject(ProblemsService) private readonly problems!: ProblemsService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
 
@@ -65,15 +64,19 @@ export class ClusterViewService {
     const { newest, newestProven, snapshots, findings } = findNewestClusterSnapshots(state, cluster.name);
     const [next] = nextRuns(cluster, now, 1);
     const failed = await this.#readLastFailure(cluster, newest);
-    const status = {
+    const { list, clusters } = await this.problems.assess([registered], now);
+    const evidence = clusters[0]!;
+    const isOpen = (code: ProblemCode): boolean =>
+      list.problems.some((problem) => problem.code === code && problem.clusters.includes(cluster.name));
+    return {
+      health: toHealthDocument(assessHealth(list, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
       verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
       newest: describeNewestSnapshot(newest, now),
       newestProven: describeNewestSnapshot(newestProven, now),
-      objective: await this.#assessRpo(cluster, { newestProven, snapshots }, now),
-      ...describeRpoDeadline(cluster, state, newestProven, now),
+      ...describeRpo(evidence, isOpen, now),
       drill: await this.#readLastDrill(cluster),
-      followed: await this.#readChangeLogStatus(cluster, now),
+      followed: await this.#readChangeLogStatus(cluster, isOpen('change-log.lagging'), now),
       failed,
       massDeletion: await this.#readMassDeletion(cluster, now),
       recentHours:
@@ -83,21 +86,6 @@ export class ClusterViewService {
       running: await this.#readRunningJob(cluster),
       nextRun: next?.toISOString(),
     };
-    return { health: (await this.health.assess(registered, status, now)).health, ...status };
-  }
-
-  async #assessRpo(
-    { name, objectiveSeconds }: RegisteredCluster,
-    { newestProven, snapshots }: Pick<Newest, 'newestProven' | 'snapshots'>,
-    now: Date,
-  ): Promise<ClusterView['status']['objective']> {
-    if (objectiveSeconds === undefined) return 'none';
-    if (newestProven !== undefined)
-      return assessRpo(newestProven, objectiveSeconds * 1000, now) === 'ok' ? 'met' : 'missed';
-    if (snapshots === undefined || !this.redisMonitor.isAvailable()) return 'unknown';
-    // A new cluster has one RPO period for its first backup.
-    const since = await readFirstSeenTime(this.redis, name);
-    return since === undefined || now.getTime() <= since + objectiveSeconds * 1000 ? 'unknown' : 'missed';
   }
 
   async #readLastDrill({ name, store }: RegisteredCluster): Promise<ClusterView['status']['drill']> {
@@ -114,19 +102,14 @@ export class ClusterViewService {
 
   async #readChangeLogStatus(
     { name, store, followSeconds }: RegisteredCluster,
+    late: boolean,
     now: Date,
   ): Promise<ClusterView['status']['followed']> {
     if (followSeconds === undefined) return undefined;
     const followed = (await this.runHistory.readCached(store))?.followed.get(name);
     if (followed === undefined) return undefined;
     const { revision, until } = followed;
-    const behindSeconds = ageSeconds(until, now);
-    return {
-      revision,
-      until,
-      behindSeconds,
-      late: behindSeconds > computeLagThresholdSeconds(followSeconds),
-    };
+    return { revision, until, behindSeconds: ageSeconds(until, now), late };
   }
 
   async #readMassDeletion(
@@ -193,17 +176,18 @@ function ageSeconds(time: string, now: Date): number {
   return Math.max(0, Math.floor((now.getTime() - Date.parse(time)) / 1000));
 }
 
-function describeRpoDeadline(
-  cluster: RegisteredCluster,
-  state: StoreState | undefined,
-  newestProven: SnapshotView | undefined,
+function describeRpo(
+  { backups, policy: { rpoMs } }: ClusterEvidence,
+  isOpen: (code: ProblemCode) => boolean,
   now: Date,
-): Pick<ClusterView['status'], 'missedAt' | 'atRisk'> {
-  const { name, objectiveSeconds } = cluster;
-  if (objectiveSeconds === undefined || state === undefined || newestProven === undefined) return {};
-  const held = findIndexedCluster(state.contents, name);
-  const since = Date.parse(newestProven.time);
-  const { missedAt, atRiskFrom } = computeRpoTimes(cluster, objectiveSeconds, since, held);
-  const isAtRisk = now.getTime() >= atRiskFrom && now.getTime() <= missedAt;
-  return { missedAt: new Date(missedAt).toISOString(), atRisk: isAtRisk };
+): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
+  if (rpoMs === undefined) return { objective: 'none' };
+  const backup = backups?.restorable;
+  if (backup === undefined)
+    return { objective: backups !== undefined && isOpen('backup.missing') ? 'missed' : 'unknown' };
+  return {
+    objective: assessRpo(backup, rpoMs, now) === 'ok' ? 'met' : 'missed',
+    missedAt: new Date(Date.parse(backup.time) + rpoMs).toISOString(),
+    atRisk: isOpen('backup.due'),
+  };
 }

@@ -7,13 +7,13 @@ import { ClustersService } from './clusters.service.ts';
 import { ClusterTasks } from './clusters.tasks.ts';
 import { ProbeService } from './probe.service.ts';
 import { SchedulesController } from './schedules.controller.ts';
-import { ClusterHealthService } from './cluster-health.service.ts';
+import { ProblemsModule } from '../problems/problems.module.ts';
 
 /** Cluster definitions, their schedules and their backup status. */
 @Module({
-  imports: [ClusterAccessModule, StoreIndexModule],
+  imports: [ClusterAccessModule, ProblemsModule, StoreIndexModule],
   controllers: [ClustersController, SchedulesController],
-  providers: [ClustersService, ClusterViewService, ClusterHealthService, ProbeService, ClusterTasks],
-  exports: [ClusterViewService, ClusterHealthService],
+  providers: [ClustersService, ClusterViewService, ProbeService, ClusterTasks],
+  exports: [ClusterViewService],
 })
 export class ClustersModule {}

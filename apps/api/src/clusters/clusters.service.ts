@@ -23,7 +23,6 @@ import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
-import { markFirstSeen } from '../schedules/rpo.ts';
 import { resetSchedule } from '../schedules/start-due-backups.ts';
 import {
   IndexRefreshService,
@@ -36,7 +35,7 @@ import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
-import { ClusterHealthService } from './cluster-health.service.ts';
+import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
 
 /** Registers, changes, lists and removes clusters and their schedules. */
 @Injectable()
@@ -45,7 +44,7 @@ export class ClustersService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
-  @Inject(ClusterHealthService) private readonly health!: ClusterHealthService;
+  @Inject(ClusterEvidenceService) private readonly evidence!: ClusterEvidenceService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterViewService) private readonly clusterViews!: ClusterViewService;
@@ -110,8 +109,7 @@ export class ClustersService {
       await requireAccessToExistingBackups(this.storeIndex, principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
       await resetSchedule(this.redis, name);
-      await markFirstSeen(this.redis, name);
-      await this.health.recordRegistration(definition);
+      await this.evidence.recordRegistration(definition);
     }
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;

@@ -30,6 +30,7 @@ const OWN = {
   'openid.none': 404,
   'openid.unreachable': 503,
   'job.not-found': 404,
+  'problem.not-found': 404,
   'job.lost': 503,
   'job.too-many': 429,
   'job.finished': 409,

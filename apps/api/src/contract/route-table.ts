@@ -5,6 +5,7 @@ import * as events from './routes/events.ts';
 import * as incidents from './routes/incidents.ts';
 import * as look from './routes/inspection.ts';
 import * as maintenance from './routes/maintenance.ts';
+import * as openProblems from './routes/open-problems.ts';
 import * as recovery from './routes/recovery.ts';
 import * as retention from './routes/retention.ts';
 import * as schedules from './routes/schedules.ts';
@@ -17,6 +18,7 @@ import * as tickets from './routes/restore-tickets.ts';
 
 const SUBJECTS = {
   ...clusters,
+  ...openProblems,
   ...backups,
   ...snapshots,
   ...look,

@@ -111,6 +111,8 @@ export interface StoreComparison extends Replication {
   readonly oldest: SourceSnapshot | undefined;
   /** The missing snapshots that are older than `replication.lagAfter`. */
   readonly late: readonly SourceSnapshot[];
+  /** The clusters that have a failed copy. */
+  readonly failed: readonly { readonly cluster: string; readonly error: CopyState['error'] }[];
 }
 
 /** A failed copy is retried after this time. */
@@ -163,7 +165,10 @@ async function queueMissingCopies(
   counts.skipped += lacking.length - unseen.length;
   const missing = copyStates.flatMap(({ snapshot, state }) => (state === 'copied' ? [] : [snapshot]));
   const late = missing.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
-  return { ...replication, states: counts, oldest: missing.at(-1), late };
+  const failed = unseen.flatMap(({ cluster }, at) =>
+    states[at]!.state === 'failed' ? [{ cluster, error: states[at]!.error }] : [],
+  );
+  return { ...replication, states: counts, oldest: missing.at(-1), late, failed };
 }
 
 function toCopyJob({ from, to }: Replication, { cluster, folder, snapshot }: SourceSnapshot): CopyJob {

@@ -10,8 +10,8 @@ import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { observeMetrics } from './register-gauges.ts';
 import { observeRedis } from './redis-gauges.ts';
 import { findOverdueDrills } from './overdue-drills.ts';
-import { ClusterHealthService } from '../clusters/cluster-health.service.ts';
-import { isRestorable } from '@etcd-kloset/catalog';
+import { ProblemsService } from '../problems/problems.service.ts';
+import { observeClusters } from './cluster-gauges.ts';
 
 /** Registers the gauges that are computed when metrics are scraped. */
 @Injectable()
@@ -19,7 +19,7 @@ export class MetricsTasks extends BackgroundService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
-  @Inject(ClusterHealthService) private readonly health!: ClusterHealthService;
+  @Inject(ProblemsService) private readonly problems!: ProblemsService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
   @Inject(CopiesService) private readonly copies!: CopiesService;
@@ -44,16 +44,7 @@ export class MetricsTasks extends BackgroundService {
         copies: () => [...this.copies.comparisons.values()],
         runs: this.runHistory,
       }),
-      metrics.clusterRestorable.observe(() =>
-        Promise.all(
-          clustersWithSnapshots().map(async (cluster) => ({
-            value: Number(
-              isRestorable((await this.health.assess(cluster, {}, new Date())).list, cluster.name),
-            ),
-            labels: { cluster: cluster.name, store: cluster.store },
-          })),
-        ),
-      ),
+      observeClusters(metrics, () => this.problems.assess(this.clusterAccess.listLastKnown())),
       observeRedis(metrics, this.redis, this.redisMonitor),
       metrics.drillOverdue.observe(() => findOverdueDrills(config, clustersWithSnapshots(), this.runHistory)),
     ];

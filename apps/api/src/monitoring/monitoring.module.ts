@@ -6,11 +6,11 @@ import { EventsModule } from '../events/events.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { MetricsTasks } from './metrics.tasks.ts';
 import { StoreScanTasks } from './stores.tasks.ts';
-import { ClustersModule } from '../clusters/clusters.module.ts';
+import { ProblemsModule } from '../problems/problems.module.ts';
 
 /** Scans stores, emits events about what changed in them, and exports metrics. */
 @Module({
-  imports: [BackupsModule, ClusterAccessModule, ClustersModule, CopiesModule, EventsModule, StoreIndexModule],
+  imports: [BackupsModule, ClusterAccessModule, CopiesModule, EventsModule, ProblemsModule, StoreIndexModule],
   providers: [StoreScanTasks, MetricsTasks],
 })
 export class MonitoringModule {}

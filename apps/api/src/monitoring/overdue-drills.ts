@@ -1,4 +1,5 @@
 import { type ClusterDefinition, type Configuration } from '@etcd-kloset/platform';
+import { listDrilledStores } from '../maintenance/drilled-stores.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 
 interface DrillState {
@@ -17,12 +18,8 @@ export async function findOverdueDrills(
   runs: Pick<RunHistoryService, 'readCached'>,
   now = Date.now(),
 ): Promise<DrillState[]> {
-  const stores = Object.values(config.stores);
-  const withOwnerKey = stores.filter((store) => (store.identityFile ?? store.passphraseFile) !== undefined);
   const states: DrillState[] = [];
-  // If no store names an owner's key, a deployed drill worker is misconfigured or has a configuration of its own.
-  for (const { name: store, maintenance } of withOwnerKey.length > 0 ? withOwnerKey : stores) {
-    if (maintenance.paused || config.workers.drill.stores?.includes(store) === false) continue;
+  for (const { name: store, maintenance } of listDrilledStores(config)) {
     const drills = (await runs.readCached(store))?.drills;
     if (drills === undefined) continue;
     const drilledAt = new Map([...drills.values()].map(({ cluster, at }) => [cluster, Date.parse(at)]));

@@ -18,20 +18,13 @@ import {
   webhookQueue,
   WEBHOOKS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
-import { type Boot, effectiveRpoSeconds } from '@etcd-kloset/platform';
+import { type Boot } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreComparison } from '../copies/reconcile-copies.ts';
 import { listReplications } from '../copies/replication-targets.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
-import {
-  readContinuousBackupProgress,
-  computeLagThresholdSeconds,
-} from '../schedules/continuous-backup-lag.ts';
-import { computeRpoTimes } from '../schedules/rpo.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { assessRpo } from '@etcd-kloset/catalog';
 
 interface MetricSources {
   readonly redis: RedisHandle;
@@ -45,19 +38,13 @@ interface MetricSources {
 }
 
 /**
- * Registers the gauges for backup ages, queue depths and staging usage. @returns a function that unregisters
+ * Registers the gauges for stores, maintenance, queue depths and staging usage. @returns a function that unregisters
  * them
  */
 export function observeMetrics(
   { config, metrics, registry, stores }: Pick<Boot, 'config' | 'metrics' | 'registry' | 'stores'>,
   { redis, redisMonitor, clusterAccess, storeIndex, staging, copies, runs }: MetricSources,
 ): () => void {
-  const listClustersWithRpo = () =>
-    clusterAccess.listLastKnown().map((cluster) => ({
-      ...cluster,
-      objectiveSeconds: effectiveRpoSeconds(cluster),
-      ...findNewestClusterSnapshots(storeIndex.get(cluster.store), cluster.name),
-    }));
   const listQueueNames = (): readonly QueueName[] => [
     REQUESTS_QUEUE,
     CHUNKS_QUEUE,
@@ -78,65 +65,6 @@ export function observeMetrics(
   ];
   const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
   const ends = [
-    metrics.backupAge.observe(() =>
-      listClustersWithRpo().flatMap(({ name, store, newestProven }) =>
-        newestProven === undefined
-          ? []
-          : [
-              {
-                value: (Date.now() - Date.parse(newestProven.time)) / 1000,
-                labels: { cluster: name, store },
-              },
-            ],
-      ),
-    ),
-    metrics.backupObjective.observe(() =>
-      // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
-      listClustersWithRpo().flatMap(({ name, store, objectiveSeconds, snapshots }) =>
-        objectiveSeconds === undefined || snapshots === undefined
-          ? []
-          : [{ value: objectiveSeconds, labels: { cluster: name, store } }],
-      ),
-    ),
-    metrics.objectiveMet.observe(() =>
-      listClustersWithRpo().flatMap(({ name, store, objectiveSeconds, snapshots, newestProven }) => {
-        if (objectiveSeconds === undefined || snapshots === undefined) return [];
-        const isMet = assessRpo(newestProven, objectiveSeconds * 1000, new Date()) === 'ok';
-        return [{ value: Number(isMet), labels: { cluster: name, store } }];
-      }),
-    ),
-    metrics.backupWarning.observe(() =>
-      listClustersWithRpo().flatMap(({ newest: _, newestProven, ...cluster }) => {
-        const { name, store, objectiveSeconds } = cluster;
-        if (objectiveSeconds === undefined || newestProven === undefined) return [];
-        const since = Date.parse(newestProven.time);
-        const held = findIndexedCluster(storeIndex.get(store)!.contents, name);
-        const { atRiskFrom } = computeRpoTimes(cluster, objectiveSeconds, since, held);
-        return [{ value: (atRiskFrom - since) / 1000, labels: { cluster: name, store } }];
-      }),
-    ),
-    metrics.followedBehind.observe(async () => {
-      const followed = await redisMonitor.runIfAvailable(() =>
-        readContinuousBackupProgress(redis, (store) => runs.readCached(store), clusterAccess.listLastKnown()),
-      );
-      return followed.map(({ cluster: { name, store }, since }) => ({
-        value: Math.max(0, (Date.now() - since) / 1000),
-        labels: { cluster: name, store },
-      }));
-    }),
-    metrics.followedBehindLimit.observe(() =>
-      clusterAccess.listLastKnown().flatMap(({ name, store, followSeconds }) => {
-        if (followSeconds === undefined) return [];
-        return [{ value: computeLagThresholdSeconds(followSeconds), labels: { cluster: name, store } }];
-      }),
-    ),
-    metrics.snapshotMismatch.observe(() =>
-      listClustersWithRpo().flatMap(({ name, newest }) =>
-        newest === undefined
-          ? []
-          : [{ value: newest.proof === 'mismatch' ? 1 : 0, labels: { cluster: name } }],
-      ),
-    ),
     metrics.clustersLeftOut.observe(() => {
       const known = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is still backed up.

@@ -70,12 +70,9 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
       isCopy: () => Promise.resolve(false),
       onConfigured: () => undefined,
     };
-    const registry = { list: () => Promise.resolve([]) } as unknown as Parameters<
-      typeof runScanRound
-    >[0]['registry'];
     return {
       ...{ storeIndex, coordinator, requests },
-      round: () => runScanRound({ config, registry }, parts, 'main', NEVER),
+      round: () => runScanRound({ config }, parts, 'main', NEVER),
       close: () => stores.close(),
     };
   }

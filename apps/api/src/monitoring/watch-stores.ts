@@ -14,7 +14,6 @@ import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
 import { findCurrentBackup } from '../backups/job-view.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
-import { emitRpoEvents } from '../schedules/rpo.ts';
 import { type IndexRefreshService, waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { type ScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
@@ -48,11 +47,11 @@ interface StoreWatch extends FoundSnapshotsContext {
   readonly onConfigured: () => void;
 }
 
-type WatchBoot = Pick<Boot, 'log' | 'config' | 'stores' | 'registry'>;
+type WatchBoot = Pick<Boot, 'log' | 'config' | 'stores'>;
 
 /**
- * Scans each store periodically and independently. It emits events for snapshots that other programs wrote,
- * for missed RPOs, and for unavailable stores. One replica scans on behalf of all.
+ * Scans each store periodically and independently. It emits events for snapshots that other programs wrote
+ * and for unavailable stores. One replica scans on behalf of all.
  */
 export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
   const { log, config, stores } = boot;
@@ -103,7 +102,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
  * @returns whether this replica holds the lease
  */
 export async function runScanRound(
-  { config, registry }: Pick<WatchBoot, 'config' | 'registry'>,
+  { config }: Pick<WatchBoot, 'config'>,
   context: StoreWatch,
   name: string,
   signal: AbortSignal,
@@ -132,8 +131,6 @@ export async function runScanRound(
   if (now.error !== undefined) await coordinator.release(name);
   await emitReachability(redis, now);
   await emitFoundSnapshots(context, now);
-  const clusters = (await registry.list()).filter(({ store }) => store === name);
-  await emitRpoEvents(redis, storeIndex, clusters, new Date());
   return true;
 }
 

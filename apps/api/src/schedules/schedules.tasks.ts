@@ -1,4 +1,3 @@
-import { lastRuns } from '@etcd-kloset/jobs/internal';
 import { type Background, type Boot, keepRunning } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -7,14 +6,13 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { EventHubService } from '../events/event-hub.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { emitContinuousBackupLag } from './continuous-backup-lag.ts';
 import { nextDueTimes } from './due-times.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
 
 const MINUTE_MS = 60_000;
 const CLUSTERS_AT_ONCE = 8;
 
-/** Starts scheduled backups, and reports continuous backups that fall behind. */
+/** Starts scheduled backups. */
 @Injectable()
 export class ScheduleTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
@@ -23,19 +21,9 @@ export class ScheduleTasks extends BackgroundService {
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
 
   protected start(): BackgroundTask[] {
-    const { redis, metrics, log } = this.boot;
+    const { redis, metrics } = this.boot;
     const scheduling = { redis, queues: this.backgroundQueues, storeIndex: this.storeIndex, metrics };
-    return [
-      runScheduler(this.boot, this.clusterAccess, this.eventHub, scheduling),
-      keepRunning({ name: 'followed clusters', log, everyMs: MINUTE_MS }, async () =>
-        emitContinuousBackupLag(
-          redis,
-          (store) => lastRuns(redis, store),
-          await this.clusterAccess.listAll(),
-          new Date(),
-        ),
-      ),
-    ];
+    return [runScheduler(this.boot, this.clusterAccess, this.eventHub, scheduling)];
   }
 }
 

@@ -121,6 +121,24 @@ export async function startScheduledBackup(
   return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'catch-up' });
 }
 
+/** Starts a backup in place of one that an outage made fail. It does so at most once for each end of an outage. */
+export async function repeatFailedBackup(
+  redis: RedisHandle,
+  queues: Pick<Queues, 'backups'>,
+  cluster: RegisteredCluster,
+  outageEnd: Date,
+): Promise<void> {
+  const queue = queues.backups.get(cluster.store);
+  const request = scheduledRequestId(cluster.name, outageEnd);
+  if (queue !== undefined)
+    await assignRequestToBackup(redis, queue, cluster, {
+      version: 1,
+      request,
+      cluster: cluster.name,
+      trigger: 'catch-up',
+    });
+}
+
 function isLate(due: Date, now: Date): boolean {
   return now.getTime() - due.getTime() > GRACE_MS;
 }

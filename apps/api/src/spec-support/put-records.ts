@@ -56,7 +56,7 @@ const SUMMARY: Omit<SnapshotSummary, 'id' | 'cluster' | 'time'> = {
   format: 1,
   proof: 'proven',
   labels: {},
-  source: 'file',
+  source: 'cluster',
   etcd: { members: [], alarms: [] },
   encoding: 'rows',
   revision: 1,

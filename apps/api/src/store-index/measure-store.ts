@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type CatalogFindings, readCatalogFindings } from '@etcd-kloset/catalog';
+import { type CatalogFindings, readCatalogFindings, usesLocks } from '@etcd-kloset/catalog';
 
 interface Measures {
   readonly objects: number;
@@ -29,7 +29,7 @@ export interface StoreMeasures {
   readonly configurations: string;
   /** The checked snapshots that need an object that is missing or has the wrong size. */
   readonly incomplete: readonly SnapshotLocation[];
-  /** By folder, for the clusters that have a change log, or forgotten or incomplete snapshots. */
+  /** By folder, for the clusters that have object locks, a change log, or forgotten or incomplete snapshots. */
   readonly findings: Readonly<Record<string, CatalogFindings>>;
 }
 
@@ -55,6 +55,7 @@ export async function measureStore(
   const ids = new Map<string, Hash>();
   const configurations = createHash('sha256');
   const needsCatalog = new Set<string>();
+  const hasLocks = await usesLocks(store);
   const withChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
   const needed = await listNeededObjects(opened, snapshots, signal);
@@ -71,6 +72,7 @@ export async function measureStore(
     if (kind === 'followed') withChangeLog.add(cluster);
     if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete') needsCatalog.add(cluster);
     if (kind !== 'snapshot') continue;
+    if (hasLocks) needsCatalog.add(cluster);
     const digest = ids.get(cluster) ?? createHash('sha256');
     ids.set(cluster, digest.update(id));
   }

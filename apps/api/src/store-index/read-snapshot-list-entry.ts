@@ -1,3 +1,4 @@
+import { type SnapshotEvidence, toSnapshotEvidence } from '@etcd-kloset/catalog';
 import {
   arrivedAfterEpochEnd,
   type Cluster,
@@ -13,13 +14,21 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
-import { type FolderScan } from './store-state.ts';
 
 /** For each view, the fields that order snapshots and that the API does not return. */
 const dated = new WeakMap<SnapshotView, DatedSnapshot>();
 
 export function getOrderingFields(view: SnapshotView): DatedSnapshot | undefined {
   return dated.get(view);
+}
+
+const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
+
+/** The facts of a snapshot that problems are derived from. A view that was too large to keep has only its public ones. */
+export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
+  const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
+  const facts = endedKeys === true ? undefined : evidence.get(view);
+  return facts ?? { id, time, proof, insteadOf, alarms, isImport: false };
 }
 
 const ROTATED_KEY_VERDICT = {
@@ -46,7 +55,9 @@ export async function readSnapshotView(
       : toSnapshotView(summary, config.name);
     const { source, revision, parent, copiedFrom, etcd, opaqueReason } = summary;
     const whenMade = { source, revision, parent, copiedFrom, etcd, opaqueReason };
-    if (fitsSizeLimit([whole, whenMade])) {
+    const facts = toSnapshotEvidence(summary);
+    if (fitsSizeLimit([whole, whenMade, facts])) {
+      evidence.set(whole, facts);
       dated.set(whole, whenMade);
       return whole;
     }
@@ -83,7 +94,7 @@ function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
 export async function resolveLatestView(
   opened: OpenedStore,
   folder: string,
-  { ids, newest }: Pick<FolderScan, 'ids' | 'newest'>,
+  { ids, newest }: { readonly ids: readonly string[]; readonly newest: ReadonlyMap<string, SnapshotView> },
 ): Promise<SnapshotView | undefined> {
   const [oldestHeld] = newest.keys();
   if (oldestHeld === undefined) return undefined;

@@ -8,6 +8,18 @@ import { type StoreState } from './store-state.ts';
 const scanReportSchema = z.object({
   at: z.coerce.date(),
   error: failure.optional(),
+  endangeredBy: z
+    .array(
+      z.object({
+        rule: z.string(),
+        does: z.enum(['delete', 'freeze']),
+        afterDays: z.number(),
+        message: z.string(),
+        isFatal: z.boolean(),
+      }),
+    )
+    .readonly()
+    .optional(),
   /** A digest of the snapshot ids in each cluster folder. */
   ids: z.record(z.string(), z.string()),
   measures: z
@@ -26,6 +38,7 @@ const scanReportSchema = z.object({
               .object({ unusable: z.string().optional(), mismatch: z.string().optional() })
               .optional(),
             verifiedUpTo: z.number().optional(),
+            expiringLock: z.object({ until: z.string().optional() }).optional(),
           }),
         )
         .default({}),
@@ -63,10 +76,11 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
       if (!isFree && isOurs) await orRedisError(client.pexpire(lease, forMs));
       return isOurs;
     },
-    async publish({ name, contents, checkedAt = new Date(), error, measures }, forMs) {
+    async publish({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {
       const report: z.input<typeof scanReportSchema> = {
         at: checkedAt,
         error,
+        endangeredBy,
         ids: Object.fromEntries(Array.from(contents, ([folder, { ids }]) => [folder, digestOfIds(ids)])),
         measures: measures && {
           at: measures.at,

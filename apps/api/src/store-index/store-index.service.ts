@@ -8,6 +8,7 @@ import { digestOfIds, measureStore, type SnapshotLocation } from './measure-stor
 import { type ScanReport } from './scan-coordinator.ts';
 import { indexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
 import {
+  findNewestImport,
   findNewestVerified,
   type StoreContents,
   type StoreState,
@@ -136,9 +137,14 @@ export class StoreIndexService {
     const others = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
       (folder) => before === undefined || report.ids[folder] !== before.ids[folder],
     );
-    const { at, error, measures } = report;
+    const { at, error, measures, endangeredBy } = report;
     if (error === undefined) await this.#rescanFolders(name, others, signal);
-    this.#update(name, { checkedAt: at, error, ...(error === undefined ? { scannedAt: at } : {}) });
+    this.#update(name, {
+      checkedAt: at,
+      error,
+      endangeredBy,
+      ...(error === undefined ? { scannedAt: at } : {}),
+    });
     if (measures !== undefined && measures.at.getTime() !== before?.measures?.at.getTime()) {
       const contents = await this.#summarizeOlder(name, signal);
       const sizes = Object.entries(measures.folders).map(
@@ -286,10 +292,11 @@ export function toPublicError(error: unknown): { code: string; message: string; 
   return { code, message, ...(advice === undefined ? {} : { advice }) };
 }
 
-/** The newest verified snapshot of each cluster. */
+/** The newest verified or imported snapshot of each cluster. */
 function listNewestVerified({ contents, incomplete }: StoreState): SnapshotLocation[] {
   return [...contents].flatMap(([folder, held]) => {
-    const newest = findNewestVerified(held, incomplete.get(folder));
+    const verified = findNewestVerified(held, incomplete.get(folder));
+    const newest = findNewestImport(held, incomplete.get(folder), verified) ?? verified;
     return newest === undefined ? [] : [{ folder, id: newest.id }];
   });
 }

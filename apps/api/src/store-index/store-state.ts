@@ -3,6 +3,7 @@ import { type LockTerms } from '@etcd-kloset/storage';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type StoreView } from '../contract/routes/stores.ts';
 import { type StoreMeasures } from './measure-store.ts';
+import { getSnapshotEvidence } from './read-snapshot-list-entry.ts';
 import { type CatalogFindings } from '@etcd-kloset/catalog';
 
 /** The result of scanning one cluster folder: the ids of all snapshots, and details of the newest. */
@@ -177,6 +178,8 @@ export function countSnapshots(contents: StoreContents): number {
 export interface Newest {
   readonly newest: SnapshotView | undefined;
   readonly newestProven: SnapshotView | undefined;
+  /** The newest snapshot that counts towards the RPO: `newestProven`, or a newer import. */
+  readonly restorable?: SnapshotView | undefined;
   /**
    * The number of snapshots. Undefined until the store is scanned, or until older records are read if none of
    * the newest is verified.
@@ -208,19 +211,36 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
   const isOverruled = findings !== undefined && held.latest !== undefined && excluded.has(held.latest.id);
   const newest = isOverruled ? held.newest.get(findings.latest ?? '') : held.latest;
-  const isKnown = newestProven !== undefined || held.older !== undefined || olderIds(held).length === 0;
+  const restorable = findNewestImport(held, excluded, newestProven) ?? newestProven;
+  const isKnown = restorable !== undefined || held.older !== undefined || olderIds(held).length === 0;
   return {
     newest,
     incomplete: incomplete.filter(
-      (id) => id > (newestProven?.id ?? '') && findings?.forgotten.includes(id) !== true,
+      (id) => id > (restorable?.id ?? '') && findings?.forgotten.includes(id) !== true,
     ),
     revoked: [...held.newest.values()]
       .filter(({ id, endedKeys }) => endedKeys === true && !excluded.has(id))
       .map(({ id }) => id),
     findings: findings?.latest === newest?.id ? findings : undefined,
     newestProven,
+    restorable,
     snapshots: isKnown ? countReadable(held) : undefined,
   };
+}
+
+/** The newest import that counts towards the RPO, if it is newer than the newest verified snapshot. */
+export function findNewestImport(
+  { newest, latest }: ClusterSnapshots,
+  excluded: ReadonlySet<string> | undefined,
+  verified: SnapshotView | undefined,
+): SnapshotView | undefined {
+  return [...newest.values()].findLast(
+    (view) =>
+      view.id > (verified?.id ?? '') &&
+      view.id <= (latest?.id ?? '') &&
+      excluded?.has(view.id) !== true &&
+      getSnapshotEvidence(view).isImport,
+  );
 }
 
 /** @param incomplete ids of those that cannot be restored */

@@ -1,11 +1,13 @@
 import { hostname } from 'node:os';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
+  type CloudEvent,
   consumeEvents,
   drainWorker,
   emitOnce,
   toJobFailure,
   type JobProcessor,
+  isForWebhook,
   JobsError,
   keys,
   queuesWithWork,
@@ -20,17 +22,18 @@ import {
   type Background,
   type Boot,
   keepRunning,
-  NotificationChannel,
+  findChannelSettings,
   type WebhookConfig,
   type FileNames,
 } from '@etcd-kloset/platform';
+import { Channel, isReportedAsProblem } from '@etcd-kloset/notify';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type Job, type Worker } from 'bullmq';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { reportEvent } from '../problems/reported-problems.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
-import { DeliveryLog } from './delivery-log.ts';
-import { OpenProblems } from './route-alerts.ts';
+import { DeliveryLog } from '../problems/delivery-log.ts';
 import { configureQueueRateLimit } from './queue-upkeep.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */
@@ -146,14 +149,9 @@ function createDeliveryProcessor(
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
     if (isFailing && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
-    const resolved = await new OpenProblems(redis, webhook).recheckBeforeDelivery(
-      job.data,
-      job.attemptsStarted > 1,
-    );
-    if (resolved === undefined) return 'obsolete';
-    const channel = new NotificationChannel(webhook, config);
+    const channel = new Channel(findChannelSettings(config, name));
     try {
-      await deliveries.runAndRecord(name, () => channel.send(job.data.event, resolved, signal), signal);
+      await deliveries.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
       isFailing = false;
       return 'delivered';
     } catch (error) {
@@ -221,18 +219,20 @@ export function forwardToWebhooks(
       signal,
       async handler(event) {
         // A failure for one webhook must not keep the event from the others.
-        const forwarded = await Promise.allSettled(
-          config.webhooks.map(async (webhook) => {
-            if (event.type === 'backup.progress' && webhook.events?.includes(event.type) !== true) return;
-            if (!(await matchesClusterSelector(webhook, event.data, clusterAccess))) return;
-            await new OpenProblems(redis, webhook).enqueueIfWanted(event, async (resolves) => {
-              const queue = queues.webhooks.of(webhook.name);
-              await configureQueueRateLimit(queue, webhook);
-              await queueWebhook(queue, webhook.name, fileNames.hide(event), resolves);
-              workers.wake(webhook.name);
-            });
+        const forwarded = await Promise.allSettled([
+          reportEvent(redis, event),
+          ...config.webhooks.map(async (webhook) => {
+            if (
+              !wantsEvent(webhook, event) ||
+              !(await matchesClusterSelector(webhook, event.data, clusterAccess))
+            )
+              return;
+            const queue = queues.webhooks.of(webhook.name);
+            await configureQueueRateLimit(queue, webhook);
+            await queueWebhook(queue, webhook.name, fileNames.hide(event));
+            workers.wake(webhook.name);
           }),
-        );
+        ]);
         const failed = forwarded.find(({ status }) => status === 'rejected');
         if (failed?.status === 'rejected') throw failed.reason;
       },
@@ -256,6 +256,12 @@ export function forwardToWebhooks(
       },
     }),
   );
+}
+
+/** People get problems from the notifier, and other events only if their channel lists them. */
+function wantsEvent({ format, events }: WebhookConfig, event: CloudEvent): boolean {
+  if (format === 'cloudevents') return isForWebhook(events, event);
+  return format !== 'pagerduty' && events?.includes(event.type) === true && !isReportedAsProblem(event);
 }
 
 /**

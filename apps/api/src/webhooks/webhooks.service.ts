@@ -5,12 +5,13 @@ import {
   toJobFailure,
   webhookJobSchema,
 } from '@etcd-kloset/jobs/internal';
+import { Channel, countUndelivered } from '@etcd-kloset/notify';
 import {
   BOOT,
   type Boot,
   type Principal,
   type WebhookConfig,
-  findChannel,
+  findChannelSettings,
   readWebhookSecrets,
   redactWebhookUrl,
 } from '@etcd-kloset/platform';
@@ -27,9 +28,11 @@ import {
   encodeCursor,
   paginate,
 } from '../http/pagination.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { ProblemMonitor } from '../problems/problem-monitor.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { DeliveryLog } from './delivery-log.ts';
+import { DeliveryLog } from '../problems/delivery-log.ts';
 import { requeueDeadLetter } from './queue-upkeep.ts';
 
 /** Lists and tests webhooks, and manages their dead letters. */
@@ -38,6 +41,7 @@ export class WebhooksService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(Queues) private readonly queues!: Queues;
 
   async list(query: PageRequest): Promise<Page<WebhookView>> {
@@ -48,13 +52,26 @@ export class WebhooksService {
       query,
     );
     const items = await this.redisMonitor.runIfAvailable(() =>
-      Promise.all(page.items.map((webhook) => describeWebhook(this.redis, this.queues, webhook))),
+      Promise.all(
+        page.items.map((webhook) =>
+          describeWebhook(this.redis, this.queues, webhook, this.#countUndelivered(webhook)),
+        ),
+      ),
     );
     return { ...page, items };
   }
 
+  #countUndelivered({ name }: WebhookConfig): number {
+    const state = ProblemMonitor.of(this.boot).state.current;
+    if (state?.list === undefined) return 0;
+    const labels = new Map(
+      this.clusterAccess.listLastKnown().map((cluster) => [cluster.name, cluster.labels]),
+    );
+    return countUndelivered({ list: state.list, labels }, findChannelSettings(this.boot.config, name), state);
+  }
+
   async sendTest(caller: Principal, webhook: string): Promise<WebhookTestView> {
-    const channel = findChannel(this.boot.config, webhook);
+    const channel = new Channel(findChannelSettings(this.boot.config, webhook));
     try {
       await new DeliveryLog(this.redis).runAndRecord(webhook, () => channel.sendTest(caller.name));
       return { delivered: true };
@@ -77,12 +94,13 @@ async function describeWebhook(
   redis: RedisHandle,
   { webhooks }: Pick<Queues, 'webhooks'>,
   webhook: WebhookConfig,
+  undeliveredIncidents: number,
 ): Promise<WebhookView> {
   const { name, format, events, clusters } = webhook;
   const queue = webhooks.of(name);
   return {
     ...{ name, format, clusters, events: events && [...events], server: readRedactedUrl(webhook) },
-    pending: await queue.getJobCountByTypes('waiting', 'active', 'delayed'),
+    pending: undeliveredIncidents + (await queue.getJobCountByTypes('waiting', 'active', 'delayed')),
     deadLetters: await queue.getFailedCount(),
     ...(await new DeliveryLog(redis).status(name)),
   };

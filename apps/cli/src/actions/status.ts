@@ -1,5 +1,4 @@
 import {
-  acknowledge,
   type ClusterState,
   formatRecoveryCommand,
   isFailure,
@@ -12,7 +11,7 @@ import {
   toHealthDocument,
 } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
+import { acknowledge, clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';

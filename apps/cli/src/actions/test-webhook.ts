@@ -1,4 +1,5 @@
-import { findChannel, loadConfiguration, PlatformError } from '@etcd-kloset/platform/configuration';
+import { Channel } from '@etcd-kloset/notify';
+import { findChannelSettings, loadConfiguration, PlatformError } from '@etcd-kloset/platform/configuration';
 import { type Action } from '../commands/command.ts';
 import { type testWebhookOptions } from '../commands/config.ts';
 import { errorDocument } from '../output/failure.ts';
@@ -16,7 +17,7 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
       },
     );
   }
-  const channels = names.map((name) => [name, findChannel(config, name)] as const);
+  const channels = names.map((name) => [name, new Channel(findChannelSettings(config, name))] as const);
   const webhooks = await Promise.all(
     channels.map(([name, channel]) =>
       channel.sendTest('the command line', signal).then(

@@ -168,6 +168,8 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'Notification not delivered',
     (data) => `${data.webhook}: ${describeFailure(data)}`,
   ],
+  'problem.opened': [undefined, 'error', 'Problem opened'],
+  'problem.resolved': [undefined, 'good', 'Problem resolved'],
   'webhook.test': [undefined, 'none', 'Test notification'],
 };
 

@@ -177,11 +177,11 @@ function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
     return { type, status: 'False', reason, message: formatWithAdvice(problem) + warnings };
   }
   const message = health.summary + warnings;
+  const awaitsFollower =
+    newestProven !== undefined && view.followSeconds !== undefined && view.status.followed === undefined;
   if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
-    return newestProven === undefined
-      ? { type, status: 'False', reason: 'NoProvenBackup', message }
-      : { type, status: 'Unknown', reason: 'Starting', message };
+    return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
   // The summary of a healthy cluster has an age, which would change the resource in every round.
   const backup =
     newestProven === undefined ? `${newest!.time} was imported` : `${newestProven.time} is verified`;

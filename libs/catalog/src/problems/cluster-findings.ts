@@ -53,9 +53,17 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
       'If that was a mistake, restore the deleted objects or the whole cluster. Then acknowledge the deletion.',
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
-    // The deletion of a further namespace in the following minutes extends this one, and must be reported again.
-    acknowledgement: `deletion/${revisionBefore}/${deletedNamespaces.length}`,
+    acknowledgement: massDeletionToken(deletion),
   };
+}
+
+/** The deletion of a further namespace in the following minutes extends a mass deletion, and needs a new acknowledgement. */
+export function massDeletionToken({
+  since,
+  revisionBefore,
+  deletedNamespaces = [],
+}: MassDeletionEvidence): string {
+  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}`;
 }
 
 function* findChangeLogProblems({ changeLog, follower }: ClusterEvidence, now: Date): Generator<Finding> {

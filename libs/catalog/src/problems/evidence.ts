@@ -169,14 +169,14 @@ export interface StoreEvidence extends PartialEvidence {
 export interface ExpiringLock {
   readonly cluster: string;
   /** Undefined if the lock is older than most of its period, and cannot be read. */
-  readonly until: string | undefined;
+  readonly until?: string | undefined;
 }
 
 interface ReplicationEvidence {
   readonly from: string;
   /** The clusters that have snapshots which should have been copied by now. */
   readonly late: readonly string[];
-  readonly failed: readonly { readonly cluster: string; readonly error: Failure | undefined }[];
+  readonly failed: readonly { readonly cluster: string; readonly error?: Failure | undefined }[];
 }
 
 export interface ServiceEvidence extends PartialEvidence {

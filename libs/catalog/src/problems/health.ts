@@ -52,6 +52,25 @@ export function toHealthDocument(
   return { status, summary, problems: problems.map(toEntry), warnings: warnings.map(toEntry) };
 }
 
+/**
+ * The problems that affect some clusters, each with only those clusters.
+ *
+ * @param includesUnknown whether an outage counts that may affect clusters which are not known
+ */
+export function selectProblems(
+  { problems }: Pick<ProblemList, 'problems'>,
+  isSelected: (cluster: string) => boolean,
+  includesUnknown: boolean,
+): Problem[] {
+  const narrowed = problems.map((problem) => ({ ...problem, clusters: problem.clusters.filter(isSelected) }));
+  const selected = narrowed.filter(
+    ({ clusters, hasUnknownClusters }) =>
+      clusters.length > 0 || (includesUnknown && hasUnknownClusters === true),
+  );
+  const ids = new Set(selected.flatMap(({ id, causedBy }) => [id, causedBy]));
+  return narrowed.filter(({ id }) => ids.has(id));
+}
+
 /** The problems that make `status` and heartbeats fail. */
 export function isFailure({ severity, endedAt }: Problem): boolean {
   return severity === 'critical' && endedAt === undefined;

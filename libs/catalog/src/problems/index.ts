@@ -1,4 +1,5 @@
 export { assessRpo, describeRevokedKey } from './backup-findings.ts';
+export { massDeletionToken } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,
@@ -7,6 +8,7 @@ export {
   isFailure,
   isRestorable,
   listProblemSamples,
+  selectProblems,
   toHealthDocument,
 } from './health.ts';
 export { type Incident, listIncidents } from './link-causes.ts';

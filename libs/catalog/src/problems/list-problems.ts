@@ -68,12 +68,12 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
     for (const finding of findStoreProblems(store, now))
       add(finding, { store: store.name }, clusters, store.hasUnknownClusters);
   }
+  const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
     const lagging = [...candidates.values()].flatMap(({ problem }) =>
       problem.code === 'change-log.lagging' ? problem.clusters : [],
     );
     const clusters = evidence.clusters.map(({ name }) => name);
-    const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
     for (const finding of findServiceProblems(evidence.services, lagging, previous?.time, now))
       add(finding, {}, clusters, hasUnknownClusters);
   }
@@ -99,6 +99,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
       .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity)),
     pending: linked.filter(isPending),
     unconfirmed,
+    hasUnknownClusters,
   };
 }
 
@@ -132,11 +133,17 @@ function findStartingReason({ code }: Finding, cluster: ClusterEvidence, now: Da
   return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
 }
 
-function findUnknownReason({ store, backups }: ClusterEvidence, evidence: Evidence): string | undefined {
+function findUnknownReason(
+  { store, backups, undecided }: ClusterEvidence,
+  evidence: Evidence,
+): string | undefined {
   const storeError = evidence.stores.find(({ name }) => name === store)?.error;
   if (storeError !== undefined) return `The store ${store} is unavailable: ${storeError.message}`;
   if (evidence.services?.redisError !== undefined) return evidence.services.redisError.message;
-  return backups === undefined ? `The store ${store} has not been read yet.` : undefined;
+  if (backups === undefined) return `The store ${store} has not been read yet.`;
+  return undecided?.includes('change-log.lagging') === true
+    ? 'The position of continuous backup has not been read yet.'
+    : undefined;
 }
 
 /** Whether the evidence is silent about a problem that was open. */

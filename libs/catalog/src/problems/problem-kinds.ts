@@ -80,7 +80,7 @@ export const PROBLEM_KINDS = {
   'backup.predates-cluster': kind('critical', 'No backup of this cluster', OVERDUE, RPO),
   'backup.in-the-future': kind('critical', 'Backup dated in the future', OVERDUE),
   'backup.too-old': kind('critical', 'RPO missed', OVERDUE, RPO),
-  'backup.due': kind('warning', 'Backup late', ['cluster.due', 'schedule.missed'], RPO),
+  'backup.due': kind('warning', 'Backup late', ['cluster.due'], RPO),
   'store.damaged': kind('critical', 'Damaged backups', ['store.damaged'], {
     explains: ['backup.incomplete', 'change-log.unusable', 'drill.failed', 'retention.stopped'],
   }),

@@ -49,6 +49,8 @@ export interface ProblemList {
   readonly pending: readonly Problem[];
   /** The clusters that lack the evidence to be healthy. */
   readonly unconfirmed: readonly UnconfirmedCluster[];
+  /** There may be further clusters, whose definitions have not been read. */
+  readonly hasUnknownClusters?: boolean | undefined;
 }
 
 export interface UnconfirmedCluster {

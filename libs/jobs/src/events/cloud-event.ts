@@ -92,6 +92,8 @@ export function makeEvent<Type extends EventType>(
 
 /** The subject is the cluster if the event has one, otherwise the store, otherwise the webhook. */
 function deriveSubject(data: EventData<EventType>): string {
+  if ('problem' in data)
+    return data.clusters.length === 1 ? data.clusters[0]! : (data.store?.slice(0, 500) ?? data.code);
   if ('cluster' in data) return data.cluster;
   return 'store' in data ? data.store : data.webhook;
 }
@@ -165,6 +167,8 @@ const ids: IdBuilders = {
   'store.checked': undefined,
   'store.damaged': undefined,
   'store.endangered': undefined,
+  'problem.opened': undefined,
+  'problem.resolved': undefined,
   'webhook.dead': ({ webhook, event }) => `${webhook}/dead/${event}`,
   'webhook.test': undefined,
 };

@@ -32,6 +32,23 @@ const failure = z.object({
   advice: z.string().optional(),
 });
 
+const incident = z.object({
+  /** The id of the problem in `GET /v1/problems`. Together with `since`, it identifies the incident. */
+  problem: z.string(),
+  code: z.string(),
+  title: z.string(),
+  severity: z.enum(['critical', 'error', 'warning', 'info']),
+  store: z.string().optional(),
+  clusters: z.array(z.string()),
+  since: z.string(),
+  cause: z.string(),
+  /** The titles of the problems that this one has caused. */
+  consequences: z.array(z.string()),
+  remedy: z.string(),
+  /** The command that restores the state before a loss of data. */
+  command: z.string().optional(),
+});
+
 export const massDeletionSchema = z.object({
   since: z.string().meta({ description: 'The start of the first minute of the deletion (RFC 3339).' }),
   until: z.string().meta({ description: 'The end of the last minute of the deletion (RFC 3339).' }),
@@ -272,6 +289,13 @@ export const eventSchemas = {
       }),
     ),
   }),
+  /**
+   * A problem has opened, or its severity has risen. It is sent directly to the webhooks that list it, so that it needs no Redis, and is
+   * never in the stream.
+   */
+  'problem.opened': incident,
+  /** The problem of an earlier `problem.opened` is no longer open. */
+  'problem.resolved': incident,
   'webhook.dead': z.object({ webhook: z.string(), event: z.string(), error: failure }),
   /** Sent on request to one webhook. It is never in the stream. */
   'webhook.test': z.object({ webhook: z.string(), requestedBy: z.string() }),

@@ -12,6 +12,14 @@ function formatRoughDuration(ms: number): string {
   return formatCount(Math.round(ms / 3_600_000), 'hour');
 }
 
+function formatIncident({ title, store, clusters }: EventData<'problem.opened'>): string {
+  const [cluster] = clusters;
+  if (clusters.length === 1) return `${title} (${formatCluster({ cluster: cluster! })})`;
+  const places = [store && formatStore({ store }), cluster && formatCount(clusters.length, 'cluster')];
+  const place = places.filter((each) => each !== undefined).join(', ');
+  return place === '' ? title : `${title} (${place})`;
+}
+
 const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => string } = {
   'backup.requested': (d) =>
     `A backup of ${formatCluster(d)} was requested by ${d.requestedBy ?? `the ${d.trigger}`}.`,
@@ -77,6 +85,8 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'store.damaged': (d) =>
     `Corrupt or missing objects in ${formatStore(d)} affect ${formatCount(d.snapshots, 'snapshot')} of ${formatCluster(d)}.`,
   'store.endangered': (d) => `Lifecycle rules will delete or archive objects that ${formatStore(d)} needs.`,
+  'problem.opened': (d) => `${formatIncident(d)}.`,
+  'problem.resolved': (d) => `${formatIncident(d)}.`,
   'webhook.dead': (d) => `An event could not be delivered to webhook ${d.webhook} ${formatErrorCode(d)}.`,
   'webhook.test': (d) => `This is a test of webhook ${d.webhook}, sent by ${d.requestedBy}.`,
 };

@@ -1,5 +1,6 @@
 import { type RedisHandle } from '../redis/connect-redis.ts';
-import { unwrapReplies } from '../redis/redis-errors.ts';
+import { orRedisError, unwrapReplies } from '../redis/redis-errors.ts';
+import { type JobFailure, parseFailedReason } from './job-state.ts';
 import { type QueueName } from './queue-names.ts';
 
 /** The number of jobs in each state of a queue. */
@@ -71,6 +72,46 @@ export async function queuesWithWork<Name extends QueueName>(
   }
   const counts = (await unwrapReplies(batch.exec())) as number[];
   return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
+}
+
+const SAMPLED_JOBS = 20;
+
+/** Returns the queues in which a job has been due for `waitMs`, and no worker holds the lock of any job. */
+export async function findUnservedQueues(
+  redis: RedisHandle,
+  queues: readonly QueueName[],
+  waitMs: number,
+): Promise<QueueName[]> {
+  const { client, prefix } = redis;
+  const unserved: QueueName[] = [];
+  for (const { queue, oldestWaitMs, active, delayed } of await queueDepths(redis, queues)) {
+    const queueKey = (part: string): string => `${prefix}:${queue}:${part}`;
+    // Only a worker moves a delayed job to the waiting ones, and notices that an active job has lost its worker.
+    const overdue =
+      delayed === 0
+        ? 0
+        : await orRedisError(client.zcount(queueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
+    if (oldestWaitMs <= waitMs && overdue === 0 && active === 0) continue;
+    const ids = await orRedisError(client.lrange(queueKey('active'), 0, SAMPLED_JOBS - 1));
+    const signsOfLife = [queueKey('limiter'), ...ids.map((id) => queueKey(`${id}:lock`))];
+    if ((await orRedisError(client.exists(signsOfLife))) === 0) unserved.push(queue);
+  }
+  return unserved;
+}
+
+/** Returns the last errors of some of the jobs that wait for a retry. */
+export async function findRetriedFailures(
+  { client, prefix }: RedisHandle,
+  queues: readonly QueueName[],
+): Promise<JobFailure[]> {
+  const batch = client.pipeline();
+  for (const queue of queues)
+    for (const id of await orRedisError(
+      client.zrange(`${prefix}:${queue}:delayed`, 0, String(SAMPLED_JOBS - 1)),
+    ))
+      batch.hget(`${prefix}:${queue}:${id}`, 'failedReason');
+  const reasons = (await unwrapReplies(batch.exec())) as (string | null)[];
+  return reasons.filter((reason) => reason !== null).map(parseFailedReason);
 }
 
 /**

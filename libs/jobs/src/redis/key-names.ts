@@ -32,6 +32,12 @@ export const keys = {
   webhooks: (prefix: string) => `${prefix}:webhook-names`,
   webhookState: (prefix: string, webhook: string, part: string) =>
     `${prefix}:webhook-state:${webhook}:${part}`,
+  /** The open problems, and what each notification channel was told. */
+  notifierState: (prefix: string) => `${prefix}:problems:state`,
+  /** Held by the API replica that notifies the channels. */
+  notifierLease: (prefix: string) => `${prefix}:problems:notifier`,
+  /** The problems that other components have reported, by their source. */
+  problemReports: (prefix: string) => `${prefix}:problems:reports`,
   lagging: (prefix: string, from: string, to: string) => `${prefix}:lagging:${from}/${to}`,
   running: (prefix: string, store: string, cluster: string) => `${prefix}:running:${store}/${cluster}`,
   /** Held while a request is assigned to a backup of the cluster. */

@@ -21,6 +21,19 @@ export const RESULT: BackupResult = {
   durationMs: 1234,
 };
 
+const incident: EventData<'problem.opened'> = {
+  problem: 'store.full/main',
+  code: 'store.full',
+  title: 'Store full',
+  severity: 'critical',
+  store: 'main',
+  clusters: ['prod', 'test'],
+  since: '2026-01-01T00:00:00.000Z',
+  cause: 'The store main is full.',
+  consequences: ['RPO missed'],
+  remedy: 'Enlarge the volume.',
+};
+
 const ofCopy = { ...cluster, from: 'disk', snapshot: RESULT.snapshot };
 
 /** Sample data for every event type. */
@@ -112,6 +125,8 @@ export const SAMPLES: { readonly [Type in EventType]: EventData<Type> } = {
     store: 'main',
     rules: [{ rule: 'tidy', does: 'delete', afterDays: 90, message: 'It deletes chunks after 90 days.' }],
   },
+  'problem.opened': incident,
+  'problem.resolved': incident,
   'webhook.dead': { webhook: 'pager', event: `${BACKUP}/failed`, error },
   'webhook.test': { webhook: 'pager', requestedBy: 'ada' },
 };

@@ -1,5 +1,6 @@
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
+import { orRedisError } from '../redis/redis-errors.ts';
 import { redisScript, runScript } from '../redis/run-script.ts';
 
 export interface SharedClusters {
@@ -79,6 +80,19 @@ export async function shareClusters(
   const kept = held.filter((cluster) => wanted.delete(cluster));
   const args = [follower, expiryMs, takesMore ? 1 : 0, kept.length, ...kept, ...wanted];
   return (await runScript(client, SHARE, keys.followers(prefix), args)) as string[];
+}
+
+/** Far longer than the interval at which followers poll. */
+const ALIVE_MS = 2 * 60_000;
+
+/** Whether any follower has polled recently. */
+export async function hasLiveFollower({ client, prefix }: RedisHandle): Promise<boolean> {
+  const [seconds] = await orRedisError(client.time());
+  const fields = Object.entries(await orRedisError(client.hgetall(keys.followers(prefix))));
+  return fields.some(
+    ([field, polledAt]) =>
+      field.startsWith('follower ') && Number(seconds) * 1000 - Number(polledAt) < ALIVE_MS,
+  );
 }
 
 const LEAVE = redisScript(`

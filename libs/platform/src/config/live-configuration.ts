@@ -13,6 +13,8 @@ const NOT_SETTINGS: readonly string[] = ['file', 'isFileEmpty', 'unknownVariable
 export class LiveConfiguration {
   /** Its `api`, `clusters` and `webhooks` are getters: read them when they are needed, and do not keep them. */
   readonly view: Configuration;
+  /** Why the last version of the file was rejected, while an older one is in use. */
+  rejection: string | undefined;
   readonly #listeners = new Set<Listener>();
   #current: Reloadable;
 

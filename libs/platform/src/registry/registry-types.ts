@@ -95,6 +95,8 @@ export interface ClusterRegistry {
    * a problem.
    */
   rebuild(): Promise<RegistryProblem[]>;
+  /** Whether this process has learned all definitions of a store, from the store or from Redis. */
+  isRead(store: string): boolean;
   /** As of the last rebuild. */
   problems(): readonly RegistryProblem[];
 }

@@ -62,6 +62,7 @@ class Registry implements ClusterRegistry {
   /** Entries that could not be written to Redis yet. */
   readonly #unsent = new Set<RegistryEntry>();
   readonly #reading = new Map<string, Promise<void>>();
+  readonly #readStores = new Set<string>();
   readonly #failedAt = new Map<string, number>();
   readonly #readProblems = new Map<string, readonly RegistryProblem[]>();
 
@@ -146,7 +147,12 @@ class Registry implements ClusterRegistry {
 
   async list(): Promise<RegisteredCluster[]> {
     const { unread, behind } = await this.#refreshFromRedis(
-      () => this.#cache.all(this.#stores.names),
+      async () => {
+        const found = await this.#cache.all(this.#stores.names);
+        for (const store of this.#stores.names)
+          if (!found.unread.includes(store)) this.#readStores.add(store);
+        return found;
+      },
       (store) => this.#known.listForStore(store),
     );
     await waitBriefly(this.#syncStores(this.#storesDueForRetry([...unread, ...behind])));
@@ -215,6 +221,10 @@ class Registry implements ClusterRegistry {
     await this.#syncStores(this.#stores.names);
     for (const entry of this.#known.all()) await this.#opened.openForDisplay(entry);
     return this.problems();
+  }
+
+  isRead(store: string): boolean {
+    return this.#readStores.has(store);
   }
 
   problems(): RegistryProblem[] {
@@ -317,6 +327,7 @@ class Registry implements ClusterRegistry {
       const opened = await this.#stores.open(store, 'read');
       const problems = await syncDefinitionsFromStore(opened, this.#cache, this.#known, this.#warn);
       this.#readProblems.set(store, problems);
+      this.#readStores.add(store);
       this.#failedAt.delete(store);
     } catch (error) {
       this.#failedAt.set(store, performance.now());

@@ -13,7 +13,7 @@ import {
 import { type Configuration } from '../config/configuration.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { WIDER_KEY_NEEDED } from '../errors.ts';
-import { readWebhookSecrets } from '../notifications/webhook-secrets.ts';
+import { readWebhookSecrets } from '../notifications/channel-settings.ts';
 import { resolveConnection } from '../registry/resolve-connection.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
@@ -23,7 +23,7 @@ export { loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
 export { findScheduleWarning } from '../config/schedule-warning.ts';
 export { PlatformError } from '../errors.ts';
-export { findChannel } from '../notifications/channel.ts';
+export { findChannelSettings, listChannelSettings } from '../notifications/channel-settings.ts';
 export { requireUsableConfigurationFile } from './startup-checks.ts';
 
 /** The result of testing one dependency. */

@@ -1,4 +1,5 @@
 import { stat } from 'node:fs/promises';
+import { describeError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
 import { type Configuration } from '../config/configuration.ts';
 import { type Boot } from './boot.ts';
@@ -16,7 +17,6 @@ export function reloadOnChange(
   { config, live, log, metrics, stop }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
   load: () => Configuration | Promise<Configuration>,
 ): () => void {
-  let hasFailed = false;
   let seen: string | undefined;
   let loaded: string | undefined;
 
@@ -25,13 +25,14 @@ export function reloadOnChange(
       const next = await load();
       if (!config.isFileEmpty) requireNonEmptyConfigurationFile(next);
       const { changed, needsRestart } = live.replace(next);
-      if (changed || isRequested || hasFailed) log.info('The configuration was reloaded.', { changed });
+      if (changed || isRequested || live.rejection !== undefined)
+        log.info('The configuration was reloaded.', { changed });
       if (changed) logConfigurationWarnings(next, log);
       if (needsRestart.length > 0)
         log.warn('Some changes to the configuration need a restart.', { sections: needsRestart });
-      hasFailed = false;
+      live.rejection = undefined;
     } catch (error) {
-      hasFailed = true;
+      live.rejection = describeError(error);
       log.error('The new configuration is invalid. The previous one stays in force.', { error });
     }
   }
@@ -52,7 +53,7 @@ export function reloadOnChange(
   const inTurn = createLimiter(1);
   const polling = setInterval(() => void inTurn(() => reloadIfChanged(false)), POLL_MS).unref();
   stop.asked.addEventListener('abort', () => clearInterval(polling));
-  metrics.reloadFailed.observe(() => [{ value: Number(hasFailed), labels: {} }]);
+  metrics.reloadFailed.observe(() => [{ value: Number(live.rejection !== undefined), labels: {} }]);
   return () => void inTurn(() => reloadIfChanged(true));
 }
 

@@ -12,7 +12,11 @@ import { PlatformError } from '../errors.ts';
 export type ModuleFactory = (boot: Boot) => DynamicModule;
 
 /** Creates and starts the Nest application. The default is an application context without HTTP. */
-export type ApplicationFactory = (module: DynamicModule, boot: Boot) => Promise<INestApplicationContext>;
+export interface ApplicationFactory {
+  (module: DynamicModule, boot: Boot): Promise<INestApplicationContext>;
+  /** Starts work that runs instead of the application if the service has to wait for Redis at startup. */
+  whileWaitingForRedis?: (boot: Boot) => Pick<RunningService, 'stop'>;
+}
 
 export interface RunningService {
   /** Undefined if shutdown was requested while the service waited for Redis. */
@@ -49,7 +53,13 @@ export async function startService(
     ops = await startOpsServer({ service, health, telemetry, log, listen: config.ops });
     log.info('Health and metrics are served.', { host: config.ops.host, port: ops.port });
     await requireSameKeys(boot);
-    if (await waitForRedis(boot)) app = await createApplication(moduleFactory(boot), boot);
+    let interim: Pick<RunningService, 'stop'> | undefined;
+    const timer = setTimeout(() => (interim = createApplication.whileWaitingForRedis?.(boot)), SAY_EACH_MS);
+    const isRedisReady = await waitForRedis(boot).finally(() => {
+      clearTimeout(timer);
+      return interim?.stop();
+    });
+    if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
     return { app, ops, stop };
   } catch (error) {
     await stop().catch((later: unknown) =>

@@ -16,8 +16,11 @@ const REQUESTS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10
  * names.
  */
 export const METRICS = {
+  problem: gauge('kloset_problem', ['code', 'severity', 'store', 'cluster'], {
+    help: '1 for each open problem. An outage has no cluster, and its consequences have no sample.',
+  }),
   backupAge: gauge('kloset_backup_age_seconds', ['cluster', 'store'], {
-    help: 'Seconds since the newest verified snapshot of the cluster was taken, by any program.',
+    help: 'Seconds since the newest verified or imported snapshot of the cluster was taken, by any program.',
   }),
   backupObjective: gauge('kloset_backup_objective_seconds', ['cluster', 'store'], {
     help: 'The recovery point objective (RPO): the maximum age of the newest verified snapshot.',

@@ -3,10 +3,9 @@ import { isIP } from 'node:net';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { HttpError, readTrustedCertificates, resolveAllowedAddresses } from '@etcd-kloset/http';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { type CloudEvent, JobsError, toWebhookError } from '@etcd-kloset/jobs/internal';
-import { type WebhookConfig } from '../config/configuration.ts';
-import { type Notification, truncate } from './notification.ts';
-import { type WebhookSecrets } from './webhook-secrets.ts';
+import { type CloudEvent, JobsError, toWebhookError } from '@etcd-kloset/jobs/webhooks';
+import { type ChannelSecrets, type ChannelSettings } from './channel-settings.ts';
+import { type Message, truncate } from './message.ts';
 
 const SUBJECT_LENGTH = 200;
 
@@ -16,10 +15,10 @@ const SUBJECT_LENGTH = 200;
  * @throws JobsError that is retryable unless the server answered with a permanent error (5xx)
  */
 export async function sendEmail(
-  webhook: WebhookConfig,
-  { url, ca, password }: WebhookSecrets,
+  webhook: ChannelSettings,
+  { url, ca, password }: ChannelSecrets,
   event: CloudEvent,
-  { title, details, link }: Notification,
+  { title, details, link }: Message,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
   const { name, allowPrivate, timeout } = webhook;
@@ -38,7 +37,9 @@ export async function sendEmail(
       requireTLS: requireTls,
       tls: { ...(isIP(host) === 0 && { servername: host }), ca: ca ?? readTrustedCertificates() },
       ...(user !== undefined && { auth: { user, pass: password! } }),
-      ...{ connectionTimeout: timeout, greetingTimeout: timeout, socketTimeout: timeout },
+      connectionTimeout: timeout,
+      greetingTimeout: timeout,
+      socketTimeout: timeout,
     });
     const sending = transport.sendMail({
       from,

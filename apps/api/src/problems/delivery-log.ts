@@ -29,14 +29,21 @@ export class DeliveryLog {
     try {
       await attempt();
     } catch (error) {
-      if (signal?.aborted !== true)
-        this.#write(webhook, {
-          failedAt: new Date().toISOString(),
-          reason: formatFailure(toJobFailure(error)),
-        });
+      if (signal?.aborted !== true) this.record(webhook, { error });
       throw error;
     }
-    this.#write(webhook, { lastSuccessAt: new Date().toISOString(), reason: '' });
+    this.record(webhook, undefined);
+  }
+
+  /** Records the result of an attempt. */
+  record(webhook: string, failure: { readonly error: unknown } | undefined): void {
+    const now = new Date().toISOString();
+    this.#write(
+      webhook,
+      failure === undefined
+        ? { lastSuccessAt: now, reason: '' }
+        : { failedAt: now, reason: formatFailure(toJobFailure(failure.error)) },
+    );
   }
 
   async status(webhook: string): Promise<DeliveryStatus> {

@@ -4,38 +4,46 @@ import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { type CloudEvent, makeEvent, verifyWebhook } from '@etcd-kloset/jobs/internal';
+import { verifyWebhook } from '@etcd-kloset/jobs';
+import { type ConfigurationInput, configurationFrom, findChannelSettings } from '@etcd-kloset/platform';
 import { type Certificates, makeCertificates, temporaryFolder } from '@etcd-kloset/testing';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
-import { configurationFrom } from '../config/load-configuration.ts';
-import { type ConfigurationInput } from '../config/schema/file-schema.ts';
-import { findChannel, type NotificationChannel } from './channel.ts';
-import { listResolvedProblems } from './raised-and-resolved-problems.ts';
+import { Channel } from './channel.ts';
+import { type ToldIncident } from './state.ts';
 
 const folder = temporaryFolder();
 
 const NAME = '<!channel> *prod* & [eu](x)';
-const CLUSTER = { cluster: NAME, store: 'main' };
 
-const failed = (message = 'No member answered.'): CloudEvent =>
-  makeEvent('drill.failed', {
-    ...{ ...CLUSTER, snapshot: 's' },
-    error: { code: 'etcd.unreachable', message, advice: 'Check the firewall.' },
-  });
+const failed = (cause = 'No member answered.', cluster = NAME): ToldIncident[] => [
+  {
+    dedupKey: 'etcd-kloset-1',
+    data: {
+      problem: 'drill.failed/main/prod',
+      code: 'drill.failed',
+      title: 'Drill failed',
+      severity: 'critical',
+      store: 'main',
+      clusters: [cluster],
+      since: '2026-05-01T00:00:00.000Z',
+      cause,
+      consequences: [],
+      remedy: 'Check the firewall.',
+    },
+  },
+];
 
 function file(name: string, content: string): string {
   writeFileSync(path.join(folder, name), content);
   return path.join(folder, name);
 }
 
-function open(
-  webhook: Omit<NonNullable<ConfigurationInput['webhooks']>[number], 'name'>,
-): NotificationChannel {
+function open(webhook: Omit<NonNullable<ConfigurationInput['webhooks']>[number], 'name'>): Channel {
   const config = configurationFrom({
     api: { publicUrl: 'https://backups.example.net/' },
     webhooks: [{ name: 'hook', allowPrivate: true, ...webhook }],
   });
-  return findChannel(config, 'hook');
+  return new Channel(findChannelSettings(config, 'hook'));
 }
 
 describe('a notification over HTTP', () => {
@@ -61,9 +69,8 @@ describe('a notification over HTTP', () => {
   afterAll(() => void server.close());
 
   it('reaches Slack as plain text, with the cause, the advice and a link', async () => {
-    await open({ format: 'slack', urlFile: file('slack', `${url}\n`) }).send(failed());
-    const title =
-      '[CRITICAL] The test restore of cluster "&lt;!channel&gt; *prod* &amp; [eu](x)" failed (etcd.unreachable).';
+    await open({ format: 'slack', urlFile: file('slack', `${url}\n`) }).sendIncidents(failed(), false);
+    const title = '[CRITICAL] Drill failed (cluster "&lt;!channel&gt; *prod* &amp; [eu](x)").';
     const plain = (content: string): object => ({
       type: 'section',
       text: { type: 'plain_text', text: content, emoji: false },
@@ -83,16 +90,16 @@ describe('a notification over HTTP', () => {
   });
 
   it("keeps within the size limits of Slack and Teams, whatever an error's characters expand to", async () => {
-    await open({ format: 'slack', url }).send(failed('&'.repeat(5000)));
+    await open({ format: 'slack', url }).sendIncidents(failed('&'.repeat(5000)), false);
     const { blocks } = bodies()[0] as { blocks: { text?: { text: string } }[] };
     expect(blocks[1]!.text!.text).toMatch(/^(&amp;){599}…$/);
-    await open({ format: 'teams', url }).send(failed('語\u0001'.repeat(5000)));
+    await open({ format: 'teams', url }).sendIncidents(failed('語\u0001'.repeat(5000)), false);
     expect(Buffer.byteLength(received[1]!.body)).toBeLessThan(28_000);
   });
 
   it('reaches Teams as an Adaptive Card whose texts are not Markdown', async () => {
     answer = { status: 202 };
-    await open({ format: 'teams', url }).send(failed());
+    await open({ format: 'teams', url }).sendIncidents(failed(), false);
     const run = (part: string): object => ({
       type: 'RichTextBlock',
       inlines: [{ type: 'TextRun', text: expect.stringContaining(part) as string }],
@@ -112,14 +119,18 @@ describe('a notification over HTTP', () => {
 
   it('triggers and resolves one alert in PagerDuty', async () => {
     const channel = open({ format: 'pagerduty', url, routingKeyFile: file('routing', 'R0UT1NG\n') });
-    const passed = makeEvent('drill.passed', { ...CLUSTER, snapshot: 's', recoveryMs: 1 });
-    await channel.send(failed());
-    await channel.send(passed, listResolvedProblems(passed));
+    await channel.sendIncidents(failed(), false);
+    await channel.sendIncidents(failed(), true);
     await channel.sendTest('ada');
     const [trigger, resolve, test, endOfTest] = bodies() as { dedup_key: string }[];
     expect(trigger).toMatchObject({
       ...{ routing_key: 'R0UT1NG', event_action: 'trigger' },
-      payload: { summary: failed().summary, source: NAME, severity: 'critical' },
+      payload: {
+        summary: `Drill failed (cluster "${NAME}").`,
+        source: NAME,
+        severity: 'critical',
+        class: 'drill.failed',
+      },
     });
     expect(resolve).toEqual({
       routing_key: 'R0UT1NG',
@@ -227,7 +238,7 @@ describe('an e-mail', () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     return `${options.secure === true ? 'smtps' : 'smtp'}://127.0.0.1:${(server.server.address() as AddressInfo).port}`;
   }
-  const mailer = (url: string, email: object = {}, more: object = {}): NotificationChannel =>
+  const mailer = (url: string, email: object = {}, more: object = {}): Channel =>
     open({
       ...{ format: 'email', url, caFile: certificates.ca, ...more },
       email: { from: 'Backups <kloset@example.net>', to: ['a@example.net', 'b@example.net'], ...email },
@@ -241,12 +252,12 @@ describe('an e-mail', () => {
       user: 'kloset',
       passwordFile: file('password', 'hush\n'),
     });
-    const event = makeEvent('cluster.caught-up', { cluster: 'a\r\nBcc: c', store: 'main', until: '' });
-    await channel.send(event, ['open']);
-    await channel.send(event, ['open']);
+    const incidents = failed('', 'a\r\nBcc: c');
+    await channel.sendIncidents(incidents, true);
+    await channel.sendIncidents(incidents, true);
     expect(mails[0]).toMatchObject({ secure: true, user: 'kloset', to: ['a@example.net', 'b@example.net'] });
     const [first, second] = mails.map(({ message }) => message) as [string, string];
-    expect(first).toMatch(/^Subject: .*RESOLVED.*change.log/m);
+    expect(first).toMatch(/^Subject: .*RESOLVED.*Drill.failed/m);
     expect(first).toContain('cluster "a\\u000d\\nBcc: c"');
     expect(first).toMatch(/^Content-Type: text\/plain/m);
     expect(second).toContain(/^Message-ID: .*$/m.exec(first)![0]);
@@ -254,14 +265,17 @@ describe('an e-mail', () => {
 
   it('goes to a server without STARTTLS only if that is allowed', async () => {
     const url = await listen({ disabledCommands: ['STARTTLS'] });
-    await expect(mailer(url).send(failed())).rejects.toMatchObject({ code: 'webhook.refused' });
-    await mailer(url, { requireTls: false }).send(failed());
+    await expect(mailer(url).sendIncidents(failed(), false)).rejects.toMatchObject({
+      code: 'webhook.refused',
+    });
+    await mailer(url, { requireTls: false }).sendIncidents(failed(), false);
     expect(mails).toMatchObject([{ secure: false }]);
   });
 
   it('is not sent with a wrong password, to an untrusted server, or to a private address by default', async () => {
     const url = await listen();
-    const send = (email: object, more?: object): Promise<void> => mailer(url, email, more).send(failed());
+    const send = (email: object, more?: object): Promise<void> =>
+      mailer(url, email, more).sendIncidents(failed(), false);
     await expect(send({ user: 'kloset', passwordFile: file('wrong', 'x') })).rejects.toMatchObject({
       retryable: false,
     });
@@ -281,7 +295,7 @@ describe('an e-mail', () => {
     const url = await listen({
       onRcptTo: ({ address }, _session, done) => done(address === 'b@example.net' ? reject(status) : null),
     });
-    await expect(mailer(url).send(failed())).rejects.toMatchObject({ retryable });
+    await expect(mailer(url).sendIncidents(failed(), false)).rejects.toMatchObject({ retryable });
   });
 });
 

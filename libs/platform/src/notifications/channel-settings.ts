@@ -1,12 +1,36 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { type WebhookConfig } from '../config/configuration.ts';
+import { hasLabels, type Labels } from '../auth/authorize.ts';
+import { type Configuration, type WebhookConfig } from '../config/configuration.ts';
 import { webhookUrlProblem } from '../config/schema/webhooks-schema.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { PlatformError } from '../errors.ts';
 
+type Installation = Pick<Configuration, 'api' | 'events' | 'webhooks'>;
+
+/** The webhooks of a configuration, as `@etcd-kloset/notify` takes them. */
+export function listChannelSettings({ api, events, webhooks }: Installation) {
+  return webhooks.map((webhook) => ({
+    ...webhook,
+    selects: webhook.clusters && ((labels: Labels) => hasLabels(labels, webhook.clusters)),
+    source: events.source,
+    publicUrl: api.publicUrl,
+    readSecrets: () => readWebhookSecrets(webhook),
+  }));
+}
+
+/** @throws PlatformError `webhook.unknown` */
+export function findChannelSettings(config: Installation, name: string) {
+  const settings = listChannelSettings(config).find((each) => each.name === name);
+  if (settings !== undefined) return settings;
+  const names = config.webhooks.map((each) => each.name).join(', ');
+  throw new PlatformError('webhook.unknown', `The configuration has no webhook ${JSON.stringify(name)}.`, {
+    advice: names === '' ? 'Add one below webhooks.' : `It has: ${names}.`,
+  });
+}
+
 /** The contents of the files that a webhook names. */
-export interface WebhookSecrets {
+interface WebhookSecrets {
   readonly url: string;
   readonly signingSecrets: readonly string[];
   readonly headers: Readonly<Record<string, string>>;

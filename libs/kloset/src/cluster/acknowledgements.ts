@@ -1,4 +1,5 @@
-import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { type Cluster } from './cluster-folder.ts';
+import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
 
 /** Problems close by themselves long before this many newer ones are acknowledged. */
 const MAX_TOKENS = 1000;
@@ -14,4 +15,9 @@ export async function acknowledge(cluster: Cluster, tokens: readonly string[]): 
   const all = [...new Set([...(await readAcknowledgements(cluster)), ...tokens])].slice(-MAX_TOKENS);
   await writeMonitoringRecord(cluster, 'acknowledged', { tokens: all });
   return all;
+}
+
+/** The token which confirms that a name now belongs to another cluster than it did at this snapshot. The next backup honours it. */
+export function newClusterConfirmation(snapshot: string): string {
+  return `new-cluster/${snapshot}`;
 }

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
-import { type CloudEvent } from '@etcd-kloset/jobs/internal';
-import { type Notification, truncate } from './notification.ts';
-import { type Problem } from './raised-and-resolved-problems.ts';
+import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/catalog';
+import { type CloudEvent } from '@etcd-kloset/jobs/webhooks';
+import { type Message, truncate } from './message.ts';
 
 const SLACK_SECTION_LENGTH = 3000;
 const PAGERDUTY_SUMMARY_LENGTH = 1024;
 
 /** A message for an incoming webhook of Slack. `plain_text` keeps names from becoming markup, links or mentions. */
-export function slackMessage({ title, details, link }: Notification): object {
+export function slackMessage({ title, details, link }: Message): object {
   const plainTextSection = (text: string): object => ({
     type: 'section',
     text: { type: 'plain_text', text: escapeForSlack(text), emoji: false },
@@ -35,7 +35,7 @@ function escapeForSlack(text: string): string {
 }
 
 /** An Adaptive Card for a Teams workflow. Unlike a `TextBlock`, a `TextRun` is not interpreted as Markdown. */
-export function teamsMessage({ title, details, link }: Notification): object {
+export function teamsMessage({ title, details, link }: Message): object {
   const paragraph = (text: string, weight: string): object => ({
     type: 'RichTextBlock',
     inlines: [{ type: 'TextRun', text, weight }],
@@ -56,31 +56,37 @@ export function teamsMessage({ title, details, link }: Notification): object {
 /** An event of PagerDuty's Events API v2, without its routing key. */
 export function pagerDutyTrigger(
   event: CloudEvent,
-  { key, severity }: Problem,
-  { summary, details, link }: Notification,
+  dedupKey: string,
+  { summary, details, link }: Message,
 ): object {
+  const incident = 'problem' in event.data ? event.data : undefined;
   return {
     event_action: 'trigger',
-    dedup_key: dedupKey(event, key),
+    dedup_key: dedupKey,
     client: 'etcd-kloset',
     links: link === undefined ? [] : [{ href: link, text: 'Open the console' }],
     payload: {
       summary: truncate(summary, PAGERDUTY_SUMMARY_LENGTH),
-      severity,
+      severity: incident?.severity ?? 'info',
       source: event.subject,
       timestamp: event.time,
       group: event.source,
-      class: event.type,
-      custom_details: { details, event: event.id },
+      // Routing rules match the type of the event that corresponds to the problem.
+      class: incident === undefined ? event.type : findEventType(incident.code as ProblemCode),
+      custom_details: { details, event: event.id, problem: incident?.code },
     },
   };
 }
 
-export function pagerDutyResolve(event: CloudEvent, key: string): object {
-  return { event_action: 'resolve', dedup_key: dedupKey(event, key) };
+function findEventType(code: ProblemCode): string {
+  return PROBLEM_KINDS[code].events[0] ?? code;
+}
+
+export function pagerDutyResolve(dedupKey: string): object {
+  return { event_action: 'resolve', dedup_key: dedupKey };
 }
 
 /** Hashed, because PagerDuty allows 255 characters. The source tells installations apart. */
-function dedupKey({ source }: CloudEvent, key: string): string {
+export function buildDedupKey(source: string, key: string): string {
   return `etcd-kloset-${hash('sha256', `${source} ${key}`, 'hex').slice(0, 32)}`;
 }

@@ -1,0 +1,134 @@
+import { PROBLEM_ACTIONS, PROBLEM_CODES, SEVERITIES } from '@etcd-kloset/catalog';
+import * as z from 'zod';
+import {
+  cluster,
+  clusterParams,
+  pageQuery,
+  pageSchema,
+  revision,
+  store,
+  STORE_UNAVAILABLE,
+  time,
+} from '../common.ts';
+import { defineRoute } from '../route.ts';
+
+const tag = 'Problems';
+
+const openProblemSchema = z
+  .object({
+    id: z.string().meta({
+      description: 'The same while the problem is open. With `since`, it identifies one occurrence.',
+    }),
+    code: z.enum(PROBLEM_CODES),
+    title: z.string(),
+    severity: z.enum(SEVERITIES).meta({ description: 'A critical problem makes its clusters unhealthy.' }),
+    store: store.optional(),
+    clusters: z.array(z.string()).meta({ description: 'The affected clusters that the caller may see.' }),
+    since: time,
+    cause: z.string(),
+    remedy: z.string(),
+    action: z.enum(PROBLEM_ACTIONS).optional().meta({
+      description:
+        'The request that carries out the remedy. `back-up` and `confirm-new-cluster` (with `newCluster`): POST /v1/clusters/{cluster}/backups. `acknowledge`: POST /v1/clusters/{cluster}/acknowledgements. `accept-retention`: POST /v1/clusters/{cluster}/retention/accept. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.',
+    }),
+    restorePoint: z
+      .object({ revision: revision.optional(), time: time.optional() })
+      .optional()
+      .meta({ description: 'The last state before a loss of data.' }),
+    command: z
+      .string()
+      .optional()
+      .meta({ description: 'The command that restores the whole cluster to that state.' }),
+    causedBy: z.string().optional().meta({
+      description: 'The id of the problem that explains this one. Notifications report only that problem.',
+    }),
+    endedAt: time
+      .optional()
+      .meta({ description: 'When an outage ended. It stays open while its clusters catch up.' }),
+  })
+  .meta({ id: 'OpenProblem' });
+export type OpenProblemView = z.infer<typeof openProblemSchema>;
+
+export const listOpenProblems = defineRoute({
+  method: 'get',
+  path: '/v1/problems',
+  tag,
+  summary: 'List the open problems, the most serious first',
+  description:
+    'The health of each cluster, the notifications, the heartbeats and `kloset_problem` are all derived from this list.',
+  role: 'viewer',
+  query: z.object({
+    ...pageQuery,
+    cluster: cluster.optional().meta({ description: 'Only the problems that affect this cluster.' }),
+  }),
+  answers: {
+    200: { description: 'A page of problems.', schema: pageSchema('OpenProblemPage', openProblemSchema) },
+  },
+  problems: ['cluster.unknown', 'redis.unreachable'],
+});
+
+export const acknowledgeProblem = defineRoute({
+  method: 'post',
+  path: '/v1/clusters/{cluster}/acknowledgements',
+  tag,
+  summary: 'Acknowledge a mass deletion, which closes the problem',
+  role: 'operator',
+  params: clusterParams,
+  body: {
+    schema: z
+      .strictObject({
+        problem: z
+          .string()
+          .max(3000)
+          .optional()
+          .meta({ description: 'The id of the problem. Default: all open mass deletions of the cluster.' }),
+      })
+      .meta({ id: 'Acknowledgement' }),
+    optional: true,
+    example: { problem: 'etcd.mass-deletion/main/prod/81734' },
+  },
+  answers: { 204: { description: 'The acknowledgement is in the store.' } },
+  problems: ['cluster.unknown', 'problem.not-found', 'redis.unreachable', ...STORE_UNAVAILABLE],
+});
+
+const reportedProblemSchema = z
+  .strictObject({
+    code: z.enum(['restore.failed', 'restore.stuck', 'restore.refused']),
+    subject: z
+      .string()
+      .min(1)
+      .max(400)
+      .meta({ description: 'Identifies the problem within the report, such as `NAMESPACE/NAME`.' }),
+    cluster: cluster.optional().meta({ description: 'The affected cluster. It need not be registered.' }),
+    severity: z
+      .enum(['critical', 'error', 'warning'])
+      .optional()
+      .meta({ description: 'Default: that of the code.' }),
+    since: time.meta({ description: 'The problem opens at this time, which may be in the future.' }),
+    cause: z.string().min(1).max(2000),
+    remedy: z.string().min(1).max(1000),
+  })
+  .meta({ id: 'ReportedProblem' });
+
+export const reportProblems = defineRoute({
+  method: 'put',
+  path: '/v1/problems/reports/{source}',
+  tag,
+  summary: 'Replace the problems that a controller reports',
+  description:
+    'A problem that the new report omits is resolved. A report that is not renewed expires after a week.',
+  role: 'operator',
+  params: z.object({
+    source: z
+      .string()
+      .regex(/^[A-Za-z0-9][\w.-]{0,99}$/)
+      .meta({ description: 'Names the reporting component.' }),
+  }),
+  body: {
+    schema: z.strictObject({ items: z.array(reportedProblemSchema).max(200) }).meta({ id: 'ProblemReport' }),
+    example: { items: [] },
+    extraBytes: 1024 * 1024,
+  },
+  answers: { 204: { description: 'The report is stored.' } },
+  problems: ['redis.unreachable', 'redis.full'],
+});

@@ -1,0 +1,70 @@
+import {
+  assessRpo,
+  type ClusterEvidence,
+  isRestorable,
+  listProblemSamples,
+  type ProblemList,
+} from '@etcd-kloset/catalog';
+import { type Metrics } from '@etcd-kloset/platform';
+import { type Assessment } from '../problems/problems.service.ts';
+
+type ReadValue = (cluster: ClusterEvidence, list: ProblemList) => number | boolean | undefined;
+
+/** Registers the gauges that come from the problem list and its evidence. @returns a function that unregisters them */
+export function observeClusters(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
+  // The gauges of one scrape share an assessment.
+  let running: Promise<Assessment> | undefined;
+  const read = (): Promise<Assessment> => (running ??= assess().finally(() => (running = undefined)));
+  const sample = (readValue: ReadValue) => async () => {
+    const { clusters, list } = await read();
+    return clusters.flatMap((cluster) => {
+      const value = readValue(cluster, list);
+      return value === undefined
+        ? []
+        : [{ value: Number(value), labels: { cluster: cluster.name, store: cluster.store } }];
+    });
+  };
+  const toSeconds = (ms: number | undefined): number | undefined => ms && ms / 1000;
+  const secondsSince = (time: string): number => (Date.now() - Date.parse(time)) / 1000;
+  const stops = [
+    metrics.problem.observe(async () =>
+      listProblemSamples((await read()).list).map((labels) => ({ value: 1, labels })),
+    ),
+    metrics.backupAge.observe(
+      sample(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
+    ),
+    // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
+    metrics.backupObjective.observe(sample(({ backups, policy }) => backups && toSeconds(policy.rpoMs))),
+    metrics.objectiveMet.observe(
+      sample(
+        ({ backups, policy: { rpoMs } }) =>
+          backups && rpoMs && assessRpo(backups.restorable, rpoMs, new Date()) === 'ok',
+      ),
+    ),
+    metrics.backupWarning.observe(sample(({ policy }) => toSeconds(policy.warnAgeMs))),
+    metrics.clusterRestorable.observe(
+      sample(({ name, backups }, list) => backups?.latest && isRestorable(list, name)),
+    ),
+    metrics.followedBehind.observe(
+      sample(({ follower }) => {
+        const since = [follower?.storedUntil, follower?.enabledAt]
+          .filter((time) => time !== undefined)
+          .sort()
+          .at(-1);
+        return since === undefined ? undefined : Math.max(0, secondsSince(since));
+      }),
+    ),
+    metrics.followedBehindLimit.observe(sample(({ follower }) => toSeconds(follower?.maxLagMs))),
+    metrics.snapshotMismatch.observe(async () =>
+      (await sample(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()).map(
+        ({ value, labels }) => ({
+          value,
+          labels: { cluster: labels.cluster },
+        }),
+      ),
+    ),
+  ];
+  return () => {
+    for (const stop of stops) stop();
+  };
+}

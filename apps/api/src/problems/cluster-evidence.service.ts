@@ -1,0 +1,224 @@
+import {
+  type ClusterEvidence,
+  massDeletionToken,
+  type ProblemCode,
+  type ProblemList,
+} from '@etcd-kloset/catalog';
+import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
+import { acknowledge, type Cluster, clusterByName, readAcknowledgements } from '@etcd-kloset/kloset';
+import {
+  BOOT,
+  type Boot,
+  effectiveRpoSeconds,
+  findScheduleWarning,
+  type RegisteredCluster,
+} from '@etcd-kloset/platform';
+import { withTimeoutOr } from '@etcd-kloset/timing';
+import { Inject, Injectable } from '@nestjs/common';
+import { LRUCache } from 'lru-cache';
+import { listDrilledStores } from '../maintenance/drilled-stores.ts';
+import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
+import { computeLagThresholdSeconds, computeRpoTimes } from '../schedules/rpo.ts';
+import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
+import { getSnapshotEvidence } from '../store-index/read-snapshot-list-entry.ts';
+import { RunHistoryService } from '../store-index/run-history.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
+import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
+
+/** A store that hangs must not block a request or a round of the monitor. */
+export const STORE_TIMEOUT_MS = 5000;
+/** The drill worker takes one cluster of a store at a time. */
+const DRILL_DELAY_MS = 6 * 3_600_000;
+/** How soon an acknowledgement from another replica or from the command line takes effect. */
+const ACKNOWLEDGEMENTS_MS = 5000;
+/** The problems that only a measurement of the store finds. */
+const MEASURED: readonly ProblemCode[] = ['backup.incomplete', 'change-log.unusable', 'change-log.mismatch'];
+
+/** Gathers the evidence about one cluster from the store index and from Redis. It decides nothing. */
+@Injectable()
+export class ClusterEvidenceService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
+
+  /** The last records that were read, for the time when Redis is unavailable. */
+  readonly #records = new LRUCache<string, ClusterRecord>({ max: 10_000 });
+  readonly #acknowledged = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
+    max: 10_000,
+  });
+  /** Finding the longest interval of a schedule takes milliseconds. */
+  readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
+
+  async read(
+    cluster: RegisteredCluster,
+    previous: ProblemList | undefined,
+    now: Date,
+  ): Promise<ClusterEvidence> {
+    const { name, store, followSeconds } = cluster;
+    const [runs, record] = await Promise.all([
+      this.runHistory.readCached(store),
+      this.#readRecord(name, now),
+    ]);
+    const state = this.storeIndex.get(store);
+    const {
+      newest,
+      restorable,
+      snapshots,
+      incomplete = [],
+      revoked = [],
+      findings,
+    } = findNewestClusterSnapshots(state, name);
+    const indexed = state && findIndexedCluster(state.contents, name);
+    const rpoSeconds = effectiveRpoSeconds(cluster);
+    const failure = runs?.failedBackups.get(name);
+    const drill = [...(runs?.drills.values() ?? [])].find((each) => each.cluster === name);
+    const check = runs?.check?.clusters.find((each) => each.cluster === name);
+    const deletion = runs?.massDeletions.get(name);
+    const acknowledged = await this.#readAcknowledged(
+      cluster,
+      deletion && massDeletionToken(deletion),
+      previous,
+    );
+    const takenAt = restorable && Date.parse(restorable.time);
+    return {
+      name,
+      store,
+      policy: {
+        rpoMs: rpoSeconds && rpoSeconds * 1000,
+        warnAgeMs:
+          rpoSeconds &&
+          takenAt &&
+          computeRpoTimes(cluster, rpoSeconds, takenAt, indexed).atRiskFrom - takenAt,
+        warnDrillAgeMs:
+          newest && this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
+        registeredAt: record?.registeredAt ?? now.toISOString(),
+        inheritedSnapshot: record?.inheritedSnapshot,
+        isPaused: cluster.schedule?.paused,
+        scheduleWarning: this.#findScheduleWarning(cluster),
+      },
+      backups:
+        snapshots === undefined
+          ? undefined
+          : {
+              latest: newest && getSnapshotEvidence(newest),
+              restorable: restorable && getSnapshotEvidence(restorable),
+              incomplete,
+              revoked,
+            },
+      lastFailure:
+        failure !== undefined && failure.at >= (newest?.time ?? '')
+          ? { ...failure.error, at: failure.at }
+          : undefined,
+      changeLog: findings?.changeLog,
+      follower:
+        followSeconds === undefined || runs === undefined
+          ? undefined
+          : {
+              storedUntil: runs.followed.get(name)?.until,
+              maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
+              enabledAt: record?.followedSince,
+            },
+      massDeletions: deletion && acknowledged && [deletion],
+      acknowledged,
+      drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
+      damageFoundAt: check !== undefined && check.problems > 0 ? check.at : undefined,
+      retentionStop: runs?.prune?.stopped.find((each) => each.cluster === name)?.error,
+      certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
+      undecided: [
+        // Redis has only the last deletion.
+        'etcd.mass-deletion',
+        ...(state?.measures === undefined ? MEASURED : []),
+        ...(runs === undefined ? (['change-log.lagging', 'drill.overdue'] as const) : []),
+        ...(drill === undefined ? (['drill.failed'] as const) : []),
+        ...(runs?.check === undefined ? (['store.damaged'] as const) : []),
+        ...(runs?.prune === undefined ? (['retention.stopped'] as const) : []),
+      ],
+    };
+  }
+
+  /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */
+  async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
+    await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], STORE_TIMEOUT_MS);
+    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
+    // A snapshot that is dated in the future would sort after all of the new cluster's own.
+    const isUsable = newest !== undefined && Date.parse(newest.time) <= Date.now();
+    await recordRegistration(this.redis, name, isUsable ? newest.id : undefined);
+  }
+
+  /** Stores acknowledgements in the cluster's store. @throws StorageError */
+  async acknowledge(cluster: RegisteredCluster, added: readonly string[]): Promise<void> {
+    const tokens = await acknowledge(await this.#open(cluster), added);
+    this.#acknowledged.set(cluster.name, { tokens, readAt: performance.now() });
+  }
+
+  /** Asks the store only while a problem waits for its acknowledgement. @returns undefined if the store has never answered */
+  async #readAcknowledged(
+    cluster: RegisteredCluster,
+    newToken: string | undefined,
+    previous: ProblemList | undefined,
+  ): Promise<readonly string[] | undefined> {
+    const { name, store } = cluster;
+    const known = this.#acknowledged.get(name);
+    const open = previous?.problems.filter(
+      ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
+    );
+    const tokens = [newToken, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
+    const isWaiting = tokens.some((token) => token !== undefined && known?.tokens.includes(token) !== true);
+    const isFresh = known !== undefined && performance.now() - known.readAt < ACKNOWLEDGEMENTS_MS;
+    if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined) return known?.tokens;
+    const reading = this.#open(cluster)
+      .then(readAcknowledgements)
+      .catch(() => undefined);
+    const stored = await withTimeoutOr(reading, STORE_TIMEOUT_MS, () => undefined);
+    if (stored === undefined) return known?.tokens;
+    // A request may have added a token in the meantime.
+    const all = [...new Set([...stored, ...(this.#acknowledged.get(name)?.tokens ?? [])])];
+    this.#acknowledged.set(name, { tokens: all, readAt: performance.now() });
+    return all;
+  }
+
+  async #open({ name, store }: RegisteredCluster): Promise<Cluster> {
+    const opened = await this.boot.stores.open(store, 'read');
+    return clusterByName(opened.store, opened.ring, name);
+  }
+
+  async #readRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
+    try {
+      this.#records.set(
+        name,
+        await this.redisMonitor.runIfAvailable(() => readClusterRecord(this.redis, name, now)),
+      );
+    } catch (error) {
+      if (toRedisError(error) === undefined) throw error;
+    }
+    return this.#records.get(name);
+  }
+
+  /** Drills are optional, so they are expected only in a store that has had one. @param undrilled the record of a cluster without a drill */
+  #findDrillAgeLimit(
+    store: string,
+    runs: LastRuns | undefined,
+    undrilled: ClusterRecord | undefined,
+    now: Date,
+  ): number | undefined {
+    const config = listDrilledStores(this.boot.config).find(({ name }) => name === store);
+    if (config === undefined || runs === undefined || runs.drills.size === 0) return undefined;
+    const limitMs = config.maintenance.drillEvery + DRILL_DELAY_MS;
+    return undrilled !== undefined && +now - Date.parse(undrilled.registeredAt) < limitMs
+      ? undefined
+      : limitMs;
+  }
+
+  #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {
+    if (schedule === undefined || schedule.paused) return undefined;
+    const key = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
+    const found = this.#scheduleWarnings.get(key) ?? {
+      warning: findScheduleWarning({ schedule, objectiveSeconds }),
+    };
+    this.#scheduleWarnings.set(key, found);
+    return found.warning;
+  }
+}

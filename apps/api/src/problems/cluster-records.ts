@@ -1,0 +1,66 @@
+/* What Redis remembers about each cluster for its health. If Redis loses it, the cluster counts as just added. */
+import { keys, orRedisError, type RedisHandle, unwrapReplies } from '@etcd-kloset/jobs/internal';
+import { type RegisteredCluster } from '@etcd-kloset/platform';
+
+export interface ClusterRecord {
+  /** When the cluster was registered or first seen (RFC 3339). */
+  readonly registeredAt: string;
+  /** When its continuous backup was enabled (RFC 3339). */
+  readonly followedSince: string;
+  /** The newest snapshot that the name had when the cluster was registered. */
+  readonly inheritedSnapshot: string | undefined;
+}
+
+const FIRST_SEEN = 'first-seen';
+const FOLLOWED_SINCE = 'followed-since';
+const INHERITED = 'inherited-snapshots';
+
+/** Times that are not recorded yet are `now`. */
+export async function readClusterRecord(
+  { client, prefix }: RedisHandle,
+  name: string,
+  now: Date,
+): Promise<ClusterRecord> {
+  const batch = client.pipeline();
+  for (const hash of [FIRST_SEEN, FOLLOWED_SINCE, INHERITED]) batch.hget(keys.schedule(prefix, hash), name);
+  const [firstSeen, followedSince, inherited] = (await unwrapReplies(batch.exec())) as (string | null)[];
+  const toTime = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
+  return {
+    registeredAt: toTime(firstSeen),
+    followedSince: toTime(followedSince),
+    inheritedSnapshot: inherited ?? undefined,
+  };
+}
+
+/** Starts the first RPO period of a cluster, and discards the state of an earlier cluster with its name. */
+export async function recordRegistration(
+  { client, prefix }: RedisHandle,
+  name: string,
+  inheritedSnapshot: string | undefined,
+): Promise<void> {
+  const batch = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
+  for (const hash of [FOLLOWED_SINCE, INHERITED, 'objectives']) batch.hdel(keys.schedule(prefix, hash), name);
+  if (inheritedSnapshot !== undefined) batch.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
+  await unwrapReplies(batch.exec());
+}
+
+/** Records the times that are missing, such as those of the clusters in the configuration file. */
+export async function recordFirstSightings(
+  { client, prefix }: RedisHandle,
+  clusters: readonly RegisteredCluster[],
+  now: Date,
+): Promise<void> {
+  const [firstSeenKey, followedKey] = [
+    keys.schedule(prefix, FIRST_SEEN),
+    keys.schedule(prefix, FOLLOWED_SINCE),
+  ];
+  const seen = new Set(await orRedisError(client.hkeys(firstSeenKey)));
+  const followed = new Set(await orRedisError(client.hkeys(followedKey)));
+  const batch = client.pipeline();
+  for (const { name, followSeconds } of clusters) {
+    if (!seen.has(name)) batch.hsetnx(firstSeenKey, name, +now);
+    if (followSeconds !== undefined && !followed.has(name)) batch.hsetnx(followedKey, name, +now);
+    if (followSeconds === undefined && followed.has(name)) batch.hdel(followedKey, name);
+  }
+  await unwrapReplies(batch.exec());
+}

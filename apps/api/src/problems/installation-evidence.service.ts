@@ -1,0 +1,178 @@
+import { type ProblemCode, type ServiceEvidence, type StoreEvidence } from '@etcd-kloset/catalog';
+import {
+  backupsQueue,
+  CHUNKS_QUEUE,
+  copiesQueue,
+  drillsQueue,
+  findRetriedFailures,
+  findUnservedQueues,
+  hasLiveFollower,
+  type LastRuns,
+  maintenanceQueue,
+  putsQueue,
+  type RedisHandle,
+  STORE_TASKS,
+  toRedisError,
+} from '@etcd-kloset/jobs/internal';
+import { BOOT, type Boot, FullStores } from '@etcd-kloset/platform';
+import { Inject, Injectable } from '@nestjs/common';
+import { CopiesService } from '../copies/copies.service.ts';
+import { listReplications } from '../copies/replication-targets.ts';
+import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
+import { RunHistoryService } from '../store-index/run-history.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { DeliveryLog } from './delivery-log.ts';
+import { readReports } from './reported-problems.ts';
+
+const MINUTE_MS = 60_000;
+const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
+const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
+/** The API's own probe only reads, and may have other credentials than the workers. */
+const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
+const REPORTED: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
+const IN_REDIS: readonly ProblemCode[] = [
+  ...REPORTED,
+  'store.full',
+  'worker.stopped',
+  'follower.stopped',
+  'channel.failing',
+  'change-log.gap',
+  'request.refused',
+  'thaw.failed',
+];
+
+/** Probes the stores and the services. It decides nothing. */
+@Injectable()
+export class InstallationEvidenceService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
+  @Inject(CopiesService) private readonly copies!: CopiesService;
+
+  /** The stores whose clusters may not all be known. Call it before listing the clusters. */
+  listUnreadStores(): string[] {
+    const { config, registry, stores } = this.boot;
+    const targets = listReplications(config).map(({ to }) => to);
+    return stores.names.filter((name) => !targets.includes(name) && !registry.isRead(name));
+  }
+
+  /** @param maxWaitMs how long a backup may wait for a worker */
+  async readStore(
+    name: string,
+    registered: ReadonlySet<string>,
+    maxWaitMs: number,
+    now: Date,
+  ): Promise<StoreEvidence> {
+    const { stores, registry } = this.boot;
+    const [probe, inRedis, runs] = await Promise.all([
+      stores.health(name),
+      this.#unlessRedisFails(() => this.#readStoreQueues(name, maxWaitMs)),
+      this.runHistory.readCached(name),
+    ]);
+    const { error, endangeredBy, measures, contents } = this.storeIndex.get(name)!;
+    const sources = listReplications(this.boot.config).filter(({ to }) => to === name);
+    const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
+    return {
+      name,
+      error: probe.error ?? error ?? inRedis?.rejectedWrite,
+      full: inRedis?.full,
+      unservedQueues: inRedis?.unservedQueues,
+      harmfulRules: endangeredBy?.map(({ message }) => message),
+      locks: Object.entries(measures?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
+        const cluster = contents.get(folder)?.cluster;
+        return expiringLock === undefined || cluster === undefined
+          ? []
+          : [{ cluster, until: expiringLock.until }];
+      }),
+      // A cluster that falls back to an older definition is still backed up.
+      leftOut: registry
+        .problems()
+        .flatMap(({ kind, store, cluster, message }) =>
+          kind === 'unreadable' && store === name && cluster !== undefined && !registered.has(cluster)
+            ? [{ cluster, message }]
+            : [],
+        ),
+      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(inRedis?.waitingTasks ?? [])],
+      copies: comparisons.map(({ from, late, failed }) => ({
+        from,
+        late: [...new Set(late.map(({ cluster }) => cluster))],
+        failed,
+      })),
+      undecided: [
+        ...(inRedis === undefined ? IN_REDIS : []),
+        ...(runs?.prune === undefined && runs?.check === undefined ? (['maintenance.failed'] as const) : []),
+        ...(endangeredBy === undefined ? (['store.endangered'] as const) : []),
+        ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
+        ...(comparisons.length < sources.length ? (['copy.lagging', 'copy.failed'] as const) : []),
+      ],
+    };
+  }
+
+  async readServices(maxWaitMs: number, now: Date): Promise<ServiceEvidence> {
+    const { redis, boot } = this;
+    const deliveries = new DeliveryLog(redis);
+    const inRedis = await this.#unlessRedisFails(async (): Promise<ServiceEvidence> => {
+      const { items, hasReporter } = await readReports(redis, now);
+      const statuses = await Promise.all(
+        boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveries.status(name)) })),
+      );
+      const hasNoStatus = statuses.some(({ lastSuccessAt, error }) => (lastSuccessAt ?? error) === undefined);
+      const isLogLost = hasNoStatus && statuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
+      return {
+        unservedQueues: await findUnservedQueues(redis, [CHUNKS_QUEUE], maxWaitMs),
+        hasFollower: await hasLiveFollower(redis),
+        failingChannels: statuses.flatMap(({ name, error }) =>
+          error === undefined ? [] : [{ name, error }],
+        ),
+        reported: items,
+        undecided: [...(hasReporter ? [] : REPORTED), ...(isLogLost ? (['channel.failing'] as const) : [])],
+      };
+    });
+    return { undecided: IN_REDIS, ...inRedis, configurationError: boot.live.rejection };
+  }
+
+  async #readStoreQueues(store: string, maxWaitMs: number) {
+    const { redis } = this;
+    const { kind } = this.boot.stores.config(store);
+    const backupQueues = [backupsQueue(store), putsQueue({ store, kind })];
+    const otherQueues = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
+    const failures = await findRetriedFailures(redis, backupQueues);
+    return {
+      full: (await new FullStores(redis).get(store))?.error,
+      rejectedWrite: failures.find(({ code }) => REJECTED_WRITES.includes(code)),
+      unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
+      waitingTasks: (await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS)).map((queue) => ({
+        task: `work in the queue ${queue}`,
+        message: 'No worker takes its jobs.',
+        advice: 'Start a worker for that queue.',
+      })),
+    };
+  }
+
+  #listFailedTasks(
+    store: string,
+    runs: LastRuns | undefined,
+    now: Date,
+  ): NonNullable<StoreEvidence['failedTasks']> {
+    const { paused, pruneEvery } = this.boot.stores.config(store).maintenance;
+    return STORE_TASKS.flatMap((task) => {
+      const failure = runs?.failed[task]?.error;
+      if (failure !== undefined) return [{ task, ...failure }];
+      const finishedAt = runs?.[task]?.finishedAt;
+      const limitMs = Math.max(MAINTENANCE_LATE_MS, task === 'prune' ? 2 * pruneEvery : 0);
+      const isLate = !paused && finishedAt !== undefined && +now - Date.parse(finishedAt) > limitMs;
+      return isLate ? [{ task, message: `It last succeeded at ${finishedAt}.` }] : [];
+    });
+  }
+
+  async #unlessRedisFails<Result>(read: () => Promise<Result>): Promise<Result | undefined> {
+    try {
+      return await this.redisMonitor.runIfAvailable(read);
+    } catch (error) {
+      if (toRedisError(error) === undefined) throw error;
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,74 @@
+/* Takes over the alerts that release 0.2 opened, so that an upgrade neither repeats them nor leaves them open. */
+import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/catalog';
+import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { buildDedupKey, listCurrentIncidents, type Round, type ToldIncident } from '@etcd-kloset/notify';
+import { type SharedState } from './shared-state.ts';
+
+/** These had no resolution, so an operator has closed them by hand. */
+const NEVER_RESOLVED =
+  /^(cluster\.(gap|mass-deletion)|store\.endangered|snapshot\.found|request\.|thaw\.|webhook\.)/;
+
+/**
+ * That release kept a hash for each channel, whose fields are `EVENT-TYPE/STORE/CLUSTER`.
+ *
+ * @returns false if there are such alerts, and the list is not complete enough yet to compare them with
+ */
+export async function adoptLegacyIncidents(
+  { client, prefix }: RedisHandle,
+  state: SharedState,
+  round: Round,
+): Promise<boolean> {
+  const { list, channels } = round;
+  for (const channel of channels) {
+    const key = keys.webhookState(prefix, channel.name, 'problems');
+    const alerts = await orRedisError(client.hkeys(key));
+    if (alerts.length === 0) continue;
+    const isIncomplete =
+      list.hasUnknownClusters === true || list.unconfirmed.some(({ status }) => status === 'unknown');
+    if (
+      list.pending.length > 0 ||
+      (isIncomplete && !list.problems.some(({ code }) => code === 'store.unavailable'))
+    )
+      return false;
+    const { revision = 0, channels: states = {} } = state.current ?? {};
+    const told = Object.hasOwn(states, channel.name) ? [...states[channel.name]!.told] : [];
+    const untold = new Set(
+      listCurrentIncidents(round, channel).filter(
+        ({ data }) => !told.some((each) => each.data.problem === data.problem),
+      ),
+    );
+    for (const alert of alerts) {
+      const incident = [...untold].find((each) => isSameProblem(alert, each));
+      if (incident !== undefined) untold.delete(incident);
+      const data =
+        incident?.data ?? (NEVER_RESOLVED.test(alert) ? undefined : describeEndedAlert(alert, list.time));
+      if (data !== undefined) told.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
+    }
+    await state.save({ list, revision: revision + 1, channels: { ...states, [channel.name]: { told } } });
+    await orRedisError(client.del(key));
+  }
+  return true;
+}
+
+function isSameProblem(alert: string, { data: { code, store, clusters } }: ToldIncident): boolean {
+  const [type = '', alertStore, ...rest] = alert.split('/');
+  const isAboutStore = type.startsWith('store.') || type.startsWith('copy.');
+  const isInPlace = isAboutStore ? alertStore === store : clusters.includes(rest.join('/'));
+  return isInPlace && PROBLEM_KINDS[code as ProblemCode].events.includes(type);
+}
+
+/** An incident that matches no problem, so that the next round resolves it. */
+function describeEndedAlert(alert: string, since: string): ToldIncident['data'] {
+  const [code = ''] = alert.split('/');
+  return {
+    problem: alert,
+    code,
+    title: alert,
+    severity: 'warning',
+    clusters: [],
+    since,
+    cause: '',
+    consequences: [],
+    remedy: '',
+  };
+}

@@ -1,0 +1,91 @@
+/* Emits the events about the RPO and about continuous backup from the problem list. They include the consequences of an outage. */
+import { type ClusterEvidence, type Problem, type ProblemList } from '@etcd-kloset/catalog';
+import { emitOnce, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+
+const OVERDUE: readonly string[] = ['backup.too-old', 'backup.missing', 'backup.predates-cluster'];
+
+/** Redis remembers which clusters were reported. If it loses that, no `cluster.recovered` or `cluster.caught-up` follows. */
+export async function emitProblemEvents(
+  redis: RedisHandle,
+  list: ProblemList,
+  clusters: readonly ClusterEvidence[],
+): Promise<void> {
+  const { client, prefix } = redis;
+  const [rpoKey, lagKey] = [keys.schedule(prefix, 'objectives'), keys.schedule(prefix, 'followed-behind')];
+  const readHash = async (key: string) => new Map(Object.entries(await orRedisError(client.hgetall(key))));
+  const [phases, lags] = [await readHash(rpoKey), await readHash(lagKey)];
+  const byCluster = Map.groupBy(list.problems, (problem) => problem.clusters[0]);
+  for (const cluster of clusters) {
+    const { name } = cluster;
+    const problems = byCluster.get(name) ?? [];
+    const updates = [
+      [rpoKey, phases.get(name), await emitRpoEvent(redis, cluster, problems, phases.get(name), list.time)],
+      [lagKey, lags.get(name), await emitLagEvent(redis, cluster, problems, lags.get(name), list.time)],
+    ] as const;
+    for (const [key, before, after] of updates)
+      if (after !== before)
+        await orRedisError(after === undefined ? client.hdel(key, name) : client.hset(key, name, after));
+  }
+}
+
+/** @returns the phase that has been reported now */
+async function emitRpoEvent(
+  redis: RedisHandle,
+  { name, store, policy: { rpoMs }, backups }: ClusterEvidence,
+  problems: readonly Problem[],
+  reported: string | undefined,
+  now: string,
+): Promise<string | undefined> {
+  if (rpoMs === undefined) return undefined;
+  if (backups === undefined) return reported;
+  const takenAt = backups.restorable && Date.parse(backups.restorable.time);
+  const data = { cluster: name, store, objectiveMs: rpoMs, ageMs: takenAt && Date.parse(now) - takenAt };
+  const problem = problems.find(({ code }) => code === 'backup.due' || OVERDUE.includes(code));
+  if (problem === undefined) {
+    if (takenAt === undefined) return reported;
+    const id = `${store}/${name}/recovered/${takenAt}`;
+    if (reported !== undefined)
+      await emitOnce(redis, 'cluster.recovered', { ...data, wasOverdue: reported === 'overdue' }, { id });
+    return undefined;
+  }
+  const phase = problem.code === 'backup.due' ? 'due' : 'overdue';
+  if (reported === phase || reported === 'overdue') return reported;
+  const id = `${store}/${name}/${phase}/${Date.parse(problem.since)}`;
+  if (phase === 'overdue') await emitOnce(redis, 'cluster.overdue', data, { id });
+  else
+    await emitOnce(
+      redis,
+      'cluster.due',
+      { ...data, missedAt: new Date(takenAt! + rpoMs).toISOString() },
+      { id },
+    );
+  return phase;
+}
+
+/** @returns the start of the lag that has been reported now */
+async function emitLagEvent(
+  redis: RedisHandle,
+  { name, store, follower, undecided }: ClusterEvidence,
+  problems: readonly Problem[],
+  reported: string | undefined,
+  now: string,
+): Promise<string | undefined> {
+  if (follower === undefined)
+    return undecided?.includes('change-log.lagging') === true ? reported : undefined;
+  const { storedUntil: until, enabledAt = now } = follower;
+  if (problems.some(({ code }) => code === 'change-log.lagging')) {
+    if (reported !== undefined) return reported;
+    const since = Math.max(Date.parse(until ?? enabledAt), Date.parse(enabledAt));
+    const data = { cluster: name, store, behindMs: Date.parse(now) - since, until };
+    await emitOnce(redis, 'cluster.behind', data, { id: `${store}/${name}/behind/${since}` });
+    return String(since);
+  }
+  if (reported === undefined || until === undefined) return reported;
+  await emitOnce(
+    redis,
+    'cluster.caught-up',
+    { cluster: name, store, until },
+    { id: `${store}/${name}/caught-up/${reported}` },
+  );
+  return undefined;
+}

@@ -1,0 +1,125 @@
+import {
+  formatRecoveryCommand,
+  type Problem,
+  PROBLEM_KINDS,
+  selectProblems,
+  SEVERITIES,
+} from '@etcd-kloset/catalog';
+import { type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { type Principal } from '@etcd-kloset/platform';
+import { Controller, Inject } from '@nestjs/common';
+import { ApiError } from '../api-error.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { type InputOf } from '../contract/route.ts';
+import * as routes from '../contract/routes/open-problems.ts';
+import { type Answer, Caller, Input, noContent, ok, Operation } from '../http/operation.ts';
+import { compareByKey, type Page, paginate } from '../http/pagination.ts';
+import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
+import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { ProblemsService } from './problems.service.ts';
+import { saveReport } from './reported-problems.ts';
+
+@Controller()
+export class ProblemsController {
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
+  @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
+  @Inject(ProblemsService) private readonly problems!: ProblemsService;
+
+  @Operation(routes.listOpenProblems)
+  async list(
+    @Input() { query }: InputOf<typeof routes.listOpenProblems>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<Page<routes.OpenProblemView>>> {
+    const clusters =
+      query.cluster === undefined
+        ? await this.clusterAccess.listVisible(caller)
+        : [await this.clusterAccess.requireCached(caller, query.cluster)];
+    await this.indexRefresh.indexReportedSnapshots({ cluster: query.cluster });
+    const { list } = await this.problems.assess(clusters);
+    const names = new Set(clusters.map(({ name }) => name));
+    const isLimited = caller.clusters !== undefined || query.cluster !== undefined;
+    const problems = isLimited ? selectProblems(list, (name) => names.has(name), false) : list.problems;
+    const sortKey = ({ severity, id }: Problem): string =>
+      `${SEVERITIES.indexOf(severity)} ${id}`.slice(0, 600);
+    const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
+    return ok({ ...page, items: page.items.map(describeProblem) });
+  }
+
+  @Operation(routes.acknowledgeProblem)
+  async acknowledge(
+    @Input() { params, body }: InputOf<typeof routes.acknowledgeProblem>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<undefined>> {
+    const cluster = await this.clusterAccess.requireCached(caller, params.cluster);
+    const { list } = await this.problems.assess([cluster]);
+    const tokens = list.problems.flatMap(({ id, clusters, acknowledgement }) =>
+      acknowledgement !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
+        ? acknowledgement
+        : [],
+    );
+    if (tokens.length === 0)
+      throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
+        advice:
+          'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
+      });
+    await this.clusterEvidence.acknowledge(cluster, tokens);
+    this.problems.wake();
+    return noContent();
+  }
+
+  @Operation(routes.reportProblems)
+  async report(
+    @Input() { params, body }: InputOf<typeof routes.reportProblems>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<undefined>> {
+    const visible = new Set((await this.clusterAccess.listVisible(caller)).map(({ name }) => name));
+    const source = `${caller.name}/${params.source}`;
+    const items = body.items.map((item) => ({
+      ...item,
+      subject: `${source}/${item.subject}`,
+      // A limited key must not make the cluster of another team unhealthy.
+      cluster: caller.clusters === undefined || visible.has(item.cluster ?? '') ? item.cluster : undefined,
+    }));
+    await this.redisMonitor.runIfAvailable(() => saveReport(this.redis, `key ${source}`, items));
+    return noContent();
+  }
+}
+
+function describeProblem(problem: Problem): routes.OpenProblemView {
+  const {
+    id,
+    code,
+    severity,
+    store,
+    clusters,
+    since,
+    cause,
+    remedy,
+    action,
+    restorePoint,
+    causedBy,
+    endedAt,
+  } = problem;
+  const { title } = PROBLEM_KINDS[code];
+  const command = formatRecoveryCommand(problem);
+  return {
+    id,
+    code,
+    title,
+    severity,
+    store,
+    clusters: [...clusters],
+    since,
+    cause,
+    remedy,
+    action,
+    restorePoint,
+    command,
+    causedBy,
+    endedAt,
+  };
+}

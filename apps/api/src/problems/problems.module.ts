@@ -1,0 +1,17 @@
+import { Module } from '@nestjs/common';
+import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { CopiesModule } from '../copies/copies.module.ts';
+import { StoreIndexModule } from '../store-index/store-index.module.ts';
+import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { InstallationEvidenceService } from './installation-evidence.service.ts';
+import { ProblemsController } from './problems.controller.ts';
+import { ProblemsService } from './problems.service.ts';
+
+/** The list of open problems, and the notifications and heartbeats that follow from it. */
+@Module({
+  imports: [ClusterAccessModule, CopiesModule, StoreIndexModule],
+  controllers: [ProblemsController],
+  providers: [ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
+  exports: [ClusterEvidenceService, ProblemsService],
+})
+export class ProblemsModule {}

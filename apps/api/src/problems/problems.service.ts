@@ -1,0 +1,157 @@
+import {
+  type ClusterEvidence,
+  type Evidence,
+  listProblems,
+  PROBLEM_CODES,
+  type ProblemList,
+} from '@etcd-kloset/catalog';
+import { type RedisHandle, toJobFailure, toRedisError } from '@etcd-kloset/jobs/internal';
+import { type RegisteredCluster } from '@etcd-kloset/platform';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { Inject, Injectable } from '@nestjs/common';
+import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { Queues } from '../queues/queues.ts';
+import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
+import { repeatFailedBackup } from '../schedules/start-due-backups.ts';
+import { IndexRefreshService, waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
+import { recordFirstSightings } from './cluster-records.ts';
+import { InstallationEvidenceService } from './installation-evidence.service.ts';
+import { emitProblemEvents } from './problem-events.ts';
+import { computeSettleMs, ProblemMonitor, type RedisEvidence } from './problem-monitor.ts';
+
+export interface Assessment {
+  readonly list: ProblemList;
+  readonly clusters: readonly ClusterEvidence[];
+}
+
+const SCANS_AT_ONCE = 8;
+/** Even a running worker needs a moment to notice a job. */
+const MIN_WORKER_WAIT_MS = 5000;
+
+/** Keeps the list of open problems, which every route, metric and notification of the API reads. */
+@Injectable()
+export class ProblemsService extends BackgroundService {
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(Queues) private readonly queues!: Queues;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
+  @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
+  @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
+
+  /** What the last round found out about the stores and the services. */
+  #installation: Omit<Evidence, 'clusters'> | undefined;
+  #lastClusters: readonly ClusterEvidence[] = [];
+  #wake: (() => void) | undefined;
+
+  /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
+  async assess(clusters: readonly RegisteredCluster[], now = new Date()): Promise<Assessment> {
+    const { stores, services } = this.#installation ?? {
+      stores: this.boot.stores.names.map((name) => ({ name, undecided: PROBLEM_CODES })),
+      services: { undecided: PROBLEM_CODES },
+    };
+    const redisError = await this.redisMonitor
+      .runIfAvailable(() => Promise.resolve(services?.redisError))
+      .catch(toJobFailure);
+    const installation = { stores, services: { ...services, redisError } };
+    return this.#derive(clusters, installation, ProblemMonitor.of(this.boot).state.current?.list, now);
+  }
+
+  /** Starts the next round now, because a request has changed the evidence. */
+  wake(): void {
+    this.#wake?.();
+  }
+
+  protected start(): BackgroundTask[] {
+    const rounds = ProblemMonitor.of(this.boot).run({
+      derive: (redis, previous) => this.#deriveRound(redis, previous),
+      afterRound: async (list) => {
+        await emitProblemEvents(this.redis, list, this.#lastClusters);
+        await this.#repeatBackupsLostToOutage(list);
+      },
+    });
+    this.#wake = () => rounds.wake();
+    return [rounds];
+  }
+
+  async #deriveRound(redis: RedisEvidence, previous: ProblemList | undefined) {
+    const { config, stores } = this.boot;
+    const unreadStores = this.installationEvidence.listUnreadStores();
+    const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
+    const registered = clusters ?? [];
+    const names = new Set(registered.map(({ name }) => name));
+    const maxWaitMs = Math.max(computeSettleMs(config), MIN_WORKER_WAIT_MS);
+    if (redis.redisError === undefined)
+      await recordFirstSightings(this.redis, registered, new Date()).catch(ignoreRedisError);
+    const [services, , ...probed] = await Promise.all([
+      this.installationEvidence.readServices(maxWaitMs, new Date()),
+      this.indexRefresh.indexReportedSnapshots({}),
+      ...stores.names.map((name) => this.installationEvidence.readStore(name, names, maxWaitMs, new Date())),
+    ]);
+    const storeEvidence = probed.map((store) => ({
+      ...store,
+      hasUnknownClusters: clusters === undefined || unreadStores.includes(store.name),
+    }));
+    this.#installation = { stores: storeEvidence, services: { ...services, redisError: redis.redisError } };
+    const installation = { stores: storeEvidence, services: { ...services, ...redis } };
+    let assessment = await this.#derive(registered, installation, previous, new Date());
+    if (await this.#rescanLateClusters(assessment.list, previous, installation))
+      assessment = await this.#derive(registered, installation, previous, new Date());
+    this.#lastClusters = assessment.clusters;
+    return { list: assessment.list, labels: new Map(registered.map(({ name, labels }) => [name, labels])) };
+  }
+
+  async #derive(
+    registered: readonly RegisteredCluster[],
+    installation: Omit<Evidence, 'clusters'>,
+    previous: ProblemList | undefined,
+    now: Date,
+  ): Promise<Assessment> {
+    const clusters = await Promise.all(
+      registered.map((cluster) => this.clusterEvidence.read(cluster, previous, now)),
+    );
+    const settleMs = computeSettleMs(this.boot.config);
+    return { clusters, list: listProblems({ ...installation, clusters }, { now, previous, settleMs }) };
+  }
+
+  /** Another program may have made a backup since the last scan, so a cluster is scanned before it is called late. @returns whether any was */
+  async #rescanLateClusters(
+    { problems }: ProblemList,
+    previous: ProblemList | undefined,
+    { stores }: Pick<Evidence, 'stores'>,
+  ): Promise<boolean> {
+    const known = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
+    const available = new Set(stores.flatMap(({ name, error }) => (error === undefined ? name : [])));
+    const late = problems.filter(
+      ({ id, code, store = '' }) =>
+        id.startsWith('backup.rpo/') && !known.has(`${code} ${id}`) && available.has(store),
+    );
+    const scans = mapConcurrently(late, SCANS_AT_ONCE, ({ store, clusters }) =>
+      this.storeIndex.scanCluster(store!, clusters[0]!),
+    );
+    await waitForAllWithTimeout([scans], STORE_TIMEOUT_MS);
+    return late.length > 0;
+  }
+
+  /** A backup stops waiting for its store after a while. Without this, a daily schedule would catch up only a day later. */
+  async #repeatBackupsLostToOutage({ problems }: ProblemList): Promise<void> {
+    const ended = new Map(
+      problems.flatMap(({ id, endedAt }) => (endedAt === undefined ? [] : [[id, endedAt] as const])),
+    );
+    for (const { code, causedBy = '', clusters } of problems) {
+      if (code !== 'backup.failed' || !ended.has(causedBy)) continue;
+      const cluster = this.clusterAccess.listLastKnown().find(({ name }) => name === clusters[0]);
+      if (cluster?.schedule?.paused === false)
+        await repeatFailedBackup(this.redis, this.queues, cluster, new Date(ended.get(causedBy)!));
+    }
+  }
+}
+
+function ignoreRedisError(error: unknown): undefined {
+  if (toRedisError(error) === undefined) throw error;
+  return undefined;
+}

@@ -1,0 +1,70 @@
+/* Problems that the API cannot observe itself: those that the controller reports, and failures that only an event shows. */
+import { type ReportedProblem } from '@etcd-kloset/catalog';
+import { type CloudEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+
+interface Report {
+  readonly expiresAt: number;
+  readonly items: readonly ReportedProblem[];
+}
+
+const HOUR_MS = 3_600_000;
+/** A component that stops reporting may have died in the middle of its work, so its last report stays for long. */
+const REPORT_MS = 7 * 24 * HOUR_MS;
+/** Any client of the queue can cause refusals for made-up names. */
+const MAX_REPORTS = 1000;
+const FROM_EVENT = 'event ';
+
+/** Replaces the problems that a component has reported. */
+export async function saveReport(
+  { client, prefix }: RedisHandle,
+  source: string,
+  items: readonly ReportedProblem[],
+  expiresAt = Date.now() + REPORT_MS,
+): Promise<void> {
+  const report: Report = { expiresAt, items };
+  await orRedisError(client.hset(keys.problemReports(prefix), source, JSON.stringify(report)));
+}
+
+/** @returns the problems, and whether any component has reported to this Redis */
+export async function readReports(
+  { client, prefix }: RedisHandle,
+  now: Date,
+): Promise<{ readonly items: ReportedProblem[]; readonly hasReporter: boolean }> {
+  const key = keys.problemReports(prefix);
+  const reports = Object.entries(await orRedisError(client.hgetall(key))).map(
+    ([source, text]) => [source, JSON.parse(text) as Report] as const,
+  );
+  const expired = reports.filter(([, { expiresAt }]) => expiresAt < +now);
+  if (expired.length > 0) await orRedisError(client.hdel(key, ...expired.map(([source]) => source)));
+  return {
+    items: reports.flatMap(([, { expiresAt, items }]) => (expiresAt < +now ? [] : items)),
+    hasReporter: reports.some(([source]) => !source.startsWith(FROM_EVENT)),
+  };
+}
+
+/** If the event reports a failure that leaves no trace in the state, lists it as a problem for an hour. */
+export async function reportEvent(redis: RedisHandle, event: CloudEvent): Promise<void> {
+  const problem = describeFailure(event);
+  if (problem === undefined) return;
+  if ((await orRedisError(redis.client.hlen(keys.problemReports(redis.prefix)))) >= MAX_REPORTS) return;
+  const item = { ...problem, subject: problem.cluster, since: event.time };
+  await saveReport(
+    redis,
+    `${FROM_EVENT}${item.code} ${item.cluster}`,
+    [item],
+    Date.parse(event.time) + HOUR_MS,
+  );
+}
+
+function describeFailure(event: CloudEvent) {
+  if (event.type === 'cluster.gap') {
+    const { cluster, after, reason } = (event as CloudEvent<'cluster.gap'>).data;
+    const cause = `Some points in time after revision ${after} cannot be restored: ${reason}`;
+    const remedy =
+      'Point-in-time recovery resumes with the next snapshot. If gaps recur, check the follower.';
+    return { code: 'change-log.gap', cluster, cause, remedy } as const;
+  }
+  if (event.type !== 'request.refused' && event.type !== 'thaw.failed') return undefined;
+  const { cluster, error } = (event as CloudEvent<'request.refused' | 'thaw.failed'>).data;
+  return { code: event.type, cluster, cause: error.message, remedy: error.advice ?? 'Repeat the request.' };
+}

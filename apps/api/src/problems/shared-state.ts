@@ -1,0 +1,123 @@
+/*
+ * Keeps the notifier's state in three places, so that no single loss repeats or loses an incident: in memory, in Redis for the other
+ * replicas, and in the first store for a restart with an empty Redis. The copy with the highest revision applies.
+ */
+import { type ProblemList } from '@etcd-kloset/catalog';
+import { keys, orRedisError, toRedisError } from '@etcd-kloset/jobs/internal';
+import { type Cluster, clusterById, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
+import { type Boot } from '@etcd-kloset/platform';
+import { withTimeoutOr } from '@etcd-kloset/timing';
+
+const STORE_TIMEOUT_MS = 5000;
+
+export class SharedState implements NotifierStateStore {
+  readonly #boot: Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>;
+  #state: NotifierState | undefined;
+  /** The revision that the store is known to have. */
+  #storedRevision = 0;
+  #writing: Promise<void> | undefined;
+  /** While this is false, saving does not wait for Redis. */
+  isRedisAvailable = false;
+  /** Whether this or an earlier process is known to have kept a copy in Redis. */
+  wasShared = false;
+
+  constructor(boot: Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>) {
+    this.#boot = boot;
+  }
+
+  get current(): NotifierState | undefined {
+    return this.#state;
+  }
+
+  load(): Promise<NotifierState | undefined> {
+    return Promise.resolve(this.#state);
+  }
+
+  async save(state: NotifierState): Promise<void> {
+    this.#state = state;
+    // Without channels, there is nothing that could be repeated or lost.
+    if (state.revision > this.#storedRevision && this.#boot.config.webhooks.length > 0)
+      this.#writing ??= this.#writeToStore().finally(() => (this.#writing = undefined));
+    if (!this.isRedisAvailable) return;
+    const { client, prefix } = this.#boot.fastRedis;
+    this.wasShared = true;
+    await client.set(keys.notifierState(prefix), JSON.stringify(state)).catch((error: unknown) => {
+      if (toRedisError(error) === undefined) throw error;
+      this.isRedisAvailable = false;
+    });
+  }
+
+  /** Remembers the list of a replica that does not notify. */
+  keepList(list: ProblemList): void {
+    this.#state = { revision: 0, channels: {}, ...this.#state, list };
+  }
+
+  /** @returns whether Redis has a copy @throws JobsError `redis.*` */
+  async adoptFromRedis(): Promise<boolean> {
+    const { client, prefix } = this.#boot.fastRedis;
+    const text = await orRedisError(client.get(keys.notifierState(prefix)));
+    if (text === null) return false;
+    this.#adopt(JSON.parse(text));
+    this.wasShared = true;
+    return true;
+  }
+
+  /** @returns the copy in the store, or undefined if it has none or does not answer */
+  async adoptFromStore(): Promise<NotifierState | undefined> {
+    if (this.#boot.config.webhooks.length === 0) return undefined;
+    const reading = this.#openFolder()
+      .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
+      .catch(() => undefined);
+    const stored = await withTimeoutOr(reading, STORE_TIMEOUT_MS, () => undefined);
+    if (!isState(stored)) return undefined;
+    this.#storedRevision = stored.revision;
+    this.wasShared = true;
+    // With equal revisions, the other copies have the newer list.
+    if (stored.revision > (this.#state?.revision ?? -1)) this.#state = stored;
+    return stored;
+  }
+
+  /** Waits briefly until the store has the last state. */
+  async flush(): Promise<void> {
+    await withTimeoutOr(this.#writing ?? Promise.resolve(), STORE_TIMEOUT_MS, () => undefined);
+  }
+
+  #adopt(copy: unknown): void {
+    if (!isState(copy)) return;
+    const own = this.#state;
+    const isNewer =
+      own === undefined ||
+      copy.revision > own.revision ||
+      (copy.revision === own.revision && (copy.list?.time ?? '') > (own.list?.time ?? ''));
+    if (isNewer) this.#state = copy;
+  }
+
+  async #writeToStore(): Promise<void> {
+    try {
+      const folder = await this.#openFolder();
+      while (folder !== undefined && this.#state!.revision > this.#storedRevision) {
+        const state = this.#state!;
+        await writeMonitoringRecord(folder, 'notified', state);
+        this.#storedRevision = state.revision;
+      }
+    } catch (error) {
+      // The next round tries again.
+      this.#boot.log.debug('The state of the notifications could not be written to the store.', { error });
+    }
+  }
+
+  async #openFolder(): Promise<Cluster | undefined> {
+    const { config, stores } = this.#boot;
+    const [name] = stores.names;
+    if (name === undefined) return undefined;
+    const { store, ring } = await stores.open(name, 'read');
+    // Several installations can share a store. No cluster has such a name, because it contains a control character.
+    return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
+  }
+}
+
+function isState(value: unknown): value is NotifierState {
+  const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
+  return typeof revision === 'number' && typeof channels === 'object';
+}

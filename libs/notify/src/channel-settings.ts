@@ -1,0 +1,38 @@
+export type Labels = Readonly<Record<string, string>>;
+
+/** A notification channel. The fields are those of an entry of `webhooks` in the configuration. */
+export interface ChannelSettings {
+  readonly name: string;
+  readonly format: 'cloudevents' | 'slack' | 'teams' | 'pagerduty' | 'email' | 'heartbeat';
+  /** The event types that select problems. Default: all problems of a severity that suits the format. */
+  readonly events?: readonly string[] | undefined;
+  /** Whether the channel covers a cluster with these labels. Without it, the channel gets every problem. */
+  readonly selects?: ((labels: Labels) => boolean) | undefined;
+  readonly allowPrivate: boolean;
+  /** In milliseconds, like `every`. */
+  readonly timeout: number;
+  readonly every?: number | undefined;
+  readonly email?:
+    | {
+        readonly from: string;
+        readonly to: readonly string[];
+        readonly user?: string | undefined;
+        readonly requireTls: boolean;
+      }
+    | undefined;
+  /** Tells installations apart. It is the `source` of their events. */
+  readonly source: string;
+  /** The address of the console. */
+  readonly publicUrl?: string | undefined;
+  /** Called for each delivery, so that a changed secret takes effect at once. */
+  readSecrets(): ChannelSecrets;
+}
+
+export interface ChannelSecrets {
+  readonly url: string;
+  readonly signingSecrets: readonly string[];
+  readonly headers: Readonly<Record<string, string>>;
+  readonly ca?: string | undefined;
+  readonly routingKey?: string | undefined;
+  readonly password?: string | undefined;
+}

@@ -1,0 +1,123 @@
+/* Decides what a channel has to be told. It has no side effects. */
+import {
+  formatRecoveryCommand,
+  type Incident,
+  listIncidents,
+  type Problem,
+  PROBLEM_KINDS,
+  type ProblemList,
+  selectProblems,
+  SEVERITIES,
+  type Severity,
+} from '@etcd-kloset/catalog';
+import { type EventData } from '@etcd-kloset/jobs/webhooks';
+import { type ChannelSettings, type Labels } from './channel-settings.ts';
+import { buildDedupKey } from './payloads.ts';
+import { type ToldIncident } from './state.ts';
+
+/** The open problems, and what is needed to address them to channels. */
+export interface Situation {
+  readonly list: ProblemList;
+  /** The labels of every known cluster, by its name. */
+  readonly labels: ReadonlyMap<string, Labels>;
+  /** The address of a store, for recovery commands. Default: its name in the list. */
+  readonly findStoreAddress?: ((store: string) => string | undefined) | undefined;
+}
+
+/** An incident to open, to raise to a higher severity, or to resolve. */
+export interface Change {
+  readonly incident: ToldIncident;
+  readonly isResolution: boolean;
+}
+
+/** The problems that concern a channel, each with only those of its clusters that the channel covers. */
+export function selectChannelProblems(
+  { list, labels }: Situation,
+  { name, selects }: ChannelSettings,
+): readonly Problem[] {
+  const problems = list.problems.filter(({ id }) => id !== `channel.failing///${name}`);
+  if (selects === undefined) return problems;
+  return selectProblems(
+    { problems },
+    (cluster) => labels.has(cluster) && selects(labels.get(cluster)!),
+    true,
+  );
+}
+
+/** The incidents that should be open in a channel. */
+export function listCurrentIncidents(situation: Situation, channel: ChannelSettings): ToldIncident[] {
+  return listIncidents({ problems: selectChannelProblems(situation, channel) })
+    .filter((incident) => isSubscribed(channel, incident))
+    .map((incident) => describeIncident(incident, situation, channel));
+}
+
+/** The resolutions first, because a new occurrence of a problem must not be followed by the end of the old one. */
+export function compareIncidents(
+  situation: Situation,
+  channel: ChannelSettings,
+  told: readonly ToldIncident[],
+): Change[] {
+  const occurrenceOf = ({ data }: ToldIncident): string => `${data.problem} ${data.since}`;
+  const current = listCurrentIncidents(situation, channel);
+  const currentOccurrences = new Set(current.map(occurrenceOf));
+  const openOccurrences = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
+  // While the labels of a cluster cannot be read, it may still belong to the channel.
+  const mayStillConcern = (incident: ToldIncident): boolean =>
+    channel.selects !== undefined &&
+    openOccurrences.has(occurrenceOf(incident)) &&
+    incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
+  const resolved = told.filter(
+    (each) => !currentOccurrences.has(occurrenceOf(each)) && !mayStillConcern(each),
+  );
+  const toldByOccurrence = new Map(told.map((incident) => [occurrenceOf(incident), incident]));
+  const opened = current.flatMap((incident) => {
+    const before = toldByOccurrence.get(occurrenceOf(incident));
+    if (before === undefined) return [incident];
+    const isNews = before.isUnconfirmed === true || rank(incident.data.severity) < rank(before.data.severity);
+    return isNews ? [{ ...incident, dedupKey: before.dedupKey }] : [];
+  });
+  return [
+    ...resolved.map((incident) => ({ incident, isResolution: true })),
+    ...opened.map((incident) => ({ incident, isResolution: false })),
+  ];
+}
+
+function rank(severity: Severity): number {
+  return SEVERITIES.indexOf(severity);
+}
+
+function isSubscribed(
+  { format, events }: ChannelSettings,
+  { problem, consequences, severity }: Incident,
+): boolean {
+  if (severity === 'info') return false;
+  if (events?.includes('problem.opened') === true) return true;
+  // A program that receives events may not know this type, so it has to ask for it.
+  if (format === 'cloudevents') return false;
+  if (events === undefined) return format !== 'pagerduty' || severity !== 'warning';
+  return [problem, ...consequences].some(({ code }) =>
+    PROBLEM_KINDS[code].events.some((type) => events.includes(type)),
+  );
+}
+
+function describeIncident(
+  { problem, consequences, severity, clusters }: Incident,
+  { findStoreAddress = (store) => store }: Situation,
+  { source }: ChannelSettings,
+): ToldIncident {
+  const { id, code, store, since, cause, remedy } = problem;
+  const data: EventData<'problem.opened'> = {
+    problem: id,
+    code,
+    title: PROBLEM_KINDS[code].title,
+    severity,
+    store,
+    clusters: [...clusters],
+    since,
+    cause,
+    consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],
+    remedy,
+    command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
+  };
+  return { data, dedupKey: buildDedupKey(source, `${id} ${since}`) };
+}

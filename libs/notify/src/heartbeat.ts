@@ -1,0 +1,37 @@
+import { formatList, isFailure } from '@etcd-kloset/catalog';
+import { printable } from '@etcd-kloset/errors';
+import { type ChannelSettings } from './channel-settings.ts';
+import { selectChannelProblems, type Situation } from './compare-incidents.ts';
+
+/**
+ * What a heartbeat reports of the clusters that it covers.
+ *
+ * @returns undefined while their health is unknown. The monitor raises its alarm if that lasts.
+ */
+export function describeHeartbeat(
+  situation: Situation,
+  channel: ChannelSettings,
+): { readonly kind: 'success' | 'fail'; readonly text: string } | undefined {
+  const { list, labels } = situation;
+  const problems = selectChannelProblems(situation, channel);
+  const failures = problems.filter(isFailure);
+  const failureIds = new Set<string | undefined>(failures.map(({ id }) => id));
+  const lines = failures
+    .filter(({ causedBy }) => !failureIds.has(causedBy))
+    .map(({ clusters, cause }) => (clusters.length === 0 ? cause : `${formatList(clusters)}: ${cause}`));
+  if (lines.length > 0) return { kind: 'fail', text: printable(lines.join('\n')) };
+  const covered = new Set(
+    [...labels].flatMap(([name, its]) => (channel.selects?.(its) === false ? [] : name)),
+  );
+  const unconfirmed = list.unconfirmed.filter(({ cluster }) => covered.has(cluster));
+  if (list.hasUnknownClusters === true || unconfirmed.some(({ status }) => status === 'unknown'))
+    return undefined;
+  if (covered.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
+  const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);
+  const sentences = [
+    `Clusters checked: ${covered.size}.`,
+    warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
+    ...(unconfirmed.length === 0 ? [] : [`Clusters that are starting: ${unconfirmed.length}.`]),
+  ];
+  return { kind: 'success', text: sentences.join(' ') };
+}

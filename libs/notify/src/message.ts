@@ -1,0 +1,96 @@
+import { formatList, PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
+import { formatTime, printable } from '@etcd-kloset/errors';
+import { type CloudEvent, type EventData, summarizeEvent } from '@etcd-kloset/jobs/webhooks';
+
+/** An incident or an event as people read it. All texts are plain text. */
+export interface Message {
+  /** Such as `[CRITICAL] Store full (store main, 12 clusters)`. */
+  readonly title: string;
+  readonly summary: string;
+  /** Causes and advice, one for each line. Empty if the summary says it all. */
+  readonly details: string;
+  /** The page of the console, if `api.publicUrl` is set. */
+  readonly link: string | undefined;
+}
+
+/** Short enough for every format even after escaping. */
+const MAX_DETAILS = 2500;
+/** A long error message must not push the remedy out of the details. */
+const MAX_CAUSE = 1000;
+
+export function describeEvent(event: CloudEvent, publicUrl: string | undefined): Message {
+  const { type, data } = event;
+  const summary = summarizeEvent(type, data);
+  const status = type === 'problem.resolved' ? 'resolved' : 'severity' in data ? data.severity : 'info';
+  const lines =
+    'problem' in data
+      ? listIncidentDetails(data, type === 'problem.resolved')
+      : 'error' in data
+        ? [data.error.message, data.error.advice]
+        : ['reason' in data ? data.reason : undefined];
+  return {
+    title: `[${status.toUpperCase()}] ${summary}`,
+    summary,
+    details: truncate(printable(lines.filter((line) => line !== undefined).join('\n')), MAX_DETAILS),
+    link: publicUrl && `${publicUrl.replace(/\/$/, '')}/#${consolePath(data)}`,
+  };
+}
+
+function listIncidentDetails(
+  { clusters, since, cause, consequences, remedy, command }: EventData<'problem.opened'>,
+  isResolution: boolean,
+): (string | undefined)[] {
+  const affected = clusters.length > 1 ? truncate(`Clusters: ${formatList(clusters, 20)}.`, 600) : undefined;
+  if (isResolution) return [`The problem began at ${formatTime(since)}, and is no longer open.`, affected];
+  return [
+    truncate(cause, MAX_CAUSE),
+    consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
+    remedy,
+    command && `To restore the cluster, run: ${command}`,
+    affected,
+  ];
+}
+
+/** Several incidents of one kind as one. Their causes can differ, so the message gives the first as an example. */
+export function combineIncidents(
+  incidents: readonly EventData<'problem.opened'>[],
+): EventData<'problem.opened'> {
+  const [first, ...others] = incidents as [EventData<'problem.opened'>, ...EventData<'problem.opened'>[]];
+  const example = first.clusters.length === 1 ? `For example, in ${first.clusters[0]!}` : 'For example';
+  return {
+    ...first,
+    store: others.every(({ store }) => store === first.store) ? first.store : undefined,
+    clusters: [...new Set(incidents.flatMap(({ clusters }) => clusters))],
+    cause: others.every(({ cause }) => cause === first.cause) ? first.cause : `${example}: ${first.cause}`,
+  };
+}
+
+function consolePath(data: CloudEvent['data']): string {
+  const clusterPath = (name: string): string => `/clusters/${encodeURIComponent(name.toWellFormed())}`;
+  if ('problem' in data) return data.clusters.length === 1 ? clusterPath(data.clusters[0]!) : '/';
+  if ('cluster' in data) return clusterPath(data.cluster);
+  return 'store' in data ? `/stores/${data.store}` : '/events';
+}
+
+const PROBLEM_EVENTS: ReadonlySet<string> = new Set([
+  ...PROBLEM_CODES.flatMap((code) => PROBLEM_KINDS[code].events),
+  'cluster.recovered',
+  'cluster.caught-up',
+  'store.reachable',
+  'store.writable',
+  'retention.resumed',
+  'copy.recovered',
+]);
+
+/** Whether people get the news of an event as an incident or its resolution, so that the event itself would repeat it. */
+export function isReportedAsProblem({ type, data }: CloudEvent): boolean {
+  if (type === 'snapshot.found') return 'endedKeys' in data;
+  // A drill of an older revision says nothing about the latest snapshot.
+  if (type === 'drill.failed') return !('revision' in data);
+  return PROBLEM_EVENTS.has(type);
+}
+
+/** At most `length` UTF-16 code units, without a split surrogate pair. */
+export function truncate(text: string, length: number): string {
+  return text.length <= length ? text : `${text.slice(0, length - 1).replace(/[\ud800-\udbff]$/, '')}…`;
+}

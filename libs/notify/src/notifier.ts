@@ -1,0 +1,178 @@
+/*
+ * Notifies channels by comparing the open problems with what each channel was last told.
+ *
+ * Invariants:
+ * - An incident is sent once, again only if its severity rises, and its resolution once.
+ * - A message is recorded after it was delivered. A crash in between repeats it, and never loses it.
+ * - A failed delivery is retried in later rounds for as long as it is news, and delays no other channel.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ProblemList } from '@etcd-kloset/catalog';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { createLimiter } from '@etcd-kloset/timing';
+import { Channel } from './channel.ts';
+import { type ChannelSettings } from './channel-settings.ts';
+import { type Change, compareIncidents, type Situation } from './compare-incidents.ts';
+import { describeHeartbeat } from './heartbeat.ts';
+import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
+
+export interface Round extends Situation {
+  readonly channels: readonly ChannelSettings[];
+}
+
+export interface NotifierOptions {
+  /** Called after each attempt to deliver a message or a ping. */
+  readonly onAttempt?: (channel: string, failure: { readonly error: unknown } | undefined) => void;
+  /** The pause between two messages to one channel. Default: one second, which is the rate limit of Slack. */
+  readonly pauseMs?: number;
+}
+
+/** A round starts no delivery after this time, so that a long backlog does not delay the next heartbeat. */
+const ROUND_MS = 10_000;
+const FIRST_RETRY_MS = 5000;
+const MAX_RETRY_MS = 5 * 60_000;
+const HEARTBEAT_EVERY_MS = 60_000;
+/** More incidents of one kind in a round are combined into one message for people. */
+const MAX_SEPARATE_MESSAGES = 3;
+
+export class Notifier {
+  readonly #store: NotifierStateStore;
+  readonly #options: NotifierOptions;
+  readonly #lastPings = new Map<string, { readonly kind: string; readonly at: number }>();
+
+  constructor(store: NotifierStateStore, options: NotifierOptions = {}) {
+    this.#store = store;
+    this.#options = options;
+  }
+
+  /**
+   * Runs one round. Rounds must not overlap.
+   *
+   * @param signal stops the round after the deliveries that have begun, because an aborted one might be repeated
+   * @returns whether every channel is up to date
+   * @throws the errors of the state store
+   */
+  async notify(round: Round, signal = new AbortController().signal): Promise<boolean> {
+    const { list, channels } = round;
+    const loaded = await this.#store.load();
+    let state: NotifierState = { revision: 0, channels: {}, ...loaded, list };
+    const inOrder = createLimiter(1);
+    const save = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
+      // The clock makes the revision exceed that of a copy which could not be loaded.
+      const revision = isChanged ? Math.max(state.revision + 1, Date.parse(list.time)) : state.revision;
+      state = { list, revision, channels: channelStates };
+      return inOrder(() => this.#store.save(state));
+    };
+    await save(fingerprint(loaded?.list) !== fingerprint(list));
+    const results = await Promise.all(
+      channels.map((settings) =>
+        settings.format === 'heartbeat'
+          ? this.#ping(round, settings)
+          : this.#deliverChanges(
+              round,
+              settings,
+              findChannelState(state, settings.name),
+              signal,
+              (next, isChanged) => save(isChanged, { ...state.channels, [settings.name]: next }),
+            ),
+      ),
+    );
+    return results.every((isUpToDate) => isUpToDate);
+  }
+
+  async #deliverChanges(
+    round: Round,
+    settings: ChannelSettings,
+    { told, retry }: ChannelState,
+    signal: AbortSignal,
+    save: (state: ChannelState, isChanged: boolean) => Promise<void>,
+  ): Promise<boolean> {
+    const now = Date.parse(round.list.time);
+    const changes = compareIncidents(round, settings, told);
+    if (retry !== undefined && Date.parse(retry.at) > now) return changes.length === 0;
+    const channel = new Channel(settings);
+    const began = performance.now();
+    for (const [index, batch] of batchChanges(changes, settings).entries()) {
+      if (index > 0) await sleep(this.#options.pauseMs ?? 1000);
+      if (signal.aborted || performance.now() - began > ROUND_MS) return false;
+      const { isResolution } = batch[0]!;
+      const incidents = batch.map(({ incident }) => incident);
+      const keys = new Set(incidents.map(({ dedupKey }) => dedupKey));
+      const others = told.filter(({ dedupKey }) => !keys.has(dedupKey));
+      const failure = await this.#attempt(settings, channel.sendIncidents(incidents, isResolution));
+      if (failure === undefined) {
+        told = isResolution ? others : [...others, ...incidents];
+        retry = undefined;
+        await save({ told }, true);
+        continue;
+      }
+      // PagerDuty may have opened the alert although its answer was lost, and it ignores the resolution of an unknown one.
+      const mayBeOpen = !isResolution && settings.format === 'pagerduty';
+      if (mayBeOpen)
+        told = [...others, ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true }))];
+      await save({ told, retry: planRetry(failure.error, retry, now) }, mayBeOpen && retry === undefined);
+      return false;
+    }
+    return true;
+  }
+
+  async #ping(round: Round, settings: ChannelSettings): Promise<boolean> {
+    const { name, every = HEARTBEAT_EVERY_MS } = settings;
+    const ping = describeHeartbeat(round, settings);
+    const at = Date.parse(round.list.time);
+    const last = this.#lastPings.get(name);
+    if (ping === undefined || (last?.kind === ping.kind && at - last.at < every)) return true;
+    this.#lastPings.set(name, { kind: ping.kind, at });
+    return (await this.#attempt(settings, new Channel(settings).ping(ping.kind, ping.text))) === undefined;
+  }
+
+  async #attempt(
+    { name }: ChannelSettings,
+    sending: Promise<void>,
+  ): Promise<{ readonly error: unknown } | undefined> {
+    const failure = await sending.then(
+      () => undefined,
+      (error: unknown) => ({ error }),
+    );
+    this.#options.onAttempt?.(name, failure);
+    return failure;
+  }
+}
+
+/** The number of incidents and resolutions that a channel has not got yet. */
+export function countUndelivered(
+  situation: Situation,
+  channel: ChannelSettings,
+  state: NotifierState,
+): number {
+  if (channel.format === 'heartbeat') return 0;
+  return compareIncidents(situation, channel, findChannelState(state, channel.name).told).length;
+}
+
+function findChannelState({ channels }: NotifierState, name: string): ChannelState {
+  return Object.hasOwn(channels, name) ? channels[name]! : { told: [] };
+}
+
+/** The parts of a list that cannot be derived again from the evidence. */
+function fingerprint(list: ProblemList | undefined): string {
+  return JSON.stringify(list?.problems.map(({ id, since, endedAt }) => [id, since, endedAt]) ?? []);
+}
+
+function planRetry(error: unknown, before: ChannelState['retry'], now: number): ChannelState['retry'] {
+  const failures = (before?.failures ?? 0) + 1;
+  const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
+  const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failures - 1));
+  const waitMs = Math.max(backOffMs, typeof retryAfterMs === 'number' ? retryAfterMs : 0);
+  return { failures, at: new Date(now + waitMs).toISOString() };
+}
+
+/** The changes for each message. Programs track incidents one by one, and a recovery command belongs to one cluster. */
+function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
+  if (format === 'pagerduty' || format === 'cloudevents') return changes.map((change) => [change]);
+  const groups = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
+    isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? ''}`,
+  );
+  return [...groups.values()].flatMap((group) =>
+    group.length > MAX_SEPARATE_MESSAGES ? [group] : group.map((change) => [change]),
+  );
+}

@@ -1,0 +1,35 @@
+import { type ProblemList } from '@etcd-kloset/catalog';
+import { type EventData } from '@etcd-kloset/jobs/webhooks';
+
+/** Where a notifier keeps its state between rounds. */
+export interface NotifierStateStore {
+  /** @returns undefined before the first round */
+  load(): Promise<NotifierState | undefined>;
+  /** Called after every delivery, and once in each round. A slow store may skip a state whose `revision` it already has. */
+  save(state: NotifierState): Promise<void>;
+}
+
+/** Everything that a notifier remembers. It is plain JSON. */
+export interface NotifierState {
+  /** Increases whenever a problem opens or closes, or a channel is told something. Of two copies, the higher one is newer. */
+  readonly revision: number;
+  /** The list of the last round. The next list must be derived from it. */
+  readonly list: ProblemList | undefined;
+  readonly channels: Readonly<Record<string, ChannelState>>;
+}
+
+export interface ChannelState {
+  /** The incidents that are open in the channel. */
+  readonly told: readonly ToldIncident[];
+  /** Set after a failed delivery: how many have failed in a row, and when to try again (RFC 3339). */
+  readonly retry?: { readonly failures: number; readonly at: string } | undefined;
+}
+
+export interface ToldIncident {
+  /** The incident as the channel was last told. */
+  readonly data: EventData<'problem.opened'>;
+  /** Identifies the alert in PagerDuty. */
+  readonly dedupKey: string;
+  /** The delivery failed, but the receiver may have got the message all the same. */
+  readonly isUnconfirmed?: boolean | undefined;
+}
