@@ -3,6 +3,8 @@ import { restrictToExistingResources } from '../e2e/support/fuzz/restrict-to-exi
 import { CALLERS, describeFuzzedApi, SEED, TIMEOUT_MS } from './describe-fuzzed-api.ts';
 
 const VIEWER_ROLE = 'Any API key is sufficient.';
+/** These public operations need an identity provider, or a secret that the fuzzer cannot guess. */
+const UNREACHABLE = ['beginOpenId', 'finishOpenId', 'beginSession', 'downloadWithTicket'];
 
 await describeFuzzedApi(({ getSystem, fuzzAs }) => {
   it.each(CALLERS)(
@@ -16,8 +18,9 @@ await describeFuzzedApi(({ getSystem, fuzzAs }) => {
       if (caller === 'viewer' || caller === undefined) {
         const allowed = listOperationLabels(
           document,
-          ({ security, description = '' }) =>
-            security?.length === 0 || (caller === 'viewer' && description.includes(VIEWER_ROLE)),
+          ({ operationId, security, description = '' }) =>
+            !UNREACHABLE.includes(operationId) &&
+            (security?.length === 0 || (caller === 'viewer' && description.includes(VIEWER_ROLE))),
         );
         expect(accepted).toEqual(allowed.sort());
       }
