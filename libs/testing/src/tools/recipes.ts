@@ -33,6 +33,8 @@ export async function recipeFor(
       return fromGo(source);
     case 'pip':
       return fromPip(source);
+    case 'maven':
+      return fromMaven(source);
     case 'npm':
       return fromNpm(source);
   }
@@ -140,6 +142,29 @@ async function fromNpm({ folder: pinned }: Source<'npm'>): Promise<Recipe> {
       for (const file of files) await copyFile(path.join(pinned, file), path.join(folder, file));
       const quietly = ['--ignore-scripts', '--no-audit', '--no-fund', '--omit=dev'];
       await run('npm', ['ci', ...quietly], { cwd: folder });
+    },
+  };
+}
+
+function fromMaven({ artifact, sha256 }: Source<'maven'>): Recipe {
+  const [, name, version] = artifact.split(':');
+  return {
+    key: `maven-${sha256.slice(0, 12)}`,
+    progress: `downloading ${artifact} from Maven Central`,
+    origin: 'Maven Central',
+    bin: 'bin',
+    async make(folder) {
+      const options = [`-Dartifact=${artifact}:tar.gz`, `-DoutputDirectory=${folder}`];
+      await run('mvn', ['--quiet', '--batch-mode', 'dependency:copy', ...options], { cwd: folder });
+      const archive = path.join(folder, `${name!}-${version!}.tar.gz`);
+      if (
+        createHash('sha256')
+          .update(await readFile(archive))
+          .digest('hex') !== sha256
+      )
+        throw new Error(`${artifact} does not have the pinned checksum`);
+      await run('tar', ['-xzf', archive, '--strip-components=1', '-C', folder]);
+      await rm(archive);
     },
   };
 }

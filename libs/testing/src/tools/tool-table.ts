@@ -23,6 +23,8 @@ export type ToolSource =
       readonly requirements: string;
       readonly modules: Readonly<Record<string, string>>;
     }
+  /** A `.tar.gz` distribution from Maven Central, as `GROUP:ARTIFACT:VERSION`. Its programs need its other files and Java. */
+  | { readonly kind: 'maven'; readonly artifact: string; readonly sha256: string }
   /** `folder` contains a package.json that depends on the tool, and a lock file. */
   | { readonly kind: 'npm'; readonly folder: string };
 
@@ -230,6 +232,18 @@ export const TOOLS = {
     programs: ['azurite-blob'],
     sources: [{ kind: 'npm', folder: pinnedFolder('azurite') }],
     howToGetIt: 'It is downloaded once from the npm registry, which must be reachable.',
+  },
+  // An OpenID Connect provider.
+  keycloak: {
+    programs: ['kc.sh'],
+    sources: [
+      {
+        kind: 'maven',
+        artifact: 'org.keycloak:keycloak-quarkus-dist:26.4.7',
+        sha256: 'aca60ab72ae4d67adc6b8fe7fca5e08d16a6bb5e4a4f2ebb54050e3f5503fd2b',
+      },
+    ],
+    howToGetIt: 'Install Maven and Java 17 or later (Debian: apt-get install maven).',
   },
   // A browser, for the console.
   chromium: {
