@@ -85,6 +85,55 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await page.getByRole('region', { name: 'Verification' }).getByText('matches', { exact: true }).waitFor();
   });
 
+  it('accepts certificates as people paste them, and shows each mistake beside its field', async () => {
+    const page = await install.open();
+    await page.getByRole('link', { name: 'Add cluster' }).click();
+    const [ca, cert, key] = await Promise.all(
+      [etcd.certificates!.ca, etcd.clientCertificate!.cert, etcd.clientCertificate!.key].map((file) =>
+        readFile(file, 'utf8'),
+      ),
+    );
+    await field(page, 'Name').fill('staging');
+    await field(page, 'Endpoints').fill(`--endpoints=${etcd.endpoints.join()}`);
+    await field(page, 'CA certificate').fill(ca!.replace(/^/gm, '      '));
+    await field(page, 'Client certificate').fill(`tls.crt: ${btoa(cert!)}`);
+    await field(page, 'Client private key').fill(JSON.stringify(key));
+    await page.getByRole('button', { name: 'Test connection' }).click();
+    await page.getByText('Connection successful').waitFor();
+    await field(page, 'TLS server name').fill('localhost');
+    await page.getByText('Connection successful').waitFor({ state: 'detached' });
+
+    for (const [name, value, message] of [
+      ['Schedule', '61 * * * *', 'The schedule is not a cron expression'],
+      ['Schedule time zone', 'Mars', 'This is not a known time zone'],
+      ['Endpoints', 'ftp://etcd', 'Endpoint 1 is not an endpoint of etcd'],
+      ['CA certificate', key!, 'This text is not a certificate: it starts with BEGIN'],
+      ['Client private key', key!.slice(0, 100), 'The private key is incomplete or corrupt'],
+      ['Recovery point objective (RPO)', '5s', 'Enter a duration from 1m to 366d.'],
+      ['Labels', 'my team=shop', 'A label has a name with other characters'],
+      ['Name', 'prod', 'Another cluster has this name.'],
+    ] as const) {
+      const before = await field(page, name).inputValue();
+      await field(page, name).fill(value);
+      await page.getByRole('button', { name: 'Add cluster and back up' }).click();
+      await page.getByText(message).waitFor();
+      await field(page, name).and(page.locator('[aria-invalid="true"]:focus')).waitFor();
+      expect(await page.getByRole('main').innerText()).not.toMatch(
+        /Invalid request body|Invalid parameter|credentials\./,
+      );
+      await field(page, name).fill(before);
+      await page.getByText(message).waitFor({ state: 'detached' });
+    }
+  });
+
+  it('shows the warnings about a saved schedule', async () => {
+    const page = await install.open();
+    await goTo(page, 'clusters/prod/settings');
+    await field(page, 'Recovery point objective (RPO)').fill('1h');
+    await page.getByRole('button', { name: 'Save changes' }).click();
+    await page.getByRole('alert').getByText('will miss the RPO').first().waitFor();
+  });
+
   it('edits the cluster with its stored credentials, but asks for the key again for a new endpoint', async () => {
     const page = await install.open();
     await goTo(page, 'clusters/prod/settings');
@@ -98,7 +147,7 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await page.getByRole('link', { name: 'Settings' }).click();
     await field(page, 'Endpoints').fill(etcd.endpoints[0]!.replace('127.0.0.1', 'localhost'));
     await page.getByRole('button', { name: 'Save changes' }).click();
-    await page.getByText('This value must be entered again.').waitFor();
+    await page.getByText('The private key must be entered again, because the endpoints').waitFor();
     await upload(page, 'Client private key', etcd.clientCertificate!.key);
     await page.getByRole('button', { name: 'Save changes' }).click();
     await page.getByRole('heading', { name: 'Timeline' }).waitFor();

@@ -96,7 +96,7 @@ it('services notify tests one webhook or all, and fails if one of them does', as
 describe('config check', () => {
   it('reports problems with their line numbers, as text and as JSON', async () => {
     await writeFile(at('wrong.yaml'), 'stores:\n  main: { urll: /srv }\n');
-    const { code, stdout, stderr } = await runCli(['config', 'check', at('wrong.yaml')]);
+    const { code, stdout, stderr } = await runCli(['services', 'check', '--config', at('wrong.yaml')]);
     expect([code, stderr]).toEqual([1, '']);
     expect(stdout).toContain('line 2, column 11: stores.main.urll is not a key here. Did you mean url?');
     const { problems } = JSON.parse(

@@ -9,6 +9,7 @@ export {
   findPasteMistakes,
   withoutLineEnding,
 } from './decode-text.ts';
+export { normalizePem } from './normalize-pem.ts';
 export { printable } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
 export type { CommandName, CommandOptions } from './commands/command-options.ts';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
-import { decodeText } from '@etcd-kloset/errors';
+import { decodeText, normalizePem } from '@etcd-kloset/errors';
 import { HttpError } from './http-error.ts';
 import { type Environment } from './proxy-settings.ts';
 
@@ -94,14 +94,11 @@ function readCaFolder(folder: string): string[] {
   });
 }
 
-const PEM_CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----([^-]*)(?:-----END \1-----)?/g;
+const PEM_CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*(?:-----END \1-----)?/g;
 
 /** Returns the certificates in a text in one canonical form, whatever their indentation and line breaks. */
 function findPemCertificates(text: string): string[] {
-  return [...text.matchAll(PEM_CERTIFICATE)].map(([, label, base64]) => {
-    const lines = base64!.replace(/\s/g, '').replace(/.{1,64}/g, '$&\n');
-    return `-----BEGIN ${label!}-----\n${lines}-----END ${label!}-----\n`;
-  });
+  return normalizePem(text).match(PEM_CERTIFICATE)?.map(normalizePem) ?? [];
 }
 
 /** The number of different sets of CAs whose TLS contexts are kept. */

@@ -18,7 +18,7 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
   const { arguments: given, environment, options, report, signal } = invocation;
   const config = ((): ReturnType<typeof loadConfiguration> | PlatformError => {
     try {
-      const loaded = loadConfiguration(given[0], environment);
+      const loaded = loadConfiguration(given[0] ?? options.config, environment);
       requireUsableConfigurationFile(loaded);
       return loaded;
     } catch (error) {

@@ -3,6 +3,7 @@ import { flag, value } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const configCheckOptions = {
+  config: value('FILE', 'the same as the argument FILE', undefined, { completes: 'file' }),
   connect: flag('also read the secret files, open the stores, and connect to Redis and the clusters'),
   ...outputOptions,
 } as const;

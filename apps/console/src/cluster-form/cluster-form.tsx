@@ -1,4 +1,4 @@
-import { bodyOf, ApiProblem, type components } from '@etcd-kloset/client';
+import { bodyOf, type components } from '@etcd-kloset/client';
 import {
   Group,
   Button,
@@ -12,17 +12,17 @@ import {
   TextInput,
   Title,
 } from '@mantine/core';
-import { useDebouncedValue } from '@mantine/hooks';
-import { useQuery, useMutation } from '@tanstack/react-query';
-import { useState, type ReactNode } from 'react';
+import { notifications } from '@mantine/notifications';
+import { useMutation } from '@tanstack/react-query';
+import { type ReactNode, useRef, useState } from 'react';
+import { flushSync } from 'react-dom';
 import { api, queries } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { type Store } from '../api/stores.ts';
 import { MembersTable } from '../cluster/members-table.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
-import { ErrorAlert, describeError } from '../ui/error-alert.tsx';
-import { TONE_COLORS } from '../ui/status.tsx';
-import { formatTimeList } from '../ui/time.ts';
+import { ErrorAlert } from '../ui/error-alert.tsx';
+import { findFieldErrors, toFormErrors } from './form-errors.ts';
 import {
   chooseDefaultStore,
   type Credential,
@@ -32,10 +32,10 @@ import {
   parseLabels,
   validate,
   toDefinition,
-  toFormErrors,
   findRetentionPolicyIndex,
   replaceRetentionPolicyLabels,
 } from './form-values.ts';
+import { useNextRuns } from './next-runs.ts';
 import { PemField } from './pem-field.tsx';
 
 interface ClusterFormProps {
@@ -51,15 +51,24 @@ const PEM_FIELDS = [
   ['key', 'Client private key', '/etc/kubernetes/pki/etcd/healthcheck-client.key'],
 ] as const;
 
+/** A change to one of these makes the result of the connection test obsolete. */
+const CONNECTION_FIELDS = ['endpoints', 'ca', 'cert', 'key', 'serverName', 'user', 'password', 'removed'];
+
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   // Saving is conditional on the version that the user started from, so later polls must not replace it.
   const [cluster] = useState(props.cluster);
   const [values, setValues] = useState(() =>
     initialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
   );
+  const form = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FormErrors>({});
-  const showApiErrors = (error: unknown): void =>
-    setErrors(toFormErrors((error instanceof ApiProblem && error.problem?.errors) || []));
+  const nextRuns = useNextRuns(values);
+  /** The form is longer than a screen, so the first error must come into view. */
+  const showErrors = (found: FormErrors = {}): void => {
+    flushSync(() => setErrors(found));
+    form.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
+  };
+  const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
   const test = useMutation({
     mutationFn: () => {
       const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, credentials } = toDefinition(
@@ -91,7 +100,8 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   });
   const save = useMutation({
     mutationFn: () => saveCluster(toDefinition(values, cluster), cluster),
-    onSuccess: async ({ name }) => {
+    onSuccess: async ({ name, warnings = [] }) => {
+      for (const message of warnings) notifications.show({ message, color: 'yellow', autoClose: false });
       await queries.invalidateQueries({ queryKey: ['clusters'] });
       onSaved(name);
     },
@@ -100,13 +110,14 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   });
   const change = (changes: Partial<FormValues>): void => {
     setValues((before) => ({ ...before, ...changes }));
+    if (CONNECTION_FIELDS.some((field) => field in changes)) test.reset();
     setErrors((before) =>
       Object.fromEntries(Object.entries(before).filter(([field]) => !(field in changes))),
     );
   };
   const bind = (field: Exclude<keyof FormValues, 'removed'>) => ({
     value: values[field],
-    error: errors[field],
+    error: errors[field] ?? nextRuns.errors?.[field],
     onChange: (event: { readonly currentTarget: { readonly value: string } }) =>
       change({ [field]: event.currentTarget.value }),
   });
@@ -117,11 +128,16 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const submit = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
     const found = validate(values);
-    setErrors(found);
+    showErrors(found);
     if (Object.keys(found).length === 0) save.mutate();
   };
+  const testConnection = (): void => {
+    const { endpoints } = validate(values);
+    if (endpoints === undefined) test.mutate();
+    else showErrors({ endpoints });
+  };
   return (
-    <Stack component="form" onSubmit={submit} gap="lg" maw={920}>
+    <Stack renderRoot={(root) => <form {...root} ref={form} onSubmit={submit} />} gap="lg" maw={920}>
       <FormSection title="Connection">
         {cluster === undefined && (
           <TextInput
@@ -165,11 +181,11 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           key and the password again.
         </Text>
         <Group>
-          <Button variant="default" loading={test.isPending} onClick={() => test.mutate()}>
+          <Button variant="default" loading={test.isPending} onClick={testConnection}>
             Test connection
           </Button>
         </Group>
-        {test.error !== null && <ErrorAlert error={test.error} />}
+        <RequestError error={test.error} />
         {test.data !== undefined && <MembersTable probe={test.data} />}
       </FormSection>
       <FormSection title="Backups">
@@ -191,7 +207,9 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             {...bind('rpo')}
           />
         </SimpleGrid>
-        <NextRuns cron={values.cron.trim()} timeZone={values.timeZone.trim()} />
+        <Text size="sm" role="status" c="dimmed" mih="1.45em">
+          {nextRuns.text}
+        </Text>
         <Switch
           label="Continuous backup"
           description="Stores every write, for point-in-time recovery, the list of deleted objects and mass-deletion alerts."
@@ -247,7 +265,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           {...bind('labels')}
         />
       </FormSection>
-      {save.error !== null && <ErrorAlert error={save.error} />}
+      <RequestError error={save.error} />
       <Group>
         <Button type="submit" loading={save.isPending}>
           {cluster === undefined ? 'Add cluster and back up' : 'Save changes'}
@@ -272,6 +290,11 @@ async function saveCluster(
   return added;
 }
 
+/** Shows an error that does not belong to a field. */
+function RequestError({ error }: { readonly error: unknown }) {
+  return error !== null && findFieldErrors(error) === undefined && <ErrorAlert error={error} />;
+}
+
 function FormSection({ title, children }: { readonly title: string; readonly children: ReactNode }) {
   return (
     <Card withBorder component="section" aria-label={title}>
@@ -280,20 +303,5 @@ function FormSection({ title, children }: { readonly title: string; readonly chi
         {children}
       </Stack>
     </Card>
-  );
-}
-
-function NextRuns(schedule: { readonly cron: string; readonly timeZone: string }) {
-  const [cron] = useDebouncedValue(schedule.cron, 400);
-  const [timeZone] = useDebouncedValue(schedule.timeZone, 400);
-  const { data, error } = useQuery({
-    queryKey: ['schedule-preview', cron, timeZone],
-    queryFn: () => bodyOf(api.GET('/v1/schedule-preview', { params: { query: { cron, timeZone } } })),
-    enabled: cron !== '',
-  });
-  return (
-    <Text size="sm" role="status" c={error === null ? 'dimmed' : TONE_COLORS.error} mih="1.45em">
-      {error === null ? data && `Next runs: ${formatTimeList(data.nextRuns)}` : describeError(error).detail}
-    </Text>
   );
 }

@@ -1,11 +1,11 @@
 import { type Cluster } from '../api/clusters.ts';
+import { toFormErrors } from './form-errors.ts';
 import {
   replaceRetentionPolicyLabels,
   findRetentionPolicyIndex,
   initialValues,
   parseLabels,
   toDefinition,
-  toFormErrors,
   validate,
 } from './form-values.ts';
 
@@ -45,14 +45,26 @@ describe('the cluster form', () => {
     ]);
   });
 
-  it('shows an API error at its field', () => {
+  it.each([
+    'https://a:2379\n[::1]:2379',
+    '--endpoints=https://a:2379,[::1]:2379',
+    'ETCDCTL_ENDPOINTS="https://a:2379,[::1]:2379"',
+    "  - https://a:2379\n  - '[::1]:2379'",
+    '["https://a:2379", "[::1]:2379"]',
+  ])('reads the endpoints from %p', (endpoints) => {
+    const { endpoints: parsed } = toDefinition({ ...initialValues('main', undefined), endpoints }, undefined);
+    expect(parsed).toEqual(['https://a:2379', '[::1]:2379']);
+  });
+
+  it("shows an API error at its field, in the form's words", () => {
     const errors = [
-      { at: 'body.endpoints.0', message: 'is not an endpoint.' },
-      { at: 'credentials.key', message: 'must be entered again.' },
+      { at: 'body.endpoints[1]', message: 'is not an endpoint.' },
+      { at: 'body.endpoints[2]', message: 'is not an endpoint.' },
+      { at: 'body.name', message: 'Too big: expected string to have <=200 characters' },
     ];
     expect(toFormErrors(errors)).toEqual({
-      endpoints: 'This value is not an endpoint.',
-      key: 'This value must be entered again.',
+      endpoints: 'Endpoint 2 is not an endpoint.',
+      name: 'The name may have at most 200 characters.',
     });
   });
 

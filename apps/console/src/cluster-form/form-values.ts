@@ -58,10 +58,27 @@ export function parseLabels(text: string): Record<string, string> {
   return Object.fromEntries(pairs.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!.trim()]])));
 }
 
-/** Checks only what the console has to parse. The API validates everything else. */
-export function validate({ rpo, interval, labels }: FormValues): FormErrors {
+/** Accepts endpoints as they are copied from an option, a variable, or a list in YAML or JSON. */
+function parseEndpoints(text: string): string[] {
+  return text
+    .replace(/^\s*\[(?=\s*["'h])([^]*)\]\s*$/, '$1')
+    .split(/[\s,]+/)
+    .map((word) => word.replace(/^[\w-]+=|["'\p{Cf}]/gu, ''))
+    .filter((word) => word !== '' && word !== '-');
+}
+
+const RPO_SECONDS = { min: 60, max: 366 * 86_400 };
+
+/** Checks what the console has to parse, and what the API would report in other units. The API validates the rest. */
+export function validate({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
   const isInvalid = (text: string): boolean => text.trim() !== '' && parseDuration(text) === undefined;
+  const rpoSeconds = parseDuration(rpo) ?? RPO_SECONDS.min;
   return {
+    ...(name.trim() === '' && { name: 'Enter a name.' }),
+    ...(parseEndpoints(endpoints).length === 0 && { endpoints: 'Enter at least one endpoint.' }),
+    ...((rpoSeconds < RPO_SECONDS.min || rpoSeconds > RPO_SECONDS.max) && {
+      rpo: 'Enter a duration from 1m to 366d.',
+    }),
     ...(isInvalid(rpo) && { rpo: 'Enter a duration such as 90m, 4h or 1d.' }),
     ...(isInvalid(interval) && { interval: 'Enter a duration such as 10s or 1m.' }),
     ...(labels.split('\n').some((line) => line.trim() !== '' && !/^\s*[^=\s].*=/.test(line)) && {
@@ -79,7 +96,7 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
   return {
     name: values.name.trim(),
     store: values.store,
-    endpoints: values.endpoints.split(/[\s,]+/).filter((endpoint) => endpoint !== ''),
+    endpoints: parseEndpoints(values.endpoints),
     ...{ onlyEndpoints: cluster?.onlyEndpoints, allowedEndpoints: cluster?.allowedEndpoints },
     ...{ proof: cluster?.proof, requireProof: cluster?.requireProof },
     ...{ fullEverySeconds: cluster?.fullEverySeconds, attach: cluster?.attach },
@@ -97,35 +114,6 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
     followSeconds: parseDuration(values.interval),
     labels: parseLabels(values.labels),
   };
-}
-
-const FIELD_PATHS: readonly (readonly [RegExp, keyof FormValues])[] = [
-  [/^name/, 'name'],
-  [/^store/, 'store'],
-  [/^endpoints/, 'endpoints'],
-  [/^credentials\.ca/, 'ca'],
-  [/^credentials\.cert/, 'cert'],
-  [/^credentials\.key/, 'key'],
-  [/^credentials\.password/, 'password'],
-  [/^tls\.serverName/, 'serverName'],
-  [/^auth/, 'user'],
-  [/^(schedule\.)?cron/, 'cron'],
-  [/^(schedule\.)?timeZone/, 'timeZone'],
-  [/^objectiveSeconds/, 'rpo'],
-  [/^followSeconds/, 'interval'],
-  [/^labels/, 'labels'],
-];
-
-/** Assigns the API's validation errors to form fields. */
-export function toFormErrors(
-  errors: readonly { readonly at: string; readonly message: string }[],
-): FormErrors {
-  return Object.fromEntries(
-    errors.flatMap(({ at, message }) => {
-      const field = FIELD_PATHS.find(([pattern]) => pattern.test(at.replace(/^(body|query)\./, '')))?.[1];
-      return field === undefined ? [] : [[field, /^[A-Z]/.test(message) ? message : `This value ${message}`]];
-    }),
-  );
 }
 
 /** A store applies the first of its policies whose labels the cluster has. Returns -1 for the store's default rules. */

@@ -1,3 +1,4 @@
+import { decodeText } from '@etcd-kloset/errors';
 import { Group, Button, FileButton, Stack, Textarea } from '@mantine/core';
 
 interface PemFieldProps {
@@ -10,6 +11,11 @@ interface PemFieldProps {
   readonly isStored: boolean;
   readonly onChange: (pem: string) => void;
   readonly onRemove: () => void;
+}
+
+/** Windows saves text as UTF-16 too. A binary file is shown as it is, and the API then says that it is not PEM. */
+function decodeFile(bytes: Uint8Array): string {
+  return decodeText(bytes) ?? new TextDecoder().decode(bytes);
 }
 
 /** A certificate or a private key, pasted or uploaded. */
@@ -28,7 +34,11 @@ export function PemField({ label, example, value, error, isStored, onChange, onR
         onChange={(event) => onChange(event.currentTarget.value)}
       />
       <Group gap="xs">
-        <FileButton onChange={(file) => void file?.text().then(onChange)}>
+        <FileButton
+          onChange={(file) =>
+            void file?.arrayBuffer().then((bytes) => onChange(decodeFile(new Uint8Array(bytes))))
+          }
+        >
           {(props) => (
             <Button {...props} size="compact-xs" variant="default" aria-label={`Upload file: ${label}`}>
               Upload file

@@ -181,7 +181,8 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'services check':
-    & Flags<'connect' | 'json' | 'quiet'>;
+    & Flags<'connect' | 'json' | 'quiet'>
+    & Values<'config'>;
   'services notify':
     & Flags<'json' | 'quiet'>
     & Values<'config'>;

@@ -1,4 +1,4 @@
-import { decodeText } from '@etcd-kloset/errors';
+import { decodeText, normalizePem } from '@etcd-kloset/errors';
 import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
 import { type EtcdTls } from './connection-settings.ts';
@@ -51,7 +51,7 @@ async function readPem(file: string, kind: 'CERTIFICATE' | 'PRIVATE KEY'): Promi
   try {
     const bytes = await readFile(file);
     // Comments around the PEM block may be in any encoding.
-    content = decodeText(bytes) ?? bytes.toString('latin1');
+    content = normalizePem(decodeText(bytes) ?? bytes.toString('latin1'));
   } catch (cause) {
     throw new EtcdError('etcd.file', `The file ${file} cannot be read: ${getMessage(cause)}.`, {
       advice: 'Check the path and its permissions.',

@@ -1,5 +1,5 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { isKlosetError, normalizePem } from '@etcd-kloset/errors';
 import { hasLabels, type Labels } from '../auth/authorize.ts';
 import { type Configuration, type WebhookConfig } from '../config/configuration.ts';
 import { webhookUrlProblem } from '../config/schema/webhooks-schema.ts';
@@ -78,11 +78,12 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
       'Write one "Name: value" on each line.',
     );
   });
+  const ca = read(webhook.caFile);
   return {
     url,
     signingSecrets: readLines(webhook.secretFile),
     headers: Object.fromEntries(headers),
-    ca: read(webhook.caFile),
+    ca: ca && normalizePem(ca),
     routingKey: read(webhook.routingKeyFile)?.trim(),
     password: read(webhook.email?.passwordFile),
   };

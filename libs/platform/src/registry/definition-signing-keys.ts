@@ -7,6 +7,7 @@ import {
   verify,
 } from 'node:crypto';
 import { type Order, type OrderKind } from '@etcd-kloset/jobs/internal';
+import { normalizePem } from '@etcd-kloset/errors';
 import { PlatformError } from '../errors.ts';
 
 /** The keys that sign and verify cluster definitions, in addition to the store's keys. */
@@ -31,9 +32,9 @@ export function parseDefinitionKeys(signing: string | undefined, known: string |
   if (known === undefined) {
     return { signing: own, known: own === undefined ? [] : [createPublicKey(own)], isRequired: false };
   }
-  const keys = (known.match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []).map((pem) =>
-    requireEd25519(() => createPublicKey(pem)),
-  );
+  const keys = (
+    normalizePem(known).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []
+  ).map((pem) => requireEd25519(() => createPublicKey(pem)));
   if (keys.length === 0) throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
   if (own !== undefined && !keys.some((key) => key.equals(createPublicKey(own)))) {
     throw badKeyError(
@@ -45,7 +46,7 @@ export function parseDefinitionKeys(signing: string | undefined, known: string |
 
 /** @throws PlatformError `definitions.bad-key` */
 export function parseSigningKey(pem: string): KeyObject {
-  return requireEd25519(() => createPrivateKey(pem));
+  return requireEd25519(() => createPrivateKey(normalizePem(pem)));
 }
 
 /** A new pair, as PEM. */

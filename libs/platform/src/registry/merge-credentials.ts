@@ -1,4 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { normalizePem } from '@etcd-kloset/errors';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { CREDENTIAL_FIELDS, type CredentialField, type Credentials } from '../config/credentials-schema.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
@@ -36,7 +37,7 @@ export async function mergeCredentials(
   const credentials: Partial<Record<CredentialField, string>> = {};
   for (const field of CREDENTIAL_FIELDS) {
     const value = kept.includes(field) ? stored[field] : given[field];
-    if (typeof value === 'string') credentials[field] = value;
+    if (typeof value === 'string') credentials[field] = field === 'password' ? value : normalizePem(value);
   }
   const usesTls = (credentials.ca ?? credentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
@@ -44,7 +45,7 @@ export async function mergeCredentials(
   const secret = kept.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
-    stored.ca === credentials.ca;
+    (stored.ca && normalizePem(stored.ca)) === credentials.ca;
   if (secret.length > 0 && !isSameDestination(previous!.definition)) throw credentialsRequiredError(secret);
 
   const findings = [
@@ -106,19 +107,24 @@ function checkPem({ ca, cert, key }: Credentials): Finding[] {
   const findings: Finding[] = [];
   for (const [field, pem] of [['ca', ca] as const, ['cert', cert] as const]) {
     if (pem !== undefined && parseCertificate(pem) === undefined)
-      findings.push(
-        credentialFinding(field, 'is not a certificate in PEM form (-----BEGIN CERTIFICATE-----).'),
-      );
+      findings.push(credentialFinding(field, describeBadPem(pem, 'certificate')));
   }
   if (key === undefined) return findings;
   const privateKey = parsePrivateKey(key);
-  if (privateKey === undefined)
-    findings.push(
-      credentialFinding('key', 'is not a private key in PEM form, or it is protected by a passphrase.'),
-    );
+  if (privateKey === undefined) findings.push(credentialFinding('key', describeBadPem(key, 'private key')));
   else if (parseCertificate(cert ?? '')?.checkPrivateKey(privateKey) === false)
     findings.push(credentialFinding('key', 'does not belong to the client certificate.'));
   return findings;
+}
+
+function describeBadPem(text: string, expected: 'certificate' | 'private key'): string {
+  const label = /-----BEGIN ([A-Z0-9 ]+)-----/.exec(text)?.[1]?.toLowerCase();
+  if (label === undefined) return `is not a ${expected} in PEM form, which starts with -----BEGIN.`;
+  if (expected === 'private key' && text.includes('ENCRYPTED'))
+    return 'is protected by a passphrase. Remove it with `openssl pkey`.';
+  return label.endsWith(expected)
+    ? 'is incomplete or corrupt. Copy it again, from -----BEGIN to -----END.'
+    : `is not a ${expected}: it starts with BEGIN ${label.toUpperCase()}.`;
 }
 
 function parseCertificate(pem: string): X509Certificate | undefined {

@@ -1,5 +1,6 @@
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { isStorageError, type StorageErrorCode } from '@etcd-kloset/storage';
+import { normalizePem } from '@etcd-kloset/errors';
 import { type Configuration, describeConfiguration } from '../config/configuration.ts';
 import { LiveConfiguration } from '../config/live-configuration.ts';
 import { createHealthRegistry } from '../health/health-registry.ts';
@@ -101,7 +102,7 @@ export function redisTlsOptions({ tls }: Configuration['redis']): Pick<ConnectRe
   if (tls === undefined) return {};
   const { serverName, insecureSkipVerify } = tls;
   const read = (key: 'caFile' | 'certFile' | 'keyFile'): string | undefined =>
-    tls[key] === undefined ? undefined : readSecretSync(tls[key], `redis.tls.${key}`);
+    tls[key] === undefined ? undefined : normalizePem(readSecretSync(tls[key], `redis.tls.${key}`));
   return {
     tls: () => ({
       ca: read('caFile'),

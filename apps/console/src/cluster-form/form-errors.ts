@@ -1,0 +1,70 @@
+import { ApiProblem } from '@etcd-kloset/client';
+import { type FormErrors, type FormValues } from './form-values.ts';
+
+interface ValidationIssue {
+  /** The API's path of the value, such as `body.endpoints[1]`. */
+  readonly at: string;
+  /** A sentence, or its predicate, such as "is not a known time zone". */
+  readonly message: string;
+}
+
+/** The API's path of each field, and what the form calls its value. */
+const FIELDS: readonly (readonly [path: RegExp, field: keyof FormValues, subject: string])[] = [
+  [/^name/, 'name', 'The name'],
+  [/^store/, 'store', 'The store'],
+  [/^endpoints/, 'endpoints', 'The endpoint'],
+  [/^credentials\.ca/, 'ca', 'This text'],
+  [/^credentials\.cert/, 'cert', 'The client certificate'],
+  [/^credentials\.key/, 'key', 'The private key'],
+  [/^credentials\.password/, 'password', 'The password'],
+  [/^tls\.serverName/, 'serverName', 'The server name'],
+  [/^auth/, 'user', 'The user'],
+  [/^(schedule\.)?cron/, 'cron', 'The schedule'],
+  [/^(schedule\.)?timeZone/, 'timeZone', 'This'],
+  [/^objectiveSeconds/, 'rpo', 'The RPO'],
+  [/^followSeconds/, 'interval', 'The interval'],
+  [/^labels/, 'labels', 'A label'],
+];
+
+/** The messages in which the API names its own fields or types, in the form's words. */
+const REWORDINGS: readonly (readonly [RegExp, string])[] = [
+  [
+    /^must be entered again.*/,
+    'must be entered again, because the endpoints, the user or the TLS settings changed',
+  ],
+  [/^is missing: auth\.user.*/, 'is missing: an etcd user needs a password'],
+  [/^and \w+File exclude.*/, 'cannot be entered here, because this cluster reads it from a file'],
+  [/^is not a configured store.*/, 'is not in the configuration of the services'],
+  [/^matches no pattern of allowedEndpoints.*/, 'is not among the addresses that this cluster may use'],
+  [/^Too big: expected string to have <=(\d+).*/, 'may have at most $1 characters'],
+  [/^Too big: expected array to have <=(\d+).*/, 'list may have at most $1 entries'],
+  [
+    /^Invalid key in record.*/,
+    'has a name with other characters than letters, digits, ".", "_", "/" and "-"',
+  ],
+];
+
+/** Assigns the API's validation errors to form fields. A field shows its first error. */
+export function toFormErrors(issues: readonly ValidationIssue[]): FormErrors {
+  return Object.fromEntries(issues.flatMap(describeIssue).reverse());
+}
+
+/** Returns the errors of a rejected request, unless one of them belongs to no field and needs the API's own words. */
+export function findFieldErrors(error: unknown): FormErrors | undefined {
+  if (!(error instanceof ApiProblem)) return undefined;
+  if (error.problem?.code === 'cluster.exists') return { name: 'Another cluster has this name.' };
+  const issues = error.problem?.errors ?? [];
+  return issues.length > 0 && issues.every((issue) => describeIssue(issue).length > 0)
+    ? toFormErrors(issues)
+    : undefined;
+}
+
+function describeIssue({ at, message }: ValidationIssue): [keyof FormValues, string][] {
+  const path = at.replace(/^(body|query)\./, '');
+  const [, field, name] = FIELDS.find(([pattern]) => pattern.test(path)) ?? [];
+  if (field === undefined) return [];
+  const position = /^endpoints\[(\d+)\]/.exec(path)?.[1];
+  const subject = position === undefined ? name! : `Endpoint ${Number(position) + 1}`;
+  const text = REWORDINGS.reduce((before, [pattern, words]) => before.replace(pattern, words), message);
+  return [[field, (/^[A-Z]/.test(text) ? text : `${subject} ${text}`).replace(/\.?$/, '.')]];
+}

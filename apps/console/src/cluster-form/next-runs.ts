@@ -1,0 +1,22 @@
+import { bodyOf } from '@etcd-kloset/client';
+import { useDebouncedValue } from '@mantine/hooks';
+import { useQuery } from '@tanstack/react-query';
+import { api } from '../api/client.ts';
+import { describeError } from '../ui/error-alert.tsx';
+import { formatTimeList } from '../ui/time.ts';
+import { findFieldErrors } from './form-errors.ts';
+import { type FormErrors, type FormValues } from './form-values.ts';
+
+/** Previews the schedule while the user types. A mistake becomes an error of its field. */
+export function useNextRuns(values: FormValues): { readonly text?: string; readonly errors?: FormErrors } {
+  const [cron] = useDebouncedValue(values.cron.trim(), 400);
+  const [timeZone] = useDebouncedValue(values.timeZone.trim(), 400);
+  const { data, error } = useQuery({
+    queryKey: ['schedule-preview', cron, timeZone],
+    queryFn: () => bodyOf(api.GET('/v1/schedule-preview', { params: { query: { cron, timeZone } } })),
+    enabled: cron !== '',
+  });
+  if (error === null) return { text: data && `Next runs: ${formatTimeList(data.nextRuns)}` };
+  const errors = findFieldErrors(error);
+  return errors === undefined ? { text: describeError(error).detail } : { errors };
+}
