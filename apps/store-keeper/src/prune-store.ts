@@ -11,6 +11,7 @@ import {
 import {
   type Cluster,
   clusterById,
+  deferMarkersIfFull,
   listClusterIds,
   applyForgetPlan,
   type ForgetPlan,
@@ -21,6 +22,7 @@ import {
 } from '@etcd-kloset/kloset';
 import {
   type Boot,
+  FullStores,
   isStoreOutage,
   planRetention,
   type RegisteredCluster,
@@ -58,6 +60,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
   await requireCurrentMaintenanceKey(opened.store, opened.ring, (reason) => {
     context.log.warn('There is a problem with the maintenance key of a store.', { store, reason });
   });
+  const deferringStore = deferMarkersIfFull(opened.store);
   const definitions = new Map(
     (await registry.list()).map((cluster) => [opened.ring.clusterIdOf(cluster.name), cluster]),
   );
@@ -71,7 +74,7 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     CLUSTERS_AT_ONCE,
     async (folder) => {
       signal.throwIfAborted();
-      const cluster = clusterById(opened.store, opened.ring, folder);
+      const cluster = clusterById(deferringStore, opened.ring, folder);
       return [
         folder,
         await applyRetention(context, store, cluster, definitions.get(folder), signal),
@@ -82,7 +85,8 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     ...[...definitions].map(([folder, { name }]) => [folder, name] as const),
     ...forgotten.flatMap(([folder, its]) => (its === undefined ? [] : [[folder, its.name] as const])),
   ]);
-  const { clusters } = await prune(opened.store, opened.ring, {
+  const { clusters } = await prune(deferringStore, opened.ring, {
+    freeSpace: (await new FullStores(redis).get(store)) !== undefined,
     keepFollowedMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,

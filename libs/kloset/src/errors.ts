@@ -36,6 +36,8 @@ export type StoreErrorCode =
   | 'prune.unreadable'
   | 'prune.incomplete'
   | 'prune.too-slow'
+  /** The store is full, and a snapshot that prune could not delete cannot be marked as forgotten. */
+  | 'prune.store-full'
   | 'snapshot.not-found'
   | 'snapshot.ambiguous'
   | 'snapshot.none'

@@ -317,6 +317,7 @@ export {
 } from './locks/object-locks.ts';
 export { KEEP_FOLLOWED_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
+export { deferMarkersIfFull } from './markers/deferred-markers.ts';
 export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';

@@ -35,7 +35,7 @@ type Described = Pick<
 export function wrapStorage(
   described: () => Described,
   around: Interceptor,
-  own: Pick<Storage, 'list' | 'close'> & Partial<Pick<Storage, 'put' | 'get'>>,
+  own: Pick<Storage, 'list' | 'close'> & Partial<Pick<Storage, 'put' | 'get' | 'stat' | 'delete'>>,
 ): Storage {
   return {
     get url() {

@@ -1,6 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   acceptSnapshotAnomalies,
+  deferMarkersIfFull,
   findSnapshot,
   applyForgetPlan,
   forgetSnapshot,
@@ -43,7 +44,8 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
         : 'Give a retention rule, such as --keep-daily 14.',
     );
   }
-  return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
+  return withStore<ExitCode>(invocation, 'keep', async (opened, ring) => {
+    const store = options.prune === true ? deferMarkersIfFull(opened) : opened;
     // Fails early with a writer key.
     ring.keeperKey(ring.epoch);
     await requireCluster(store, ring, options.cluster);

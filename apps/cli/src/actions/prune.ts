@@ -33,14 +33,16 @@ export async function runPrune(
   {
     cluster,
     dryRun,
+    freeSpace,
     keepChangeLog,
-  }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'keepChangeLog'>,
+  }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'freeSpace' | 'keepChangeLog'>,
   report: Report,
   signal?: AbortSignal,
 ) {
   const { clusters } = await pruneStore(store, ring, {
     cluster,
     dryRun,
+    freeSpace,
     keepFollowedMs: keepChangeLog,
     signal,
   });

@@ -14,7 +14,10 @@ const common = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
 const defineKeepOption = (periods: string) =>
   value('N', `keep one snapshot (the newest) for each of the last N ${periods}`, parseKeepCount);
 
-const keepChangeLogOption = {
+const sharedPruneOptions = {
+  freeSpace: flag(
+    'for a full store: let `prune` delete data without the 48-hour delay if no running backup can use it',
+  ),
   keepChangeLog: withFormerName(
     'keepFollowed',
     value(
@@ -57,7 +60,7 @@ export const forgetOptions = {
   ),
   dryRun: flag('only show what would be forgotten, and why the other snapshots are kept', { letter: 'n' }),
   prune: flag('run `prune` afterwards'),
-  ...keepChangeLogOption,
+  ...sharedPruneOptions,
   undo: flag('unmark the given snapshots, if `prune` has not deleted them yet'),
   accept: flag('continue after a safety check has stopped `forget` and you have reviewed the cause', {
     commandLineOnly: true,
@@ -98,7 +101,7 @@ than its schedule explains. The exit code is then 1. Needs a maintenance key or 
 export const pruneOptions = {
   ...storeOption,
   ...clusterOption,
-  ...keepChangeLogOption,
+  ...sharedPruneOptions,
   dryRun: flag('only show what would be deleted', { letter: 'n' }),
   ...common,
 } as const;

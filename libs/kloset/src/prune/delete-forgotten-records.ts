@@ -4,6 +4,7 @@ import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/forget.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
+import { deleteRevocably } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
@@ -38,13 +39,17 @@ export async function deleteForgottenRecords(
     const rest = new Set(left);
     const isNeeded = run.needs.usedBy([...run.records].filter((id) => !rest.has(id)));
     const isNeededByDeleted = run.needs.usedBy(left);
-    await run.announceDeletions([
+    const announcement = [
       ...left.map(deletionEntryForRecord),
       ...run.needs.all.filter(
         ({ kind, digest }) =>
           folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
       ),
-    ]);
+    ];
+    if (!(await run.tryWriting(() => run.announceDeletions(announcement)))) {
+      await deleteRecordsUnannounced(run, left, folder);
+      break;
+    }
     left = await filterStillForgotten(run, left);
     const before = left.length;
     while (left.length > 0 && (await run.isAnnouncementFresh())) {
@@ -59,9 +64,28 @@ export async function deleteForgottenRecords(
 }
 
 async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
-  const info = folder.record.get(id)!;
-  if (!(await run.removals.delete(snapshotName(run.cluster.id, id), info))) return;
-  run.removals.countFreed(info.size);
+  if (await run.removals.delete(snapshotName(run.cluster.id, id), folder.record.get(id)))
+    await finishDeletion(run, id, folder);
+}
+
+async function deleteRecordsUnannounced(
+  run: PruneRun,
+  ids: readonly string[],
+  folder: PruneListing,
+): Promise<void> {
+  for (let start = 0; start < ids.length; start += DELETE_CONCURRENCY) {
+    const deleted = await deleteRevocably(
+      run,
+      ids.slice(start, start + DELETE_CONCURRENCY),
+      (id) => folder.record.get(id)!,
+      (batch) => filterStillForgotten(run, batch),
+    );
+    for (const id of deleted) await finishDeletion(run, id, folder);
+  }
+}
+
+async function finishDeletion(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
+  run.removals.countFreed(folder.record.get(id)!.size);
   run.removed.push(id);
   run.records.delete(id);
   // Delete the marker right away. If the snapshot is copied back later, it must not still be forgotten.

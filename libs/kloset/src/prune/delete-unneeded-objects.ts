@@ -14,10 +14,6 @@ const DAY_MS = 86_400_000;
 /** Deletes the objects whose grace period has ended and that no record needs. */
 export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   const { graceMs, freshMs } = deletionTimings(run.cluster.store);
-  const isGracePeriodOver = ({ kind, digest }: NeededObject): boolean => {
-    const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
-    return since !== undefined && +now - +since >= graceMs && !run.isNeeded(kind, digest);
-  };
   let left: NeededObject[] = [];
   for (const object of listUnneededObjects(run, folder)) {
     const { modified, storageClass } = folder[object.kind].get(object.digest)!;
@@ -32,7 +28,7 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
   while (left.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await refreshRecordsAndLists(run);
-    left = left.filter(isGracePeriodOver);
+    left = left.filter((object) => isGracePeriodOver(run, folder, object, now));
     const before = left.length;
     while (left.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
       await forEachConcurrently(
@@ -47,6 +43,17 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
     }
     if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
   }
+}
+
+export function isGracePeriodOver(
+  run: PruneRun,
+  folder: PruneListing,
+  { kind, digest }: NeededObject,
+  now: Date,
+): boolean {
+  const since = run.lists.pendingSince(digest, folder[kind].get(digest)!.modified);
+  const { graceMs } = deletionTimings(run.cluster.store);
+  return since !== undefined && +now - +since >= graceMs && !run.isNeeded(kind, digest);
 }
 
 /**
@@ -68,7 +75,7 @@ export async function scheduleDeletions(run: PruneRun, folder: PruneListing): Pr
   run.removals.recordPostponed('grace', scheduled, new Date(+now + graceMs));
 }
 
-function listUnneededObjects(run: PruneRun, folder: PruneListing): NeededObject[] {
+export function listUnneededObjects(run: PruneRun, folder: PruneListing): NeededObject[] {
   return (['chunk', 'table'] as const).flatMap((kind) =>
     [...folder[kind]]
       .filter(([digest]) => !run.isNeeded(kind, digest))

@@ -84,6 +84,11 @@ export class ObjectDeleter {
     }
   }
 
+  /** Discards totals that a later step will count again. */
+  clearPostponed(...reasons: readonly DeferredDeletions['why'][]): void {
+    for (const reason of reasons) this.#waiting.delete(reason);
+  }
+
   recordPostponed(
     why: DeferredDeletions['why'],
     objects: readonly { readonly size: number }[],

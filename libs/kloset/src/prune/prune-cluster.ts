@@ -2,12 +2,14 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/forget.ts';
+import { deletionTimings } from '../store/store.ts';
 import { KEEP_FOLLOWED_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
 import { deleteObsoleteMetadata } from './delete-obsolete-metadata.ts';
-import { deleteDueObjects, scheduleDeletions } from './delete-unneeded-objects.ts';
+import { deleteDueObjects, listUnneededObjects, scheduleDeletions } from './delete-unneeded-objects.ts';
+import { freeSpace } from './full-store.ts';
 import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-run.ts';
 import { readRecords, requireNothingMissing } from './read-records.ts';
 
@@ -28,6 +30,7 @@ import { readRecords, requireNothingMissing } from './read-records.ts';
  * - An object that no record has ever needed is left alone for 24 hours, because a running backup may own it.
  * - If the folder contains an unknown name or an unreadable record, or a needed object is missing, no chunk
  *   or table is deleted.
+ * - In a full store, the rules of full-store.ts take the place of the announcement and the grace period.
  *
  * docs/reference/store-format.md specifies this under "Deletion protocol". testing/deletion-model.ts checks it in
  * every order of events.
@@ -54,12 +57,28 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   const history = await readRecords(run, folder);
   await run.lists.refresh(modificationTimes(folder.deletionLists));
   await deleteForgottenRecords(run, folder, history);
-  if (run.options.isFollowed) await deleteExpiredSegments(run, folder, history, began);
+  if (run.options.isFollowed) await run.tryWriting(() => deleteExpiredSegments(run, folder, history, began));
   await requireNothingMissing(run, folder, history);
-  await deleteDueObjects(run, folder, began);
-  await scheduleDeletions(run, folder);
-  await deleteObsoleteMetadata(run, folder, began);
+  if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, began));
+  if (run.isStoreFull) await pruneObjectsOfFullStore(run, folder, began);
+  await run.tryWriting(() => deleteObsoleteMetadata(run, folder, began));
+  await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
+}
+
+async function deleteAndScheduleObjects(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
+  await deleteDueObjects(run, folder, now);
+  await scheduleDeletions(run, folder);
+}
+
+async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
+  run.removals.clearPostponed('grace', 'minimum-storage');
+  const remaining = await freeSpace(run, folder, now);
+  if (await run.tryWriting(() => deleteAndScheduleObjects(run, remaining, now))) return;
+  run.removals.clearPostponed('grace', 'minimum-storage');
+  const { backupMs } = deletionTimings(run.cluster.store);
+  run.removals.recordPostponed('grace', listUnneededObjects(run, remaining), new Date(+now + backupMs));
+  run.warnings.add('the store still rejects writes. A server may need a few minutes to notice freed space');
 }
 
 async function deleteExpiredSegments(

@@ -4,6 +4,7 @@ import { type NeededObject } from '../format/snapshot-map.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { deletionTimings, readStoreClock } from '../store/store.ts';
 import { applyReplacementsToNeeds, type Replacements } from '../damage/replaced-object-markers.ts';
+import { isStoreFull } from '../markers/deferred-markers.ts';
 import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
@@ -27,6 +28,8 @@ export interface PrunedCluster {
 
 export interface PruneClusterOptions {
   readonly dryRun: boolean;
+  /** Whether the store is known to be full, even if it still accepts small objects. */
+  readonly freeSpace?: boolean | undefined;
   /** Whether the cluster may have a change log. */
   readonly isFollowed: boolean;
   readonly keepFollowedMs: number | undefined;
@@ -60,10 +63,13 @@ export class PruneRun {
   /** Snapshots whose `forgotten` marker was signed with a retired maintenance key. */
   readonly forgottenWithRetiredKey = new Set<string>();
   stopped: KlosetStoreError | undefined;
+  /** Whether the rules of full-store.ts apply. */
+  isStoreFull: boolean;
 
   constructor(cluster: Cluster, options: PruneClusterOptions) {
     this.cluster = cluster;
     this.options = options;
+    this.isStoreFull = options.freeSpace === true;
     const warn = (warning: string): void => void this.warnings.add(warning);
     this.removals = new ObjectDeleter(cluster.store, options, warn);
     this.lists = new DeletionLists(cluster, warn);
@@ -100,6 +106,18 @@ export class PruneRun {
     this.#announcedAt = await readStoreClock(this.cluster.store);
     await putDeletionList(this.cluster, objects, this.options.now());
     for (const { digest } of objects) this.announcedDigests.add(digest);
+  }
+
+  /** Runs a step that writes to the store. @returns false if the step ended early because the store is full */
+  async tryWriting(step: () => Promise<void>): Promise<boolean> {
+    try {
+      await step();
+      return true;
+    } catch (error) {
+      if (!isStoreFull(error)) throw error;
+      this.isStoreFull = true;
+      return false;
+    }
   }
 
   async isAnnouncementFresh(): Promise<boolean> {

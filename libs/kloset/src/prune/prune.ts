@@ -12,6 +12,11 @@ export interface PruneOptions {
   readonly cluster?: string | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
+  /**
+   * Skips the grace period for objects that no running backup can use. Default: only if the store rejects a write
+   * for lack of space.
+   */
+  readonly freeSpace?: boolean | undefined;
   /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
   readonly keepFollowedMs?: number | undefined;
   /** Extends that period while the restore point before a mass deletion is on hold. Default: no hold. */
@@ -34,7 +39,7 @@ const CLUSTER_CONCURRENCY = 4;
  * reason
  */
 export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
-  const { dryRun = false, keepFollowedMs, massDeletion, signal, now = () => new Date() } = options;
+  const { dryRun = false, freeSpace, keepFollowedMs, massDeletion, signal, now = () => new Date() } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.keeperKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
@@ -43,7 +48,15 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
       // If the change logs could not be listed, try anyway, so that each cluster reports a warning.
       const isFollowed = followed?.has(cluster.id) ?? true;
-      return pruneCluster(cluster, { dryRun, isFollowed, keepFollowedMs, massDeletion, signal, now });
+      return pruneCluster(cluster, {
+        dryRun,
+        freeSpace,
+        isFollowed,
+        keepFollowedMs,
+        massDeletion,
+        signal,
+        now,
+      });
     }),
   };
 }

@@ -35,7 +35,8 @@ export function systemError(code: string, syscall: string, cause?: unknown): Nod
 
 const full = {
   code: 'storage.full',
-  advice: 'Free some space, or move the store to a larger disk, and try again.',
+  advice:
+    'Free some space or enlarge the disk. To delete old backups, add --prune --free-space to your `forget` command.',
 } as const;
 
 const denied: ErrorDescription = {

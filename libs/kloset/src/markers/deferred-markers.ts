@@ -1,0 +1,82 @@
+import { isStorageError, type ObjectInfo, type Storage, wrapStorage } from '@etcd-kloset/storage';
+import { KlosetStoreError } from '../errors.ts';
+import { parseObjectName } from '../format/object-names.ts';
+import { type Store } from '../store/store.ts';
+
+/** Whether the error says that the store has no space left, or that its quota is used up. */
+export function isStoreFull(error: unknown): boolean {
+  return isStorageError(error) && error.code === 'storage.full';
+}
+
+/**
+ * Returns a store for `forget` and a following `prune`. If it is full, the markers of `forget` stay in memory, where
+ * that prune reads them like any others. The prune writes those that are still needed after it has freed space.
+ */
+export function deferMarkersIfFull(store: Store): Store {
+  const { storage } = store;
+  const deferred = new Map<string, ObjectInfo & { readonly bytes: Buffer }>();
+
+  const put: Storage['put'] = async (name, parts, options) => {
+    if (deferred.has(name)) return 'exists';
+    try {
+      return await storage.put(name, parts, options);
+    } catch (error) {
+      if (!isStoreFull(error) || !['forgotten', 'accepted'].includes(parseObjectName(name).kind)) throw error;
+      if ((await storage.stat(name, options)) !== undefined) return 'exists';
+      const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
+      deferred.set(name, { name, size: bytes.length, modified: await storage.now(), bytes });
+      return 'created';
+    }
+  };
+
+  const list: Storage['list'] = async function* (prefix, options) {
+    const markers = [...deferred.values()]
+      .filter(({ name }) => name.startsWith(prefix) && name > (options?.after ?? ''))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    for await (const info of storage.list(prefix, options)) {
+      while (markers[0] !== undefined && markers[0].name < info.name) yield markers.shift()!;
+      if (markers[0]?.name !== info.name) yield info;
+    }
+    yield* markers;
+  };
+
+  async function writeDeferredMarkers(cluster: string): Promise<void> {
+    for (const { name, bytes } of deferred.values()) {
+      const marker = parseObjectName(name);
+      if (marker.cluster !== cluster) continue;
+      try {
+        await storage.put(name, bytes);
+        deferred.delete(name);
+      } catch (error) {
+        if (!isStoreFull(error)) throw error;
+        // The next `forget` writes an `accepted` marker again, or asks for it.
+        if (marker.kind === 'accepted') continue;
+        throw new KlosetStoreError(
+          'prune.store-full',
+          `snapshot ${marker.id} could be neither deleted nor marked as forgotten, because the store is full`,
+          { advice: 'Enlarge the store, or repeat the command when the snapshot can be deleted.' },
+        );
+      }
+    }
+  }
+
+  return {
+    ...store,
+    writeDeferredMarkers,
+    storage: wrapStorage(
+      () => storage,
+      (_operation, options, send) => send(storage, options),
+      {
+        put,
+        list,
+        get: async (name, range, options) => deferred.get(name)?.bytes ?? storage.get(name, range, options),
+        stat: async (name, options) => deferred.get(name) ?? storage.stat(name, options),
+        delete: (name, options) => {
+          deferred.delete(name);
+          return storage.delete(name, options);
+        },
+        close: () => storage.close(),
+      },
+    ),
+  };
+}
