@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { parseEndpoint, type EtcdAuth, type EtcdConnection, type EtcdTls } from '@etcd-kloset/etcd';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
 import { etcdOptions } from '../options/shared-options.ts';
@@ -118,13 +119,11 @@ async function resolveAuth(
   const colon = given.indexOf(':');
   const user = colon < 0 ? given : given.slice(0, colon);
   if (user === '') throw new UsageError('--user has no name.');
+  const readFromFile = passwordFile === undefined ? undefined : () => readPassword(passwordFile, report);
   const passwordSources = [
     { from: sourceOf('user'), read: colon < 0 ? undefined : () => given.slice(colon + 1) },
     { from: sourceOf('password'), read: password === undefined ? undefined : () => password },
-    {
-      from: sourceOf('passwordFile'),
-      read: passwordFile === undefined ? undefined : () => readPassword(passwordFile, report),
-    },
+    { from: sourceOf('passwordFile'), read: readFromFile },
   ].filter(({ read }) => read !== undefined);
   const typed = passwordSources.filter(({ from }) => from === 'command line');
   const [way, ...more] = typed.length > 0 ? typed : passwordSources;
@@ -135,7 +134,10 @@ async function resolveAuth(
     );
   }
   if (more.length > 0) throw new UsageError('The password is given in more than one way.', 'Give it once.');
-  return { user, password: await way.read!() };
+  // A pipe or a terminal cannot be read a second time.
+  const isInFile =
+    way.read === readFromFile && statSync(passwordFile!, { throwIfNoEntry: false })?.isFile() === true;
+  return { user, password: await way.read!(), rereadPassword: isInFile ? readFromFile : undefined };
 }
 
 export async function readPassword(file: string, report: Report): Promise<string> {

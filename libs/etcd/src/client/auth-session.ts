@@ -26,7 +26,7 @@ export const ENDPOINT_SPECIFIC_CODES: ReadonlySet<EtcdErrorCode> = new Set([
 
 /** Authenticates calls with one token for all members, and renews the token when it is rejected. */
 export class Session {
-  readonly #auth: EtcdAuth | undefined;
+  #auth: EtcdAuth | undefined;
   readonly #endpoints: readonly Endpoint[];
   readonly #signal: AbortSignal;
   #token: string | undefined;
@@ -78,7 +78,7 @@ export class Session {
     return tryEachEndpoint(action, inOrder, (endpoint) => this.call(endpoint, method, request, settings));
   }
 
-  /** Runs `work` again with a new token when the endpoint refuses the one it had. */
+  /** Runs `work` again with a new token or the current client certificate if the endpoint refuses the old one. */
   async withToken<Result>(
     endpoint: Endpoint,
     work: (token: string | undefined) => Promise<Result>,
@@ -88,6 +88,8 @@ export class Session {
       try {
         return await work(token);
       } catch (error) {
+        const isDenied = error instanceof EtcdError && error.code === 'etcd.permission-denied';
+        if (isDenied && attempt === 0 && endpoint.retireConnection()) continue;
         const pause = TOKEN_PAUSES_MS[attempt];
         if (this.#auth === undefined || !needsNewToken(error) || pause === undefined) throw error;
         await this.#sleep(pause);
@@ -127,9 +129,21 @@ export class Session {
       );
       this.#token = token;
     } catch (error) {
-      if (!(error instanceof EtcdError) || error.context['reason'] !== 'not-enabled') throw error;
+      const reason = error instanceof EtcdError ? error.context['reason'] : undefined;
+      if (reason === 'wrong-password' && (await this.#adoptNewPassword()))
+        return this.#askForToken(endpoints);
+      if (reason !== 'not-enabled') throw error;
       this.#token = undefined;
     }
+  }
+
+  /** @returns false if the password is unchanged or cannot be read, so that etcd's rejection is reported */
+  async #adoptNewPassword(): Promise<boolean> {
+    const auth = this.#auth!;
+    const password = await auth.rereadPassword?.().catch(() => undefined);
+    if (password === undefined || password === auth.password) return false;
+    this.#auth = { ...auth, password };
+    return true;
   }
 }
 

@@ -147,7 +147,7 @@ export function describeCallFailure(status: GrpcStatus, { endpoint, timeoutMs }:
     advice: meaning.advice,
     retryable: meaning.retryable ?? false,
     context: { endpoint, reason: meaning.reason },
-    cause: new Error(`gRPC status ${status.code}: ${status.details}`),
+    cause: status.details === '' ? undefined : new Error(`gRPC status ${status.code}: ${status.details}`),
   });
 }
 
@@ -157,7 +157,8 @@ function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): Error
       return {
         code: 'etcd.timeout',
         says: `did not answer within ${timeoutMs / 1000} s`,
-        advice: 'Check whether this member hangs or is overloaded, or allow more time.',
+        advice:
+          'Check whether this member is being defragmented, hangs or is overloaded. To wait longer, raise --command-timeout.',
         retryable: true,
       };
     case GRPC.UNAVAILABLE:

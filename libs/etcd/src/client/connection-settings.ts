@@ -52,6 +52,8 @@ export interface EtcdTls {
 export interface EtcdAuth {
   readonly user: string;
   readonly password: string;
+  /** Reads the current password. It is called when etcd rejects `password`, which may have been replaced since. */
+  readonly rereadPassword?: (() => Promise<string>) | undefined;
 }
 
 /** The settings that all endpoints of one client share. */

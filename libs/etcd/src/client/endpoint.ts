@@ -134,6 +134,21 @@ export class Endpoint {
     );
   }
 
+  /**
+   * Makes the next call connect again, with the client certificate that the files contain now. Running calls continue.
+   *
+   * @returns false, and does nothing, if the certificate does not come from a file
+   */
+  retireConnection(): boolean {
+    if (this.#settings.tls?.certFile === undefined) return false;
+    this.#connection?.then(
+      ({ session }) => session.close(),
+      () => undefined,
+    );
+    this.#connection = undefined;
+    return true;
+  }
+
   /** Closes the connection if no call is using it. */
   closeIfIdle(): void {
     const resting = this.#connection;

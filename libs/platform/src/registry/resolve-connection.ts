@@ -105,14 +105,17 @@ async function resolveAuth(
 ): Promise<EtcdAuth> {
   if (credentials?.password !== undefined) return { user, password: credentials.password };
   if (passwordFile !== undefined) {
-    const file = await find(passwordFile);
-    try {
-      const { passphrase, warnings } = await readPassphraseFile(file, 'password file');
-      for (const warning of warnings) onWarning?.(warning);
-      return { user, password: passphrase };
-    } catch (cause) {
-      throw unreadableSecretError(name, `the password file ${file}`, { cause });
-    }
+    const readPassword = async (): Promise<string> => {
+      const file = await find(passwordFile);
+      try {
+        const { passphrase, warnings } = await readPassphraseFile(file, 'password file');
+        for (const warning of warnings) onWarning?.(warning);
+        return passphrase;
+      } catch (cause) {
+        throw unreadableSecretError(name, `the password file ${file}`, { cause });
+      }
+    };
+    return { user, password: await readPassword(), rereadPassword: readPassword };
   }
   const password =
     passwordEnv === undefined || origin !== 'configuration'

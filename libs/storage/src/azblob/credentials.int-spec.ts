@@ -69,6 +69,16 @@ await describeWith(requireAzurite(), 'on a server that checks signatures', (prog
     expect(await putAndGet(opening)).toBe('bytes');
   });
 
+  it('a rejected key is read from its file again, so that it can be replaced while the storage is open', async () => {
+    const file = path.join(folder, 'rotated-key');
+    await writeFile(file, 'cmV2b2tlZA==');
+    const storage = await openWithEnvironment(`${server.url('container')}&account-key-file=${file}`, {});
+    await expect(storage.put('rotated', Buffer.from('a'))).rejects.toMatchObject({ retryable: false });
+    await writeFile(file, server.credentials.AZURE_STORAGE_KEY);
+    expect(await storage.put('rotated', Buffer.from('a'))).toBe('created');
+    await storage.close();
+  });
+
   it('a secret file in the address takes precedence over the environment', async () => {
     const wrong = { ...server.credentials, AZURE_STORAGE_KEY: 'd3Jvbmc=' };
     for (const [name, text] of [

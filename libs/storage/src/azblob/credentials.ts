@@ -36,7 +36,7 @@ interface Secrets {
   readonly sasToken?: string | undefined;
 }
 
-/** A secret file is reread at this interval, so that a rotated key is picked up quickly. */
+/** A secret file is reread at this interval, and whenever the server rejects a request. */
 const REREAD_FILE_MS = 60_000;
 
 /**
@@ -78,14 +78,28 @@ function createSecretAuthenticator(
 ): SendSigned {
   let secrets = Promise.resolve(first);
   let readAt = performance.now();
+  function reread(read: () => Promise<Secrets>): Promise<Secrets> {
+    readAt = performance.now();
+    secrets = read();
+    // If the read fails, the next request reads the file again.
+    secrets.catch(() => (readAt = -Infinity));
+    return secrets;
+  }
   return async (request, transport) => {
-    if (readAgain !== undefined && performance.now() - readAt > REREAD_FILE_MS) {
-      readAt = performance.now();
-      secrets = readAgain();
-      // If the read fails, the next request reads the file again.
-      secrets.catch(() => (readAt = -Infinity));
-    }
-    const { accountKey, sasToken } = await secrets;
+    if (readAgain === undefined) return sendWith(first, request, transport);
+    const used = await (performance.now() - readAt > REREAD_FILE_MS ? reread(readAgain) : secrets);
+    const response = await sendWith(used, request, transport);
+    if (response.status !== 401 && response.status !== 403) return response;
+    const current = await reread(readAgain);
+    const isUnchanged = current.accountKey === used.accountKey && current.sasToken === used.sasToken;
+    return isUnchanged ? response : sendWith(current, request, transport);
+  };
+
+  function sendWith(
+    { accountKey, sasToken }: Secrets,
+    request: WebResource,
+    transport: Transport,
+  ): Promise<HttpOperationResponse> {
     if (accountKey !== undefined) {
       const credential = new StorageSharedKeyCredential(account, accountKey);
       return new StorageSharedKeyCredentialPolicy(transport, SILENT, credential).sendRequest(request);
@@ -95,7 +109,7 @@ function createSecretAuthenticator(
       request,
       `${request.url}${request.url.includes('?') ? '&' : '?'}${sasToken}`,
     );
-  };
+  }
 }
 
 const SILENT = { log: () => undefined, shouldLog: () => false };

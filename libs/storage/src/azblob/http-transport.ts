@@ -4,7 +4,7 @@ import { type HttpOperationResponse, type RequestPolicy, type WebResource } from
 import { describeError } from '@etcd-kloset/errors';
 import { outboundFetch, readBody } from '@etcd-kloset/http';
 import { type HttpLimits, type ServerClock, createServerClock } from '../http/request-limits.ts';
-import { createStorageClient, flattenHeaders } from '../http/storage-client.ts';
+import { createStorageClient, flattenHeaders, rejectPlainHttpOnTlsPort } from '../http/storage-client.ts';
 import { StorageError } from '../storage-error.ts';
 
 /**
@@ -30,6 +30,7 @@ export function createTransport(limits: HttpLimits): Transport {
         body: request.body as Uint8Array | undefined,
         signal: request.abortSignal as AbortSignal,
       });
+      rejectPlainHttpOnTlsPort(new URL(url), answer);
       clock.observe(answer.headers.date);
       const status = answer.statusCode ?? 0;
       const response = {

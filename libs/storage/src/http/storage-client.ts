@@ -31,6 +31,26 @@ export function toStorageError(
   });
 }
 
+/**
+ * Recognises how a TLS server answers plain HTTP. Go sends a 400 without any header, and nginx and Apache send one
+ * with an HTML page.
+ *
+ * @throws StorageError `storage.bad-url`
+ */
+export function rejectPlainHttpOnTlsPort(url: URL, response: IncomingMessage): void {
+  if (url.protocol !== 'http:' || response.statusCode !== 400) return;
+  if (response.rawHeaders.length > 0 && response.headers['content-type']?.startsWith('text/html') !== true)
+    return;
+  response.destroy();
+  throw new StorageError(
+    'storage.bad-url',
+    `The server ${url.host} rejects plain HTTP, so it probably uses TLS on this port.`,
+    {
+      advice: `Use the endpoint https://${url.host}.`,
+    },
+  );
+}
+
 export function flattenHeaders({ headers }: IncomingMessage): Record<string, string> {
   return Object.fromEntries(
     Object.entries(headers).flatMap(([name, value]) =>

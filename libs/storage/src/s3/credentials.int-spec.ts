@@ -138,6 +138,26 @@ await describeWith(requireVersitygw(), 'on a server that checks signatures', (pr
     await putAndGet(server.url('bucket'), 'by-untidy-environment');
   });
 
+  it.each(['put', 'stat'])(
+    'a %s with a rejected key reads the credentials file again and succeeds',
+    async (first) => {
+      const writeKeys = (secret: string): Promise<void> =>
+        writeFile(
+          path.join(folder, 'credentials'),
+          `[rotated]\naws_access_key_id = ${server.credentials.AWS_ACCESS_KEY_ID}\naws_secret_access_key = ${secret}\n`,
+        );
+      await writeKeys('revoked');
+      const storage = await openStorage(`${server.url('bucket', first)}&profile=rotated`);
+      await expect(storage.get('a')).rejects.toMatchObject({ code: 'storage.bad-credentials' });
+      await writeKeys(server.credentials.AWS_SECRET_ACCESS_KEY);
+      if (first === 'stat') await storage.stat('a');
+      expect(await storage.put('a', Buffer.from('a'))).toBe('created');
+      // The rejection must not be mistaken for a lack of conditional writes.
+      expect(storage.capabilities.exclusivePut).toBe(true);
+      await storage.close();
+    },
+  );
+
   it('a named profile provides the credentials and region instead of the environment', async () => {
     const { AWS_ACCESS_KEY_ID: access, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;
     const keys = `aws_access_key_id = ${access}\naws_secret_access_key = ${secret}\n`;

@@ -22,7 +22,13 @@ export function createCredentialProvider(
   address: S3Address,
   requestHandler: AwsRequestHandler,
 ): AwsCredentialIdentityProvider {
-  const init = { logger: SILENT, profile: address.profile, clientConfig: { requestHandler } };
+  // The SDK would otherwise read each credentials file only once in the life of the process.
+  const init = {
+    logger: SILENT,
+    ignoreCache: true,
+    profile: address.profile,
+    clientConfig: { requestHandler },
+  };
   return trimmedEnvironmentCredentials(address) ?? roleCredentials(init);
 }
 

@@ -1,7 +1,7 @@
 import { type HttpClient } from '@etcd-kloset/http';
 import { buildQueryString, type HttpRequest, HttpResponse } from '@smithy/core/protocols';
 import { type HttpHandlerOptions, type RequestHandler } from '@smithy/types';
-import { flattenHeaders } from '../http/storage-client.ts';
+import { flattenHeaders, rejectPlainHttpOnTlsPort } from '../http/storage-client.ts';
 
 export type AwsRequestHandler = RequestHandler<HttpRequest, HttpResponse, HttpHandlerOptions>;
 
@@ -18,6 +18,7 @@ export function createRequestHandler(client: HttpClient): AwsRequestHandler {
         body: body as Uint8Array | string | undefined,
         signal: options?.abortSignal as AbortSignal | undefined,
       });
+      rejectPlainHttpOnTlsPort(url, response);
       return {
         response: new HttpResponse({
           statusCode: response.statusCode!,

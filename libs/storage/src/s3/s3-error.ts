@@ -36,7 +36,8 @@ const unsupported: ErrorDescription = {
 const full: ErrorDescription = {
   code: 'storage.full',
   says: 'the server has no space left',
-  advice: 'Free some space on the server, and try again.',
+  advice:
+    'Free some space or raise the quota. To delete old backups, add --prune --free-space to your `forget` command.',
 };
 
 const overQuota: ErrorDescription = { ...full, says: 'the quota is used up' };
@@ -144,7 +145,9 @@ export function translateS3Error(
   if (error instanceof StorageError || !isError(error)) return error;
   const meaning = classifyError(error, address);
   const context = { server: error.name, status: getHttpStatus(error) };
-  return meaning === undefined ? error : operationError(meaning, operation, place, context, error);
+  // The SDK's message for a response that is not XML is addressed to programmers.
+  const cause = error.message.includes('Deserialization error') ? undefined : error;
+  return meaning === undefined ? error : operationError(meaning, operation, place, context, cause);
 }
 
 /** Returns undefined for a programming error. */
@@ -205,6 +208,13 @@ function classifyMissingCredentials({ message }: Error, { profile }: S3Address):
     advice:
       'Check the profile name, and the files ~/.aws/credentials and ~/.aws/config (or AWS_SHARED_CREDENTIALS_FILE and AWS_CONFIG_FILE).',
   };
+}
+
+/** Whether the server says that the credentials are unknown, wrong or expired. */
+export function isCredentialsRejection(error: unknown): boolean {
+  return (
+    isError(error) && (byCode[error.name]?.code === 'storage.bad-credentials' || getHttpStatus(error) === 401)
+  );
 }
 
 /**

@@ -1,0 +1,43 @@
+import { type S3Client } from '@aws-sdk/client-s3';
+import { type AwsCredentialIdentity } from '@smithy/types';
+import { isError } from '../http/error-descriptions.ts';
+import { getHttpStatus, isCredentialsRejection } from './s3-error.ts';
+
+/** Restricted credentials are denied routinely, and a renewal may call STS, so such a denial renews them only this often. */
+const DENIAL_INTERVAL_MS = 60_000;
+
+/**
+ * Reads the credentials again when the server rejects them, and repeats the request if they have changed. Keys can
+ * therefore be replaced and revoked while the process runs.
+ */
+export function renewRejectedCredentials(client: S3Client): void {
+  let renewal: Promise<AwsCredentialIdentity> | undefined;
+  let lastDenial = -Infinity;
+
+  function shouldRenew(error: unknown): boolean {
+    if (isCredentialsRejection(error)) return true;
+    if (getHttpStatus(error) !== 403) return false;
+    // The response to a HEAD request has no error code that would tell a revoked key from a missing permission.
+    if (isError(error) && error.name !== 'AccessDenied') return true;
+    if (performance.now() - lastDenial < DENIAL_INTERVAL_MS) return false;
+    lastDenial = performance.now();
+    return true;
+  }
+
+  client.middlewareStack.add(
+    (next) => async (args) => {
+      const used = await client.config.credentials();
+      try {
+        return await next(args);
+      } catch (error) {
+        if (!shouldRenew(error)) throw error;
+        renewal ??= client.config.credentials({ forceRefresh: true }).finally(() => (renewal = undefined));
+        const current = await renewal;
+        const fields = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
+        if (fields.every((field) => current[field] === used[field])) throw error;
+        return next(args);
+      }
+    },
+    { step: 'initialize', name: 'klosetRenewCredentials' },
+  );
+}
