@@ -5,9 +5,9 @@ import {
   DISK_TMPDIR,
   AzuriteServer,
   describeWith,
-  MotoServer,
+  MinioServer,
   requireAzurite,
-  requireMoto,
+  requireMinio,
   requireSshd,
   requireVersitygw,
   SshServer,
@@ -60,10 +60,10 @@ await describeWith(requireSshd(), 'on OpenSSH', (program) => {
 
 for (const { tool, title, start } of [
   {
-    tool: requireMoto(),
-    title: 'on moto',
+    tool: requireMinio(),
+    title: 'on MinIO',
     start: async (program: string) => {
-      const server = await MotoServer.start(program);
+      const server = await MinioServer.start(program);
       await server.makeBucket('places');
       return server;
     },
@@ -88,7 +88,7 @@ for (const { tool, title, start } of [
   },
 ]) {
   await describeWith(tool, title, (program) => {
-    let server: AzuriteServer | MotoServer | VersityServer;
+    let server: AzuriteServer | MinioServer | VersityServer;
     beforeAll(async () => {
       server = await start(program);
       Object.assign(process.env, server.credentials);

@@ -281,10 +281,11 @@ export interface GetOptions extends RequestOptions {
 }
 
 export interface OpenOptions {
-  /** Creates the folder if it does not exist, as `init` does. Default: false. */
+  /** Creates a missing folder, and tests that a new location can hold a store, as `init` does. Default: false. */
   readonly create?: boolean | undefined;
   /**
-   * Provides S3 credentials. It is called before the first request and again shortly before `expiration`.
+   * Provides S3 credentials. It is called before the first request, shortly before `expiration`, and when the
+   * server rejects them.
    * Default: the environment, a profile or the machine's role. Other backends configure credentials in their
    * address.
    */

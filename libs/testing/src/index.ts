@@ -44,6 +44,9 @@ export { type Reaper, startReaper } from './reaper.ts';
 export { compareWithReleased, flattenSchema } from './compare-with-released.ts';
 export { RedisSentinels } from './redis/redis-sentinels.ts';
 export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
+export { CephServer } from './s3/ceph-server.ts';
+export { RcloneServer } from './s3/rclone-server.ts';
+export { SeaweedfsServer } from './s3/seaweedfs-server.ts';
 export { MinioServer } from './s3/minio-server.ts';
 export { type S3Keys, S3Server } from './s3/s3-server.ts';
 export { MotoServer } from './s3/moto-server.ts';
@@ -65,6 +68,7 @@ export {
   type EtcdVersion,
   requireAge,
   requireAzurite,
+  requireCeph,
   requireChromium,
   requireEtcd,
   requireKubeApiserver,
@@ -74,6 +78,7 @@ export {
   requireMoto,
   requireRclone,
   requireRestic,
+  requireSeaweedfs,
   requireSshd,
   requireStoreFormatPython,
   requireSchemathesis,

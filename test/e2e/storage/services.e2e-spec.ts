@@ -6,10 +6,10 @@ import {
   AzuriteServer,
   describeWith,
   EtcdCluster,
-  MotoServer,
+  MinioServer,
   requireAzurite,
   requireEtcd,
-  requireMoto,
+  requireMinio,
   requireRedis,
   requireSshd,
   RestoredEtcd,
@@ -30,27 +30,27 @@ type StoreName = (typeof STORES)[number];
 
 const tools = Promise.all([
   requireEtcd('3.5'),
-  requireMoto(),
+  requireMinio(),
   requireSshd(),
   requireRedis(),
   requireAzurite(),
 ]);
 await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (programs) => {
-  const [etcdTools, motoProgram, sshd, redisServer, azuriteProgram] = programs;
+  const [etcdTools, minioProgram, sshd, redisServer, azuriteProgram] = programs;
   let etcd: EtcdCluster;
-  let moto: MotoServer;
+  let minio: MinioServer;
   let ssh: SshServer;
   let azurite: AzuriteServer;
   let system: TestSystem;
 
   beforeAll(async () => {
-    [etcd, moto, ssh, azurite] = await Promise.all([
+    [etcd, minio, ssh, azurite] = await Promise.all([
       EtcdCluster.start(),
-      MotoServer.start(motoProgram),
+      MinioServer.start(minioProgram),
       SshServer.start(sshd),
       AzuriteServer.start(azuriteProgram),
     ]);
-    await moto.makeBucket('kloset');
+    await minio.makeBucket('kloset');
     await azurite.makeContainer('kloset');
     const client = await etcd.client();
     await client.txn(
@@ -61,17 +61,17 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
       writeFileSync(file, `${text}\n`, { mode: 0o600 });
       return file;
     };
-    const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: key } = moto.credentials;
+    const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: key } = minio.credentials;
     const [address] = ssh.url('store').split('?');
     const accountKeyFile = secret('account-key', azurite.credentials.AZURE_STORAGE_KEY);
     system = await TestSystem.start({
       redisServer,
       stores: STORES,
-      env: moto.credentials,
+      env: minio.credentials,
       places: {
         disk: { url: path.join(folder, 'disk'), configuration: { replicateTo: ['s3', 'sftp'] } },
         s3: {
-          url: moto.url('kloset', 'etcd'),
+          url: minio.url('kloset', 'etcd'),
           like: 'disk',
           // The services get no variable with credentials: only what the configuration says of this store.
           configuration: {
@@ -108,7 +108,7 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
   });
   afterAll(async () => {
     await system.stop();
-    await Promise.all([etcd.stop(), moto.stop(), ssh.stop(), azurite.stop()]);
+    await Promise.all([etcd.stop(), minio.stop(), ssh.stop(), azurite.stop()]);
   });
 
   /** Restores the snapshot with the CLI, starts etcd on it, and returns its HashKV. */
@@ -116,7 +116,7 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
     const file = path.join(folder, `${store}-${snapshot}.db`);
     await runJson(
       ['restore', snapshot, ...storeArguments(system.stores[store]!), '--output', file],
-      moto.credentials,
+      minio.credentials,
     );
     const restored = await RestoredEtcd.fromFile(etcdTools, file);
     try {
@@ -210,7 +210,7 @@ await describeWith(tools, 'services with stores on disk, S3, SFTP and Azure', (p
     for (const store of STORES) {
       const { code, stderr } = await runCommand(
         ['check', '--read-data', ...storeArguments(system.stores[store]!)],
-        moto.credentials,
+        minio.credentials,
       );
       expect({ store, code, stderr }).toMatchObject({ code: 0 });
     }

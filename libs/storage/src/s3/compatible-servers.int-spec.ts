@@ -10,6 +10,9 @@ import {
   requireMoto,
 } from '@etcd-kloset/testing';
 import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { openStorage } from '../open-storage.ts';
 import { type Storage } from '../storage.ts';
 import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
@@ -98,6 +101,46 @@ await describeWith(requireMinio(), 'an S3-compatible server', (program) => {
         asked.flatMap(({ headers }) => Object.keys(headers)).filter((each) => CHECKSUM.test(each)),
       ).toEqual([]);
     });
+  });
+
+  it.each<[string, (asked: HttpRequestInfo) => HttpFault | undefined]>([
+    [
+      'list new objects',
+      ({ url }) =>
+        url.includes('init-probe') && url.includes('list-type')
+          ? { kind: 'answer', status: 200, body: '<ListBucketResult/>' }
+          : undefined,
+    ],
+    [
+      'support ranged reads',
+      ({ headers }) => (headers.range === undefined ? undefined : { kind: 'wrong-bytes' }),
+    ],
+  ])('that does not %s is refused for a new store', async (ability, plan) => {
+    const bucket = `refused-${hash('md5', ability)}`;
+    await minio.makeBucket(bucket);
+    front.plan = plan;
+    const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = minio.credentials;
+    const s3Credentials = () => Promise.resolve({ accessKeyId, secretAccessKey });
+    const opening = openStorage(`s3://${bucket}/place?endpoint=${front.endpoint}`, {
+      create: true,
+      s3Credentials,
+    });
+    await expect(opening).rejects.toThrow(`does not ${ability}`);
+    expect(await minio.request('GET', `/${bucket}?list-type=2`)).toContain('<KeyCount>0</KeyCount>');
+  });
+
+  it('that answers plain HTTP as a TLS port does is reported as such', async () => {
+    const server = createServer((socket) =>
+      socket.once('data', () =>
+        socket.end('HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n'),
+      ),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    storage = openWithCredentials(`s3://bucket/place?endpoint=http://${host}`);
+    for (const request of [() => storage.get('a'), () => storage.stat('a')])
+      await expect(request()).rejects.toMatchObject({ advice: `Use the endpoint https://${host}.` });
+    server.close();
   });
 
   it('that supports the newer checksum headers needs no extra request', async () => {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { readServerTime } from '../http/request-limits.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
@@ -11,16 +12,33 @@ import { readAwsProfile } from './aws-profile.ts';
 import { objectLock } from './object-lock.ts';
 import { objectVersions } from './object-versions.ts';
 import { getObject, statObject } from './objects.ts';
+import { probeServer } from './probe-server.ts';
 import { putObject, type ServerTraits } from './put-object.ts';
 import { parseS3Address } from './s3-address.ts';
 import { connectS3, type S3Connection } from './s3-connection.ts';
 
 /**
- * Opens a prefix in a bucket. It makes no request, so a missing bucket is reported by the first operation.
+ * Opens a prefix in a bucket. With `create`, it tests the server if the prefix is empty. Otherwise it makes no request,
+ * so a missing bucket is reported by the first operation.
  */
-export async function openS3(url: string, { s3Credentials }: OpenOptions): Promise<Storage> {
+export async function openS3(url: string, { s3Credentials, create }: OpenOptions): Promise<Storage> {
   const address = parseS3Address(url);
-  return s3Storage(connectS3(address, undefined, s3Credentials, await readAwsProfile(address)));
+  const s3 = connectS3(address, undefined, s3Credentials, await readAwsProfile(address));
+  try {
+    if (create === true && (await listObjects(s3, '', {}).next()).done === true) {
+      // Listings skip names that begin with a dot, so objects that cannot be deleted do not disturb the store.
+      const prefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
+      const limits = { ...s3.limits, namesPerPage: 3 };
+      await probeServer(
+        s3Storage({ ...s3, limits, address: { ...address, prefix, lock: undefined } }),
+        address.url,
+      );
+    }
+  } catch (error) {
+    s3.close();
+    throw error;
+  }
+  return s3Storage(s3);
 }
 
 /** Creates a storage that keeps its objects under a prefix of a bucket. */

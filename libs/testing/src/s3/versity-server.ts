@@ -2,25 +2,18 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { freePorts } from '../free-ports.ts';
 import { run } from '../run.ts';
-import { ServerProcess } from '../server-process.ts';
+import { type S3Keys, S3Server } from './s3-server.ts';
 
 /**
  * Runs versitygw, an S3 server that stores objects in a folder, on 127.0.0.1. It supports versioning, Object
  * Lock and bucket policies, and enforces signatures, checksums and permissions.
  */
-export class VersityServer extends ServerProcess {
-  readonly endpoint: string;
-  /** The credentials of the root user, who has all permissions. */
-  readonly credentials = {
-    AWS_ACCESS_KEY_ID: 'versity-root',
-    AWS_SECRET_ACCESS_KEY: 'versity-root-secret',
-  } as const;
+export class VersityServer extends S3Server {
   readonly #program: string;
 
   private constructor(program: string, port: number) {
-    super('versity');
+    super('versity', port);
     this.#program = program;
-    this.endpoint = `http://127.0.0.1:${port}`;
   }
 
   /** Starts the server and waits until it responds. `program` is the result of `requireVersitygw`. */
@@ -45,26 +38,14 @@ export class VersityServer extends ServerProcess {
     return server;
   }
 
-  /** Creates a bucket. Object Lock also enables versioning. */
-  async makeBucket(name: string, { objectLock = false } = {}): Promise<void> {
-    const owner = this.credentials.AWS_ACCESS_KEY_ID;
-    const lock = objectLock ? ['--object-lock-enabled-for-bucket'] : [];
-    await this.#runAdminCommand(['create-bucket', '--owner', owner, '--bucket', name, ...lock]);
-  }
-
   /**
    * Adds a user who has no permissions until a bucket policy grants some, and returns the environment
    * variables for that user.
    */
-  async addUser(name: string): Promise<Record<'AWS_ACCESS_KEY_ID' | 'AWS_SECRET_ACCESS_KEY', string>> {
+  async addUser(name: string): Promise<S3Keys> {
     const secret = `${name}-secret`;
     await this.#runAdminCommand(['create-user', '--access', name, '--secret', secret, '--role', 'user']);
     return { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secret };
-  }
-
-  /** Returns the store URL for a prefix in a bucket. */
-  url(bucket: string, prefix = ''): string {
-    return `s3://${bucket}/${prefix}?endpoint=${encodeURIComponent(this.endpoint)}`;
   }
 
   async #runAdminCommand(args: readonly string[]): Promise<void> {

@@ -67,7 +67,7 @@ export const WRAPPERS = 'bin-with-libraries';
  */
 const WRAPPER = `#!/bin/sh
 root=\${0%/*}/..
-LD_LIBRARY_PATH=$(echo "$root"/usr/lib/*-linux-gnu* "$root"/lib/*-linux-gnu* | tr ' ' ':')
+LD_LIBRARY_PATH=$(echo "$root"/usr/lib/*-linux-gnu* "$root"/usr/lib/*-linux-gnu*/ceph "$root"/lib/*-linux-gnu* | tr ' ' ':')
 export LD_LIBRARY_PATH
 for folder in bin sbin; do
   program=$root/usr/$folder/\${0##*/}

@@ -48,6 +48,7 @@ function programResolver(tool: ToolName): (log?: ProgressLogger) => Promise<stri
 }
 
 export const requireAzurite = programResolver('azurite');
+export const requireCeph = programResolver('ceph');
 export const requireChromium = programResolver('chromium');
 export const requireKubeApiserver = programResolver('kube-apiserver');
 export const requireKubeControllerManager = programResolver('kube-controller-manager');
@@ -57,6 +58,7 @@ export const requireRclone = programResolver('rclone');
 export const requireRedis = programResolver('redis');
 export const requireRestic = programResolver('restic');
 export const requireSchemathesis = programResolver('schemathesis');
+export const requireSeaweedfs = programResolver('seaweedfs');
 export const requireSshd = programResolver('sshd');
 /** A Python with the packages that `docs/store-format.py` needs. */
 export const requireStoreFormatPython = programResolver('store-format');

@@ -35,6 +35,12 @@ export interface ToolRow {
   readonly howToGetIt: string;
 }
 
+const CEPH_LIBRARIES =
+  `librados2 librgw2 librbd1 libradosstriper1 libboost-thread1.74.0 libboost-context1.74.0 libboost-iostreams1.74.0
+  libboost-program-options1.74.0 libboost-filesystem1.74.0 libfmt9 libnl-3-200 libnl-route-3-200 libibverbs1
+  librdmacm1 libtcmalloc-minimal4 libgoogle-perftools4 libunwind8 liblua5.3-0 liboath0 librabbitmq4
+  libaio1 libsnappy1v5 libleveldb1d libdaxctl1 libndctl6 libpmem1 libfuse2`.split(/\s+/);
+
 /** Every program that tests, benchmarks and the quick start run, and where each one comes from. */
 export const TOOLS = {
   'etcd-3.4': {
@@ -165,11 +171,33 @@ export const TOOLS = {
     ],
     howToGetIt: 'Install OpenSSH (Debian: apt-get install openssh-server openssh-client).',
   },
-  // The baseline for the storage benchmark.
+  // The baseline for the storage benchmark, and an S3 server.
   rclone: {
     programs: ['rclone'],
-    sources: [{ kind: 'path' }, { kind: 'debian', suite: 'bookworm', packages: ['rclone'] }],
-    howToGetIt: 'Put rclone on PATH (Debian and Ubuntu: apt-get install rclone).',
+    sources: [
+      { kind: 'path' },
+      { kind: 'conda', package: 'rclone=1.73.3' },
+      { kind: 'debian', suite: 'forky', packages: ['rclone'] },
+    ],
+    howToGetIt: 'Put rclone 1.65 or later on PATH, or install micromamba.',
+  },
+  // A monitor, one OSD and the S3 gateway.
+  ceph: {
+    programs: ['radosgw', 'radosgw-admin', 'ceph-mon', 'ceph-osd', 'monmaptool'],
+    sources: [
+      {
+        kind: 'debian',
+        suite: 'bookworm',
+        packages: ['radosgw', 'ceph-mon', 'ceph-osd', 'ceph-base', 'ceph-common'],
+        libraries: CEPH_LIBRARIES,
+      },
+    ],
+    howToGetIt: 'It is downloaded from a Debian mirror, and needs the libraries of Debian 12.',
+  },
+  seaweedfs: {
+    programs: ['weed'],
+    sources: [{ kind: 'path' }, { kind: 'conda', package: 'seaweedfs=4.18' }],
+    howToGetIt: 'Put weed 4 or later on PATH, or install micromamba.',
   },
   moto: {
     programs: ['moto_server'],

@@ -1,0 +1,61 @@
+import { isDeepStrictEqual } from 'node:util';
+import { describeError } from '@etcd-kloset/errors';
+import { type Storage } from '../storage.ts';
+import { isStorageError, StorageError } from '../storage-error.ts';
+
+/** In byte order. The first one gets the storage class of chunks. */
+const NAMES = ['a/chunks/a', 'b/a', 'b/b', 'c'];
+const CONTENTS = Buffer.from('etcd-kloset');
+/** Backups refuse to commit if clocks differ by more. */
+const MAX_CLOCK_DIFFERENCE_MS = 5 * 60_000;
+
+/**
+ * Tests that a server does everything that a store needs. The credentials need not be allowed to delete, and the test
+ * objects then remain.
+ *
+ * @param probe an empty, hidden prefix whose listings have several pages
+ * @param url the store's address, for messages
+ * @throws StorageError `storage.unsupported`, or the error of a request
+ */
+export async function probeServer(probe: Storage, url: string): Promise<void> {
+  async function expectResult(ability: string, request: Promise<unknown>, expected: unknown): Promise<void> {
+    const result = await request.catch((error: unknown) => {
+      if (!isStorageError(error) || error.code !== 'storage.bad-answer') throw error;
+      return error;
+    });
+    if (isDeepStrictEqual(result, expected)) return;
+    const detail = isStorageError(result) ? ` ${describeError(result).split('\n')[0]!}` : '';
+    throw new StorageError('storage.unsupported', `The server of ${url} does not ${ability}.${detail}`, {
+      advice: 'Use another S3 server, or SFTP. docs/stores/s3.md lists the tested servers.',
+    });
+  }
+  async function listNames(after?: string): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { name } of probe.list('', { after })) names.push(name);
+    return names;
+  }
+  const hasCurrentTime = async (): Promise<boolean> =>
+    Math.abs(+((await probe.stat('c'))?.modified ?? 0) - +(await probe.now())) < MAX_CLOCK_DIFFERENCE_MS;
+
+  const written: string[] = [];
+  try {
+    // The reverse order reveals a server that sorts by time.
+    for (const name of NAMES.toReversed()) {
+      await expectResult('create new objects', probe.put(name, CONTENTS), 'created');
+      written.push(name);
+    }
+    await expectResult('keep an existing object', probe.put('c', Buffer.from('other')), 'exists');
+    await expectResult('return what was stored', probe.get('c'), CONTENTS);
+    await expectResult(
+      'support ranged reads',
+      probe.get('c', { offset: 2, length: 4 }),
+      CONTENTS.subarray(2, 6),
+    );
+    await expectResult('report when an object was written', hasCurrentTime(), true);
+    await expectResult('list new objects completely and in order', listNames(), NAMES);
+    await expectResult('continue a listing after a name', listNames('b/a'), NAMES.slice(2));
+    await expectResult('list folders', probe.folders(''), ['a', 'b']);
+  } finally {
+    await Promise.allSettled(written.map((name) => probe.delete(name)));
+  }
+}

@@ -1,0 +1,79 @@
+import { randomUUID } from 'node:crypto';
+import { globSync, mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { freePorts } from '../free-ports.ts';
+import { run } from '../run.ts';
+import { ServerProcess } from '../server-process.ts';
+import { S3Server } from './s3-server.ts';
+
+/** Ceph's S3 gateway on a cluster of one monitor and one OSD, which keeps its data in memory. */
+export class CephServer extends S3Server {
+  readonly #daemons = [new ServerProcess('ceph-mon'), new ServerProcess('ceph-osd')] as const;
+
+  /** Starts the cluster and waits until the gateway responds. `gateway` is the result of `requireCeph`. */
+  static async start(gateway: string): Promise<CephServer> {
+    const [port, monitorPort] = (await freePorts(2)) as [number, number];
+    const server = new CephServer('ceph', port);
+    const [monitor, osd] = server.#daemons;
+    const program = (name: string): string => path.join(path.dirname(gateway), name);
+    const [libraries] = globSync(path.join(path.dirname(gateway), '../usr/lib/*-linux-gnu*'));
+    const [clusterId, address] = [randomUUID(), `[v2:127.0.0.1:${monitorPort}]`];
+    const env = { PATH: process.env['PATH'], CEPH_CONF: path.join(server.folder, 'ceph.conf') };
+    const settings = {
+      fsid: clusterId,
+      mon_host: address,
+      public_addr: '127.0.0.1',
+      cluster_addr: '127.0.0.1',
+      auth_cluster_required: 'none',
+      auth_service_required: 'none',
+      auth_client_required: 'none',
+      ms_mon_client_mode: 'crc',
+      run_dir: server.folder,
+      admin_socket: '""',
+      log_file: '/dev/stderr',
+      mon_cluster_log_to_file: false,
+      plugin_dir: `${libraries!}/ceph`,
+      erasure_code_dir: `${libraries!}/ceph/erasure-code`,
+      osd_class_dir: `${libraries!}/rados-classes`,
+      mon_data: path.join(monitor.folder, 'data'),
+      mon_data_avail_crit: 1,
+      osd_data: path.join(osd.folder, 'data'),
+      osd_objectstore: 'memstore',
+      memstore_device_bytes: 4 * 2 ** 30,
+      osd_pool_default_size: 1,
+      osd_pool_default_pg_num: 4,
+      osd_crush_chooseleaf_type: 0,
+      rgw_data: server.folder,
+      rgw_frontends: `beast endpoint=127.0.0.1:${port}`,
+      rgw_thread_pool_size: 32,
+    };
+    const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}\n`);
+    writeFileSync(env.CEPH_CONF, `[global]\n${lines.join('')}`);
+    mkdirSync(settings.osd_data);
+    const monitorMap = path.join(server.folder, 'monmap');
+    const isStarted = (): Promise<boolean> => Promise.resolve(true);
+    try {
+      await run(
+        program('monmaptool'),
+        ['--create', '--fsid', clusterId, '--addv', 'a', address, monitorMap],
+        { env },
+      );
+      await run(program('ceph-mon'), ['--id=a', '--mkfs', '--monmap', monitorMap], { env });
+      await monitor.launch(program('ceph-mon'), ['--id=a', '--foreground'], isStarted, { env });
+      await run(program('ceph-osd'), ['--id=0', '--mkfs', '--no-mon-config'], { env });
+      await osd.launch(program('ceph-osd'), ['--id=0', '--foreground'], isStarted, { env });
+      const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;
+      const user = ['--uid=root', '--display-name=root', `--access-key=${id}`, `--secret-key=${secret}`];
+      await run(program('radosgw-admin'), ['user', 'create', ...user], { env });
+      await server.launch(gateway, ['--foreground'], () => server.isServing(), { env });
+    } catch (error) {
+      await server.stop();
+      throw error;
+    }
+    return server;
+  }
+
+  override async stop(): Promise<void> {
+    await Promise.all([super.stop(), ...this.#daemons.map((daemon) => daemon.stop())]);
+  }
+}
