@@ -230,6 +230,20 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# The proxy for S3, Azure, notifications and OpenID Connect. The network policies allow its port.
+proxy:
+  # Such as http://proxy.example.net:3128
+  url: ''
+  # For a proxy that needs a password: a Secret whose key `url` has the same URL with USER:PASSWORD@ before the host.
+  existingSecret: ''
+  # Domains, addresses and networks that need no proxy, in addition to .svc and .cluster.local.
+  noProxy: []
+
+# A ConfigMap with the certificates of private CAs, which are trusted in addition to the public ones.
+trustedCA:
+  configMap: ''
+  key: ca.crt
+
 # Default: 35 seconds longer than config.limits.drain, and at least 60.
 # terminationGracePeriodSeconds: 60
 

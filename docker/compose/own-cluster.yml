@@ -13,6 +13,18 @@ x-s3-credentials: &s3-credentials
   AWS_ACCESS_KEY_ID: ${S3_ACCESS_KEY_ID-${AWS_ACCESS_KEY_ID:-}}
   AWS_SECRET_ACCESS_KEY: ${S3_SECRET_ACCESS_KEY-${AWS_SECRET_ACCESS_KEY:-}}
 
+x-network: &network
+  HTTPS_PROXY: ${PROXY_URL:-}
+  HTTP_PROXY: ${PROXY_URL:-}
+  NO_PROXY: ${PROXY_EXCEPTIONS:-}
+  SSL_CERT_FILE: ${TRUSTED_CA:+/etc/etcd-kloset/trusted-ca.crt}
+
+x-trusted-ca: &trusted-ca
+  type: bind
+  source: ${TRUSTED_CA:-/dev/null}
+  target: /etc/etcd-kloset/trusted-ca.crt
+  read_only: true
+
 # The folder is mounted, because a container would not see a single mounted file that an editor replaces.
 x-config: &config
   type: bind
@@ -21,12 +33,12 @@ x-config: &config
   read_only: true
 
 x-store-client: &store-client
-  environment: &store-environment { <<: [*settings, *s3-credentials] }
-  volumes: [*config]
+  environment: &store-environment { <<: [*settings, *s3-credentials, *network] }
+  volumes: [*config, *trusted-ca]
 
 x-etcd-client: &etcd-client
   <<: *store-client
-  volumes: [*config, &certificates 'certificates:/etc/etcd-kloset/secrets/clusters:ro']
+  volumes: [*config, *trusted-ca, &certificates 'certificates:/etc/etcd-kloset/secrets/clusters:ro']
   depends_on:
     copy-secrets: { condition: service_completed_successfully }
 
@@ -36,24 +48,24 @@ x-demo: &demo
 services:
   api:
     <<: *etcd-client
-    volumes: [*config, *certificates, 'webhooks:/etc/etcd-kloset/webhooks:ro']
+    volumes: [*config, *trusted-ca, *certificates, 'webhooks:/etc/etcd-kloset/webhooks:ro']
   snapshot-worker: *etcd-client
   follower: *etcd-client
   chunk-worker: { environment: *settings, volumes: [*config] }
   storage-writer: *store-client
   store-keeper: *store-client
   drill-worker: *store-client
-  store-init: { environment: *store-environment }
+  store-init: { environment: *store-environment, volumes: [*trusted-ca] }
 
   cli:
     environment:
-      <<: *s3-credentials
+      <<: [*s3-credentials, *network]
       ETCD_KLOSET_STORE: ${STORE:?}
       ETCDCTL_ENDPOINTS: ${ETCD_ENDPOINT:?}
       ETCDCTL_CACERT: /etc/etcd-kloset/secrets/clusters/ca.crt
       ETCDCTL_CERT: /etc/etcd-kloset/secrets/clusters/client.crt
       ETCDCTL_KEY: /etc/etcd-kloset/secrets/clusters/client.key
-    volumes: [*certificates]
+    volumes: [*certificates, *trusted-ca]
 
   # The services run as uid 65532 and cannot read your secrets. This job copies the files for them at each `up`.
   copy-secrets:

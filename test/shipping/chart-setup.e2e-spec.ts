@@ -154,3 +154,47 @@ await describeWith(
     });
   },
 );
+
+await describeWith(
+  provideTool('helm').then(() =>
+    render({
+      proxy: { url: 'http://proxy.example:3128', noProxy: ['10.0.0.0/8'] },
+      trustedCA: { configMap: 'company-ca' },
+    }),
+  ),
+  'the chart with a proxy and a private CA',
+  (objects) => {
+    it.each(['setup', 'api'])('gives both to the %s pod, and lets it reach the proxy', (component) => {
+      const pod = findPod(objects, component);
+      const { env, volumeMounts } = pod.spec.containers[0]!;
+      expect(env).toEqual(
+        expect.arrayContaining([
+          { name: 'HTTPS_PROXY', value: 'http://proxy.example:3128' },
+          { name: 'NO_PROXY', value: '.svc,.cluster.local,10.0.0.0/8' },
+          { name: 'SSL_CERT_FILE', value: '/etc/etcd-kloset/trusted-ca/ca.crt' },
+        ]),
+      );
+      expect(volumeMounts).toContainEqual({
+        name: 'trusted-ca',
+        mountPath: '/etc/etcd-kloset/trusted-ca',
+        readOnly: true,
+      });
+      expect(pod.spec.volumes).toContainEqual({ name: 'trusted-ca', configMap: { name: 'company-ca' } });
+      expect([
+        mayReach(objects, pod.labels, '10.0.0.9', 3128),
+        mayReach(objects, pod.labels, '10.0.0.9', 3129),
+      ]).toEqual([true, false]);
+    });
+
+    it('takes a URL with a password from a Secret', async () => {
+      const withSecret = await render({
+        proxy: { url: 'http://proxy.example:3128', existingSecret: 'proxy' },
+      });
+      expect(findPod(withSecret, 'api').spec.containers[0]!.env).toContainEqual({
+        name: 'HTTPS_PROXY',
+        valueFrom: { secretKeyRef: { name: 'proxy', key: 'url' } },
+      });
+      await expect(render({ proxy: { existingSecret: 'proxy' } })).rejects.toThrow('also needs proxy.url');
+    });
+  },
+);

@@ -152,6 +152,23 @@ await describeWith(readCompose(), 'docker-compose.yml', ({ services, configs, ne
     expect(own['store-init']!.environment!['STORE']).toMatch(/^s3:/);
   });
 
+  it('gives the proxy and the CA of .env to every container that reaches the store', async () => {
+    const file = path.join(folder, 'proxy.env');
+    const settings = 'PROXY_URL=http://proxy:3128\nPROXY_EXCEPTIONS=.internal\nTRUSTED_CA=/srv/ca.crt\n';
+    writeFileSync(file, text('docker/compose/own-cluster.env') + settings);
+    const { services: own } = await readCompose(['--env-file', file, '--profile', '*']);
+    const clients = Object.values(own).filter(
+      ({ environment }) => environment?.['AWS_ACCESS_KEY_ID'] !== undefined,
+    );
+    expect(clients).toHaveLength(8);
+    for (const { environment, volumes } of clients) {
+      expect(environment).toMatchObject({ HTTPS_PROXY: 'http://proxy:3128', NO_PROXY: '.internal' });
+      expect(volumes).toContainEqual(
+        expect.objectContaining({ source: '/srv/ca.crt', target: environment!['SSL_CERT_FILE'] }),
+      );
+    }
+  });
+
   it('still reads a .env that has CONFIG_FILE and AWS_SECRET_ACCESS_KEY', async () => {
     const file = path.join(folder, 'earlier.env');
     const earlier = text('docker/compose/own-cluster.env')

@@ -5,7 +5,7 @@ so every template includes this first. Including it again changes nothing.
 {{- define "etcd-kloset.applyDefaults" -}}
 {{- $values := .Values }}
 {{- /* `helm upgrade --reuse-values` omits sections that the installed chart version did not have. */}}
-{{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" }}
+{{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" "proxy" "trustedCA" }}
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
 {{- include "etcd-kloset.setDefault" (list $values.controller "restores" dict) }}

@@ -23,7 +23,7 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- if eq (dir .) "/etc/etcd-kloset/redis" }}{{ $redisTlsFiles = append $redisTlsFiles (base .) }}{{ end }}
 {{- end }}
 {{- $folders := $readsClusters | ternary $all.clusterSecrets.folders dict }}
-{{- $extraMounts := concat $all.extraVolumeMounts ($own.extraVolumeMounts | default list) }}
+{{- $extraMounts := concat (include "etcd-kloset.trustedCaMounts" $root | fromYamlArray) $all.extraVolumeMounts ($own.extraVolumeMounts | default list) }}
 {{- $notifies := and (eq $service "api") $all.config.webhooks }}
 {{- range $extraMounts }}{{ if hasPrefix "/etc/etcd-kloset/webhooks" .mountPath }}{{ $notifies = false }}{{ end }}{{ end }}
 {{- /* Also without the controller: a cluster that it has not migrated yet still needs these files. */}}
@@ -262,7 +262,7 @@ spec:
         - { name: cache, emptyDir: { sizeLimit: {{ include "etcd-kloset.cacheMebibytes" $root }}Mi } }
         {{- end }}
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }
-        {{- with concat $all.extraVolumes ($own.extraVolumes | default list) }}
+        {{- with concat (include "etcd-kloset.trustedCaVolumes" $root | fromYamlArray) $all.extraVolumes ($own.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
 {{- end }}

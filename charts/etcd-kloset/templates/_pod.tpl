@@ -56,12 +56,15 @@ affinity:
 {{- end }}
 {{- end }}
 
-{{/* List items for the variables that depend on `kubeadm` and `setup`, followed by the user's own. */}}
+{{/* List items for the variables that depend on `kubeadm`, `setup`, `proxy` and `trustedCA`, followed by the user's own. */}}
 {{- define "etcd-kloset.optionalEnv" -}}
 {{- $all := .root.Values }}
 {{- $env := concat $all.extraEnv (.values.extraEnv | default list) }}
 {{- $names := list }}
 {{- range $env }}{{ $names = append $names .name }}{{ end }}
+{{- range include "etcd-kloset.outboundEnv" .root | fromYamlArray }}
+{{- if not (has .name $names) }}{{ $env = prepend $env . }}{{ end }}
+{{- end }}
 {{- if and $all.setup.recipient (include "etcd-kloset.needsStoreCredentials" .) (not (has "AWS_SHARED_CREDENTIALS_FILE" $names)) }}
 {{- $env = prepend $env (dict "name" "AWS_SHARED_CREDENTIALS_FILE" "value" "/etc/etcd-kloset/stores/aws") }}
 {{- end }}

@@ -56,7 +56,7 @@ spec:
         {{- if $needsStoreCredentials }}
         - { name: remote-stores, mountPath: /etc/etcd-kloset/stores, readOnly: true }
         {{- end }}
-        {{- with $all.extraVolumeMounts }}
+        {{- with concat (include "etcd-kloset.trustedCaMounts" .root | fromYamlArray) $all.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
   volumes:
@@ -67,7 +67,7 @@ spec:
     {{- if $needsStoreCredentials }}
     - { name: remote-stores, secret: { secretName: {{ $all.remoteStores.existingSecret }}, defaultMode: 288, optional: true } }
     {{- end }}
-    {{- with $all.extraVolumes }}
+    {{- with concat (include "etcd-kloset.trustedCaVolumes" .root | fromYamlArray) $all.extraVolumes }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- end }}

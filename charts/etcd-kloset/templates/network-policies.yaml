@@ -105,6 +105,26 @@ spec:
       {{- $urls := list }}
       {{- range .Values.config.webhooks }}{{ $urls = append $urls (.url | default "") }}{{ end }}
       {{- include "etcd-kloset.portsWithUrls" (dict "ports" .Values.networkPolicy.webhookPorts "urls" $urls) | nindent 6 }}
+{{- with .Values.proxy.url }}
+---
+# The pods that reach stores or send notifications may connect to the proxy.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-to-proxy
+  labels:
+    {{- include "etcd-kloset.labels" $ | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- toYaml $ours | nindent 6 }}
+    matchExpressions:
+      - { key: app.kubernetes.io/component, operator: NotIn, values: [chunk-worker, controller, redis] }
+  policyTypes: [Egress]
+  egress:
+    - ports:
+        - { protocol: TCP, port: {{ regexFind ":[0-9]+$" (trimSuffix "/" .) | trimPrefix ":" | default (hasPrefix "https:" . | ternary 443 80) }} }
+{{- end }}
 {{- with .Values.networkPolicy.collector }}
 ---
 # Services may send traces and metrics to an OTLP collector.
