@@ -1,3 +1,4 @@
+import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { type CommandDefinition } from './commands/command.ts';
 import { EXIT_CODES } from './commands/exit-codes.ts';
 import { flagName, type Option, OPTION_GROUPS, type OptionGroup, type Options } from './options/option.ts';
@@ -62,7 +63,7 @@ Run \`${PROGRAM} help COMMAND\` for the options of a command.
 Run \`${PROGRAM} completion bash\` (or zsh, fish) to set up shell completion.
 
 SNAPSHOT is \`latest\`, a snapshot id or an id prefix.
-STORE is a folder, s3://bucket/prefix, azblob://container/prefix or sftp://user@host/path. Storage credentials
+STORE is ${ADDRESS_FORMS}. Storage credentials
 come from the same variables, files and agents that the AWS, Azure and SSH tools use.
 Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE. Separate list items with commas.
 

@@ -1,36 +1,11 @@
 import path from 'node:path';
-import { openFileUrl, openLocal } from './local/open-local.ts';
+import { detectStorageKind, parseScheme, STORAGE_BACKENDS, type StorageBackend } from './backends.ts';
+import { openLocal } from './local/open-local.ts';
 import { redactUrl } from './addresses.ts';
 import { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 import { type OpenOptions, type RequestOptions, type Storage } from './storage.ts';
 import { StorageError } from './storage-error.ts';
 import { createRetryRunner, type RetryPolicy, withRetry } from './storage-wrappers.ts';
-
-interface Backend {
-  /** An example address, for the message that lists the supported schemes. */
-  readonly example: string;
-  open(url: string, options: OpenOptions): Promise<Storage>;
-}
-
-/** One entry for each scheme, without its colon. A backend with heavy dependencies imports them in `open`. */
-const backends: Readonly<Record<string, Backend>> = {
-  file: { example: 'file:///srv/backups/etcd', open: openFileUrl },
-  s3: {
-    example: 's3://bucket/prefix?region=eu-central-1',
-    open: async (url, options) => (await import('./s3/s3-storage.ts')).openS3(url, options),
-  },
-  azblob: {
-    example: 'azblob://container/prefix?account=NAME',
-    open: async (url) => (await import('./azblob/azblob-storage.ts')).openAzblob(url),
-  },
-  sftp: {
-    example: 'sftp://user@host/srv/backups',
-    open: async (url, options) => (await import('./sftp/open-sftp.ts')).openSftp(url, options),
-  },
-};
-
-/** A scheme needs at least two letters, so that a Windows drive letter is not mistaken for one. */
-const schemePattern = /^([a-z][a-z0-9+.-]+):/i;
 
 /**
  * Opens a storage from a plain path or a URL.
@@ -45,11 +20,12 @@ export async function openStorage(url: string, options: OpenOptions = {}): Promi
       advice: `Give a folder, or a URL such as ${formatExampleUrls()}.`,
     });
   }
-  const scheme = schemePattern.exec(url)?.[1]?.toLowerCase();
-  const backend = scheme !== undefined && Object.hasOwn(backends, scheme) ? backends[scheme] : undefined;
+  const scheme = parseScheme(url);
+  const kind = detectStorageKind(url);
+  const backend: StorageBackend | undefined = kind && STORAGE_BACKENDS[kind];
   const foreign = recogniseOtherToolAddress(url);
   if (foreign !== undefined) {
-    const code = scheme !== undefined && backend === undefined ? 'storage.unknown-scheme' : 'storage.bad-url';
+    const code = backend === undefined ? 'storage.unknown-scheme' : 'storage.bad-url';
     const advice = foreign.equivalent === undefined ? foreign.advice : `Use ${foreign.equivalent} instead.`;
     throw new StorageError(code, `The address of the store ${foreign.problem}.`, {
       advice: `${advice} If you mean a local folder of that name, write ./ in front.`,
@@ -81,7 +57,7 @@ export async function openStorageWithRetry(
 }
 
 function formatExampleUrls(): string {
-  return Object.values(backends)
+  return Object.values(STORAGE_BACKENDS)
     .map((backend) => backend.example)
     .join(', ');
 }

@@ -1,3 +1,4 @@
+import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { outputOptions, storeOption } from '../options/shared-options.ts';
 import { flag, list, value, withFormerName, inGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
@@ -52,7 +53,7 @@ and preferably two whose keys are kept in different places. \`keys add\` adds mo
 
 With --copy-keys-from, the new store gets the key files and therefore the owners of an existing store. This
 needs no key, and creates a destination for \`copy\`.`,
-  arguments: [{ name: '[STORE]', about: 'a folder, s3://…, azblob://… or sftp://…', completes: 'folder' }],
+  arguments: [{ name: '[STORE]', about: ADDRESS_FORMS, completes: 'folder' }],
   options: initOptions,
   examples: [
     { what: 'with a new identity', line: 'init /srv/backups/etcd --generate-identity ~/etcd-backups.key' },

@@ -1,3 +1,4 @@
+import { REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
@@ -148,7 +149,8 @@ async function isSameFolder(one: string, other: string): Promise<boolean> {
  */
 function parseBucketLocation(url: string): string | undefined {
   const { protocol, host, pathname, searchParams } = new URL(url);
-  if (protocol !== 's3:' && protocol !== 'azblob:') return undefined;
+  if (!REMOTE_BACKENDS.some(({ scheme, isBucket }) => isBucket && protocol === `${scheme}:`))
+    return undefined;
   const endpoint = searchParams.get('endpoint');
   // An Azure account identifies the location, whichever of its endpoints is used.
   const server = searchParams.get('account') ?? (endpoint === null ? '' : new URL(endpoint).origin);

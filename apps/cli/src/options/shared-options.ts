@@ -1,3 +1,4 @@
+import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { flag, list, required, value, withDefault, withFormerName, inGroup } from './option.ts';
 import { parseClusterName, parseStoreId, parseTimeout, parseRevisionNumber } from './value-parsers.ts';
 import { parseTargetTime } from '@etcd-kloset/timing';
@@ -9,7 +10,7 @@ export const outputOptions = inGroup('Output', {
   quiet: flag('print only results, warnings and errors', { letter: 'q' }),
 });
 
-const store = value('STORE', 'location of the store: a folder, s3://…, azblob://… or sftp://…', undefined, {
+const store = value('STORE', `location of the store: ${ADDRESS_FORMS}`, undefined, {
   completes: 'folder',
 });
 

@@ -1,9 +1,11 @@
+import { type StorageKind } from '@etcd-kloset/storage/backends';
+
 /** Describes a store for commands that will run on other machines. */
 export interface StoreDescription {
   /** Undefined if the reader may not see the address. The commands then contain the placeholder `STORE`. */
   readonly address: string | undefined;
   readonly id: string;
-  readonly kind: 'local' | 's3' | 'sftp' | 'azblob';
+  readonly kind: StorageKind;
   /** The server's endpoint, if it comes from the environment instead of the address. */
   readonly endpoint?: string | undefined;
   /** Whether any owner has an age identity. Otherwise all owners use passphrases. */

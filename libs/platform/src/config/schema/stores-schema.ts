@@ -1,3 +1,4 @@
+import { detectStorageKind, REMOTE_BACKENDS, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import * as z from 'zod';
 import { type DestinationKind, storeName } from '@etcd-kloset/jobs/internal';
 import { recogniseOtherToolAddress } from '@etcd-kloset/storage';
@@ -74,12 +75,7 @@ export const storesSchema = z
         problemOf: findAddressProblem,
       }).meta({
         description: 'Where the store is: a folder, or a URL.',
-        examples: [
-          '/srv/backups/etcd',
-          's3://bucket/prefix?region=eu-central-1',
-          'azblob://container/prefix?account=NAME',
-          'sftp://backup@host/srv/backups',
-        ],
+        examples: ['/srv/backups/etcd', ...REMOTE_BACKENDS.map(({ example }) => example)],
       }),
       id: text({ pattern: /^[0-9a-f]{32}$/, otherwise: "is not a store's id of 32 hex digits" })
         .optional()
@@ -120,25 +116,17 @@ export const storesSchema = z
   )
   .meta({ description: 'Stores by name. Each was made with `etcd-kloset init`.' });
 
-const KINDS: ReadonlyMap<string, DestinationKind> = new Map([
-  ['file', 'local'],
-  ['s3', 's3'],
-  ['azblob', 'azblob'],
-  ['sftp', 'sftp'],
-]);
+const SCHEMES = Object.values(STORAGE_BACKENDS)
+  .map(({ scheme }) => `${scheme}:`)
+  .join(', ')
+  .replace(/, (?!.*,)/, ' or ');
 
 function findAddressProblem(url: string): string | undefined {
   const foreign = recogniseOtherToolAddress(url);
   if (foreign !== undefined)
     return `${foreign.problem}${foreign.equivalent === undefined ? '' : `: use ${foreign.equivalent} instead`}`;
-  return detectStoreKind(url) === undefined
-    ? 'is neither a folder nor a URL with file:, s3:, azblob: or sftp:'
-    : undefined;
+  return detectStoreKind(url) === undefined ? `is neither a folder nor a URL with ${SCHEMES}` : undefined;
 }
 
-/** The storage backend of a URL, or undefined for an unsupported scheme. */
-export function detectStoreKind(url: string): DestinationKind | undefined {
-  // As in openStorage, a scheme needs two letters, so that a drive letter is not one.
-  const scheme = /^([a-z][a-z0-9+.-]+):/i.exec(url)?.[1];
-  return scheme === undefined ? 'local' : KINDS.get(scheme.toLowerCase());
-}
+/** The storage backend of a URL, or undefined for an unsupported scheme. This compiles only if every backend has queues. */
+export const detectStoreKind: (url: string) => DestinationKind | undefined = detectStorageKind;
