@@ -26,6 +26,8 @@ export function renewRejectedCredentials(client: S3Client): void {
 
   client.middlewareStack.add(
     (next) => async (args) => {
+      // A missing region is reported first, because looking for credentials can take seconds.
+      await client.config.region();
       const used = await client.config.credentials();
       try {
         return await next(args);
