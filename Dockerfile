@@ -48,6 +48,7 @@ COPY libs/mvcc/package.json libs/mvcc/
 COPY libs/notify/package.json libs/notify/
 COPY libs/pipeline/package.json libs/pipeline/
 COPY libs/platform/package.json libs/platform/
+COPY libs/recover/package.json libs/recover/
 COPY libs/replication/package.json libs/replication/
 COPY libs/restore/package.json libs/restore/
 COPY libs/storage/package.json libs/storage/

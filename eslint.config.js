@@ -39,6 +39,7 @@ const features = [
   'drill',
   'catalog',
   'replication',
+  'recover',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
 const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,notify,storage,kubernetes,${features.join(',')}}`;

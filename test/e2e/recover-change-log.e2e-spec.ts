@@ -18,10 +18,12 @@ import {
   type RunningCommand,
   startCommand,
 } from './support/command.ts';
+import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 import { TERMINAL, runInTerminal } from './support/terminal.ts';
 
 const folder = temporaryFolder();
+const sshEnvironment = installFakeSsh(folder);
 
 await describeWith(requireEtcd(), 'recover to a restore point in the change log', (tools) => {
   let reaper: Reaper;
@@ -86,6 +88,20 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     expect([now.code, await host.get('a')]).toEqual([0, 'by mistake']);
   });
 
+  it.each([
+    ['on the host', () => ['--host-root', host.root]],
+    ['over ssh', () => ['--ssh', 'host', '--host-root', '.']],
+  ])("shows a restore point's own verification in the plan %s", async (_, where) => {
+    const words = ['recover', '--revision', String(good), ...owner, ...where(), '--dry-run', '--json'];
+    const { stdout, stderr } = await runCommand(words, sshEnvironment);
+    const warning = `revision ${good} is unverified, because no hash from etcd covers it`;
+    expect(stderr).toMatch(new RegExp(`warning: ${warning}[^]*Restore point: revision ${good}, unverified`));
+    expect(JSON.parse(stdout)).toMatchObject({
+      verification: 'unverified',
+      warnings: expect.arrayContaining([expect.stringContaining(warning)]) as unknown,
+    });
+  });
+
   it('restores the revision before a mistake, which is in no snapshot', async () => {
     const { code, stderr } = await recover('--revision', String(good));
     expect(stderr).toMatch(/the data in etcd matches the snapshot: HashKV \d+/);
@@ -102,7 +118,10 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
       host.environment,
       [[QUESTION, '']],
     );
-    expect([code, output]).toEqual([1, expect.stringMatching(/this cluster is serving[^]*--time=now/)]);
+    expect([code, output]).toEqual([
+      1,
+      expect.stringMatching(`this cluster is serving[^]*--revision ${mistake} `),
+    ]);
   });
 
   needs(TERMINAL).describe('in a terminal, after etcd has lost its data', () => {

@@ -67,9 +67,11 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
   it('can be undone after an interruption at any step, even if the undo is interrupted too', async () => {
     await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', host.endpoint]);
     await host.put('a', 'written since');
-    // Step 3 of 7 stops etcd, and step 4 moves its data. The later rounds also interrupt one undo step each.
+    // Until the data is restored beside the old data, there is nothing to undo.
+    expect(await isCutOffAt(1, 'latest', ...owner)).toBe(true);
+    expect((await recover('--undo')).stderr).toContain('there is no recovery to undo');
+    // Step 3 stops etcd, and step 4 moves its data. The later rounds also interrupt one undo step each.
     for (const [step, stepBack] of [
-      [1, undefined],
       [2, undefined],
       [3, undefined],
       [4, undefined],

@@ -85,6 +85,16 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     expect(hosts.map(listData)).toEqual([['member'], ['member'], ['member']]);
   });
 
+  it('blames a mistyped name before it asks to stop the member that still runs there', async () => {
+    const { code, stderr } = await recover('latest', '--ssh', 'cp1,cp2,pc3', '--dry-run');
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(
+        /cannot reach pc3 \(.*\), and etcd is running on cp3.*\n.* Check the host's name and the user/,
+      ),
+    ]);
+  });
+
   it('changes no host when the preparation fails on one', async () => {
     const failing = path.join(folder, 'etcdutl');
     writeFileSync(
@@ -95,7 +105,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     const { code, stderr } = await recover('latest', ...ALL, '--etcdutl', failing, '--yes');
     expect([code, stderr]).toEqual([
       1,
-      expect.stringMatching(/No host was stopped or changed[^]*cp3: .*disk on fire/),
+      expect.stringMatching(/cp3: .*disk on fire[^]*\nNo host was stopped or changed.\n$/),
     ]);
     expect(hosts.map(listData)).toEqual([['member'], ['member'], ['member']]);
     expect(
@@ -105,12 +115,9 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
   });
 
   it('undoes a recovery that was interrupted after the swap', async () => {
-    expect(await runUntilOutput('step 5 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
+    expect(await runUntilOutput('step 6 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
     expect((await recover('--from-member', ...ALL, '--yes')).stderr).toContain(
       'this command asks for a different recovery',
-    );
-    expect((await recover('--time', 'now', ...ALL, '--dry-run')).stderr).toMatch(
-      /--time is ignored: the interrupted recovery keeps its restore point, revision \d+/,
     );
     const undo = await recover('latest', ...ALL, '--yes', '--undo');
     expect(undo.code === 0 ? 'undone' : undo.stderr).toBe('undone');

@@ -110,7 +110,9 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     await Promise.all([two.switchOff(), three.switchOff()]);
     const undecided = await recover(one, '--yes');
     expect(undecided).toMatchObject({ code: 1, stdout: '' });
-    expect(undecided.stderr).toMatch(/From this member: revision \d+[\s\S]*--from-member/);
+    expect(undecided.stderr).toMatch(
+      /From this member: revision \d+.*\n +etcd-kloset recover --from-member /,
+    );
     expect(undecided.stderr).toMatch(new RegExp(`From snapshot ${snapshot}[\\s\\S]*2 keys changed`));
 
     const asked = await recover(one, snapshot);
@@ -121,12 +123,11 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(asked.stderr).toContain('--yes');
     expect(asked.stderr).toContain('a new cluster of node-1, node-2, node-3\n');
     const earlier = await recover(one, '--revision', String(revision - 1));
-    expect(earlier.stderr).toMatch(/recover (?!.*--revision).* --from-member\n/);
-    expect(earlier.stderr).toMatch(
-      new RegExp(
-        `revision ${revision - 1}, verified.*: 3 keys changed\\.\\n.* --revision ${revision - 1} .*${snapshot}`,
-      ),
+    expect(earlier.stderr).toContain(
+      `Restore point: revision ${revision - 1}, verified. Later writes are lost: 3 keys changed.`,
     );
+    // The command has chosen its source, so there is no menu.
+    expect(earlier.stderr).not.toContain('From this member');
     // An environment variable cannot confirm a recovery.
     const variable = await runCommand(words(one, snapshot), { ...one.environment, ETCD_KLOSET_YES: '1' });
     expect(variable.code).toBe(1);
@@ -145,8 +146,8 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     let steps = 0;
     const isCutOffAt = (step: number, ...more: string[]): Promise<boolean> =>
       runUntilOutput(`step ${step} of `, words(one, 'latest', ...earlier, ...more, '--yes'), one.environment);
-    while (await isCutOffAt(steps + 1, ...(steps === 0 ? tool : []))) {
-      container.kill();
+    while (await isCutOffAt(steps + 1, ...(steps <= 1 ? tool : []))) {
+      if (steps === 1) container.kill();
       steps += 1;
     }
     expect(steps).toBeGreaterThan(6);
@@ -282,8 +283,8 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     );
     expect(await one.get('last')).toBe('');
     // The member now has the higher revision, but fewer keys.
-    expect((await recover(one, 'latest')).stderr).toMatch(
-      /From this member: revision [^]*the snapshot has [1-9]\d* keys? that this member lacks/,
+    expect((await recover(one, '--from-member')).stderr).toMatch(
+      /The data of node-1: revision [^]*the snapshot has [1-9]\d* keys? that this member lacks/,
     );
   });
 

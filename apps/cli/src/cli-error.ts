@@ -30,33 +30,8 @@ type CliErrorCode =
   | 'keys.ambiguous'
   /** The revision was compacted between two backups, or never existed. */
   | 'moment.none'
-  /** The recovery plan is corrupt or was modified. */
-  | 'recover.bad-plan'
-  /** The recovery plan belongs to another store or cluster. */
-  | 'recover.other-plan'
-  /** No etcd was found on this host, or its configuration could not be fully determined. */
-  | 'recover.no-member'
-  /** The user did not confirm the plan. */
+  /** The user did not confirm the plan of a recovery. */
   | 'recover.not-agreed'
-  /** There is no recovery to undo or resume. */
-  | 'recover.nothing-there'
-  /** Another recovery is under way on this host. */
-  | 'recover.under-way'
-  /** Chunks of the snapshot are in a cold storage class. */
-  | 'recover.frozen'
-  /** This host has no etcdutl or etcdctl that can create a data directory. */
-  | 'recover.no-tool'
-  /** ssh cannot log in to a host. */
-  | 'recover.unreachable'
-  /** An ssh session ended in the middle of a recovery. */
-  | 'recover.connection-lost'
-  | 'recover.still-runs'
-  | 'recover.host-failed'
-  | 'recover.journal-failed'
-  /** etcd did not start serving the restored data. */
-  | 'recover.not-serving'
-  /** etcd serves data that differs from the restored data. */
-  | 'recover.not-equal'
   /** Neither the snapshot nor the cluster has any of the given keys. */
   | 'write-back.no-such-key'
   /** The keys are Kubernetes objects, which should be written through the API server. */

@@ -242,6 +242,7 @@ exec "${tools.etcdutl!}" "$@"
     for (const [signal, code] of [
       ['SIGINT', 130],
       ['SIGTERM', 143],
+      ['SIGHUP', 129],
     ] as const) {
       const ended = await program.run(words, {
         onStderr: (text, child) => {
@@ -258,5 +259,22 @@ exec "${tools.etcdutl!}" "$@"
       expect(readdirSync(folder)).not.toContain('slow-dir');
       expect(leftovers()).toEqual([]);
     }
+  });
+
+  it('removes the unencrypted data of a killed restore in the next run', async () => {
+    const killer = `#!/bin/sh\n[ "$2" = restore ] && [ "$3" != --help ] && exec kill -KILL $PPID\nexec "${tools.etcdutl!}" "$@"\n`;
+    writeFileSync(at('killer'), killer, { mode: 0o755 });
+    const words = restore('plain', at('after-kill'));
+    await program.run([...words.slice(0, -1), at('killer')], { onStart: () => undefined });
+    const [leftover] = leftovers();
+    // A partial snapshot file has the same ending as the folder.
+    const partial = `other.db.partial-${path.basename(leftover!).slice('etcd-kloset-restore-'.length)}`;
+    writeFileSync(at(partial), 'rows');
+    expect((await program.run(words)).stderr).toContain(
+      `${path.basename(leftover!)}, which a killed run had left behind`,
+    );
+    expect(leftovers()).toEqual([partial]);
+    await program.json([...words.slice(0, words.indexOf('--data-dir')), '--output', at('after-kill.db')]);
+    expect(readdirSync(folder)).not.toContain(partial);
   });
 });

@@ -1,8 +1,10 @@
 import { enableCompileCache } from 'node:module';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
+import { NOHUP_VARIABLE } from '@etcd-kloset/pipeline';
 import { CliError } from './cli-error.ts';
 import { failureExitCode } from './commands/all-commands.ts';
+import { isUnderNohup } from './detect-nohup.ts';
 import { Interrupted } from './interrupted-error.ts';
 import { formatFailure } from './output/failure.ts';
 import { createSafeWriter } from './output/escaping-writer.ts';
@@ -29,17 +31,26 @@ if (path.isAbsolute(XDG_CACHE_HOME)) enableCompileCache(path.join(XDG_CACHE_HOME
 
 const controller = new AbortController();
 let interruptedAt = 0;
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+let reportInterrupt = (): void => undefined;
+const ignoresHangups = isUnderNohup(process.env);
+if (ignoresHangups) process.env[NOHUP_VARIABLE] = '1';
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
+    // A terminal that closes can send several hangups, and none of them may cut the cleanup short.
+    if (signal === 'SIGHUP' && (ignoresHangups || controller.signal.aborted)) return;
     const interrupted = new Interrupted(signal);
+    const exitNow = (): void => {
+      if (!hasAnswered) reportInterrupt();
+      process.exit(interrupted.exitCode);
+    };
     // A second signal exits immediately.
     if (controller.signal.aborted) {
-      if (performance.now() - interruptedAt > DUPLICATE_SIGNAL_MS) process.exit(interrupted.exitCode);
+      if (performance.now() - interruptedAt > DUPLICATE_SIGNAL_MS) exitNow();
       return;
     }
     interruptedAt = performance.now();
     controller.abort(interrupted);
-    setTimeout(() => process.exit(interrupted.exitCode), GRACE_MS).unref();
+    setTimeout(exitNow, GRACE_MS).unref();
   });
 }
 
@@ -74,6 +85,7 @@ const exitCode = await runCommandLine(words, {
   stderr: process.stderr,
   environment: process.env,
   signal: controller.signal,
+  beforeForcedExit: (report) => (reportInterrupt = report),
 });
 hasAnswered = true;
 process.exitCode = adjustExitCode(exitCode);

@@ -26,6 +26,8 @@ export interface Host {
   readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number };
   readonly environment: Environment;
   readonly signal: AbortSignal;
+  /** Receives a function that reports the interrupt, for a process that exits before the command has ended. */
+  readonly beforeForcedExit?: (reportInterrupt: () => void) => void;
 }
 
 /**
@@ -39,6 +41,8 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   const [answers, errors] = [createSafeWriter(stdout), createSafeWriter(stderr)];
   let exitCode = 0;
   let json = wantsJson(words, environment);
+  let adviseOnFailure: (() => string) | undefined;
+  host.beforeForcedExit?.(() => reportFailure(signal.reason));
   const runAction = async (
     definition: CommandDefinition,
     given: Command,
@@ -52,7 +56,13 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       isGiven('keyFile') || isGiven('toKeyFile')
         ? await (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(settled)
         : settled;
-    const report = await createReporter({ stdout, stderr, json, quiet: values['quiet'] === true });
+    const report = await createReporter({
+      stdout,
+      stderr,
+      json,
+      quiet: values['quiet'] === true,
+      adviseOnFailure: (advise) => (adviseOnFailure = advise),
+    });
     try {
       const action = await definition.load();
       exitCode = await action({
@@ -96,7 +106,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   function reportFailure(thrown: unknown): number {
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
-    errors.write(formatFailure(error, json));
+    errors.write(formatFailure(error, json, adviseOnFailure?.()));
     const code = exitCodeForError(error);
     return code === 1 ? failureExitCode(words) : code;
   }

@@ -1,8 +1,1 @@
-import { KlosetError } from '@etcd-kloset/errors';
-
-/** The command line is invalid. The exit code is 2. */
-export class UsageError extends KlosetError<'usage'> {
-  constructor(message: string, advice?: string) {
-    super('usage', message, { advice });
-  }
-}
+export { UsageError } from '@etcd-kloset/errors';

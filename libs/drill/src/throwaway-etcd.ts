@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError } from '@etcd-kloset/etcd';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { PipelineError, surviveHangup } from '@etcd-kloset/pipeline';
 import { type EtcdReader } from './etcd-reader.ts';
 import { type DrillWorkspace } from './workspace.ts';
 
@@ -97,7 +97,7 @@ function spawnEtcd(
       // Leave room in the quota, because a probe may write.
       `--quota-backend-bytes=${2 * databaseBytes + 2 * GIB}`,
     ],
-    { stdio: ['ignore', 'ignore', 'pipe'], env: withoutEtcdVariables(process.env) },
+    { stdio: ['ignore', 'ignore', 'pipe'], env: withoutEtcdVariables(process.env), ...surviveHangup() },
   );
   let stderrText = '';
   let end: string | undefined;

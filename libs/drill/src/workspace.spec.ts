@@ -33,7 +33,7 @@ describe('the folder of a drill', () => {
     const place = await createDrillWorkspace(scratch.folder, 0, (sentence) => warnings.push(sentence));
     await place.remove();
     expect(warnings).toEqual([
-      `${left} belongs to another drill: remove it unless that drill is still running`,
+      `${left} holds unencrypted data of another run: remove it unless that run is still going on`,
     ]);
     expect(readdirSync(scratch.folder)).toEqual([path.basename(left)]);
   });

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, readdir, rm, statfs } from 'node:fs/promises';
-import path from 'node:path';
+import { rm, statfs } from 'node:fs/promises';
 import { PipelineError } from '@etcd-kloset/pipeline';
+import { createPlaintextFolder, removeLeftovers } from '@etcd-kloset/restore';
 
 const PREFIX = 'etcd-kloset-drill-';
 
@@ -34,7 +34,7 @@ rm -rf -- "$1" || { sleep 1; rm -rf -- "$1"; }
 
 /**
  * @param parent an existing folder
- * @param warn receives a warning for each folder that another drill left, such as after a power failure
+ * @param warn receives a warning for each folder of another drill that may still be running elsewhere
  * @throws PipelineError `drill.no-space`, `restore.data-dir-failed`
  */
 export async function createDrillWorkspace(
@@ -83,13 +83,8 @@ async function makeFolder(
 ): Promise<string> {
   try {
     await requireFreeSpace(parent, neededBytes, mostBytes);
-    for (const name of await readdir(parent)) {
-      if (!name.startsWith(PREFIX)) continue;
-      warn?.(
-        `${path.join(parent, name)} belongs to another drill: remove it unless that drill is still running`,
-      );
-    }
-    return await mkdtemp(path.join(parent, PREFIX));
+    await removeLeftovers(parent, (name) => name.startsWith(PREFIX), { warn });
+    return await createPlaintextFolder(parent, PREFIX);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (cause instanceof PipelineError) throw cause;

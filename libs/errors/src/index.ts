@@ -17,3 +17,5 @@ export { shellCommand } from './commands/shell-command.ts';
 export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';
 export { formatBytes, formatCount, formatTime, plural } from './format/numbers-and-times.ts';
 export { formatFields, formatTable } from './format/table.ts';
+export { formatNameList } from './format/name-list.ts';
+export { UsageError } from './usage-error.ts';

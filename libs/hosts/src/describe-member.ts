@@ -29,7 +29,9 @@ export async function describeMember(
   const readRequiredSetting = (flag: string): string | undefined => {
     const value = start.settings.get(flag);
     if (value !== undefined && isUnresolved(value)) {
-      warnings.push(`${start.toldBy} sets --${flag} to ${value}, whose value is only known when etcd runs.`);
+      warnings.push(
+        `${start.configuredIn} sets --${flag} to ${value}, whose value is only known when etcd runs.`,
+      );
     }
     return readKnownSetting(flag);
   };
@@ -42,7 +44,7 @@ export async function describeMember(
     } catch {
       // The path has a symbolic link loop.
     }
-    warnings.push(`${start.toldBy} sets --${flag} to ${value}, which is not a path on the host.`);
+    warnings.push(`${start.configuredIn} sets --${flag} to ${value}, which is not a path on the host.`);
     return undefined;
   };
 
@@ -64,7 +66,7 @@ export async function describeMember(
     warnings,
     member: {
       kind: start.kind,
-      toldBy: start.toldBy,
+      configuredIn: start.configuredIn,
       name,
       peerUrls,
       token: readKnownSetting('initial-cluster-token'),

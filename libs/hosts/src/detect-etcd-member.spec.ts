@@ -76,7 +76,7 @@ describe('detectEtcdMember on an unusual or broken host', () => {
       '/etc/kubernetes/tmp/kubeadm-backup-manifests-2026-01-02-03-04-05/etcd.yaml',
     ]) {
       expect(await found({ ...WITHOUT_ETCD, [moved]: KUBEADM_ETCD })).toMatchObject({
-        member: { toldBy: moved, name: 'node-1' },
+        member: { configuredIn: moved, name: 'node-1' },
         warnings: [`etcd's manifest is at ${moved}, outside the kubelet's folder /etc/kubernetes/manifests.`],
       });
     }
@@ -84,7 +84,7 @@ describe('detectEtcdMember on an unusual or broken host', () => {
 
   it('treats a copy beside the manifest as the same member, and lists both files', async () => {
     const { member } = await found({ ...KUBEADM_HOST, [`${ETCD}.bak`]: KUBEADM_ETCD });
-    expect(member?.toldBy).toBe(ETCD);
+    expect(member?.configuredIn).toBe(ETCD);
     expect(member?.manifests.slice(-2)).toEqual([`${ETCD}.bak`, ETCD]);
   });
 

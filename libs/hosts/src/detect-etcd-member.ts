@@ -32,7 +32,7 @@ export async function detectEtcdMember(files: HostFiles, given: GivenHost = {}):
   let starts = used.filter(isWanted);
   if (starts.length === 0) {
     starts = (await findMovedEtcdPods(files, kubeletFolder, looked)).filter(isWanted);
-    const moved = starts[0]?.toldBy;
+    const moved = starts[0]?.configuredIn;
     if (moved !== undefined) {
       warnings.push(`etcd's manifest is at ${moved}, outside the kubelet's folder ${kubeletFolder}.`);
     }
@@ -137,7 +137,9 @@ function chooseMemberStart(starts: readonly EtcdStart[], named: string | undefin
   const fitting =
     named === undefined
       ? starts
-      : starts.filter(({ toldBy, unit }) => [toldBy, unit, unit?.replace(/\.service$/, '')].includes(named));
+      : starts.filter(({ configuredIn, unit }) =>
+          [configuredIn, unit, unit?.replace(/\.service$/, '')].includes(named),
+        );
   if (fitting.length === 0 && starts.length > 0) {
     throw new HostError(
       'host.no-such-member',
@@ -155,6 +157,6 @@ function chooseMemberStart(starts: readonly EtcdStart[], named: string | undefin
   });
 }
 
-function formatUnitOrSourceFile({ toldBy, unit }: EtcdStart): string {
-  return unit ?? toldBy;
+function formatUnitOrSourceFile({ configuredIn, unit }: EtcdStart): string {
+  return unit ?? configuredIn;
 }

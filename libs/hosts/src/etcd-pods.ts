@@ -34,7 +34,7 @@ export async function findEtcdPods(
         starts.push({
           ...start,
           kind: kind ?? detectHostKind(pod),
-          toldBy: file,
+          configuredIn: file,
           manifests: [...users.filter((each) => each !== file), file],
         });
       }
@@ -48,14 +48,14 @@ export async function findEtcdPods(
  * both, so both must be moved to stop the member.
  */
 function mergeManifestCopies(starts: readonly EtcdStart[]): EtcdStart[] {
-  const members = Map.groupBy(starts, ({ settings, onHost, toldBy }) => {
+  const members = Map.groupBy(starts, ({ settings, onHost, configuredIn }) => {
     const folder = settings.get('data-dir');
-    return (folder === undefined ? undefined : onHost(folder)) ?? toldBy;
+    return (folder === undefined ? undefined : onHost(folder)) ?? configuredIn;
   });
   return [...members.values()].map(([first, ...copies]) => {
-    const files = copies.map(({ toldBy }) => toldBy);
-    const others = first!.manifests.filter((file) => file !== first!.toldBy);
-    return { ...first!, manifests: [...others, ...files, first!.toldBy] };
+    const files = copies.map(({ configuredIn }) => configuredIn);
+    const others = first!.manifests.filter((file) => file !== first!.configuredIn);
+    return { ...first!, manifests: [...others, ...files, first!.configuredIn] };
   });
 }
 
@@ -73,7 +73,7 @@ function detectHostKind(pod: Pod): HostKind {
 async function parseEtcdContainer(
   files: HostFiles,
   container: Container,
-): Promise<Omit<EtcdStart, 'kind' | 'toldBy' | 'manifests'> | undefined> {
+): Promise<Omit<EtcdStart, 'kind' | 'configuredIn' | 'manifests'> | undefined> {
   const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
   if (command === undefined) return undefined;
   return {

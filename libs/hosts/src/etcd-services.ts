@@ -52,7 +52,7 @@ async function parseEtcdService(
   const toHostPath = (file: string): string => path.posix.resolve(service.folder, file);
   return {
     kind: 'systemd',
-    toldBy: unit.file,
+    configuredIn: unit.file,
     settings: await effectiveSettings(files, command, toHostPath),
     onHost: toHostPath,
     runAs: await lookUpAccount(files, service.user, service.group),
@@ -80,7 +80,7 @@ async function findContainerStart(
     const { onHost, runAs, image, variables } = container;
     return {
       kind: 'systemd',
-      toldBy: unit.file,
+      configuredIn: unit.file,
       settings: await effectiveSettings(files, command, onHost),
       onHost,
       runAs,

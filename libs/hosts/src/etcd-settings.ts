@@ -12,7 +12,7 @@ export type EtcdSettings = ReadonlyMap<string, string>;
 /** How a member is started, whether by a static pod, a unit, k3s or RKE2. */
 export interface EtcdStart {
   readonly kind: HostKind;
-  readonly toldBy: string;
+  readonly configuredIn: string;
   readonly settings: EtcdSettings;
   /**
    * Translates a path in etcd's settings to a host path. Returns undefined if it exists only in the

@@ -8,7 +8,7 @@ export type HostKind = 'kubeadm' | 'systemd' | 'k3s' | 'rke2' | 'openshift';
 export interface HostMember {
   readonly kind: HostKind;
   /** The main source of these settings: a manifest, a unit or a configuration file. */
-  readonly toldBy: string;
+  readonly configuredIn: string;
   readonly name: string | undefined;
   /** `--initial-advertise-peer-urls` */
   readonly peerUrls: readonly string[];

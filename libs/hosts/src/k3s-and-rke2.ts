@@ -126,7 +126,7 @@ export async function findEmbeddedEtcd(
   const encryption = `${server}/cred/encryption-config.json`;
   return {
     kind,
-    toldBy: `${etcd}/config`,
+    configuredIn: `${etcd}/config`,
     settings: new Map([['data-dir', etcd], ['config-file', `${etcd}/config`], ...settings]),
     onHost: (file) => file,
     runAs: pod?.runAs,

@@ -22,7 +22,7 @@ describe('detectEtcdMember on a kubeadm host', () => {
       warnings: [],
       member: {
         kind: 'kubeadm',
-        toldBy: ETCD,
+        configuredIn: ETCD,
         name: 'node-1',
         peerUrls: ['https://10.0.0.1:2380'],
         token: undefined,
@@ -145,7 +145,7 @@ describe('detectEtcdMember on a kubeadm host', () => {
     };
     for (const told of [configured, option]) {
       const { member } = await found({ ...others, ...told, [elsewhere]: KUBEADM_ETCD });
-      expect(member).toMatchObject({ toldBy: elsewhere, manifests: [elsewhere] });
+      expect(member).toMatchObject({ configuredIn: elsewhere, manifests: [elsewhere] });
     }
   });
 });

@@ -88,7 +88,7 @@ describe('detectEtcdMember with etcd under systemd', () => {
       warnings: [],
       member: {
         kind: 'systemd',
-        toldBy: '/lib/systemd/system/etcd.service',
+        configuredIn: '/lib/systemd/system/etcd.service',
         unit: 'etcd.service',
         name: 'db-1',
         peerUrls: ['http://10.0.0.1:2380'],

@@ -64,7 +64,12 @@ export { listChunksForEntries, type SnapshotKeyView, viewSnapshot } from './keys
 export { buildInspectCommands } from './inspect-commands.ts';
 export { countKeys, type KeyCounts } from './summary/key-counts.ts';
 export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
-export { type MemberData, readKnownMembers, readMemberData } from './summary/read-member-data-dir.ts';
+export {
+  hasAnyRow,
+  type MemberData,
+  readKnownMembers,
+  readMemberData,
+} from './summary/read-member-data-dir.ts';
 export { type Sizes, measureStoreSizes } from './summary/store-sizes.ts';
 export {
   keepsLeaseAttachedSinceBackup,

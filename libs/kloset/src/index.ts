@@ -192,6 +192,8 @@ export {
 } from './change-log/write-times.ts';
 export { readSegment, readSegmentRows, readRowsOfSegments } from './change-log/segment-rows.ts';
 export { renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
+export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
+export { hasHostFiles } from './snapshots/host-files.ts';
 export { cacheKeyList, readKeyList, readKeySection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
 export { type Loss, describeLoss } from './damage/snapshot-losses.ts';

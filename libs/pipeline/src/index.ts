@@ -86,3 +86,5 @@ export {
 } from './threads/thread-messages.ts';
 export { version } from './version.ts';
 export { crc32c, type KeyDifferences, openPrivateFile, readFully, writeFully } from '@etcd-kloset/mvcc';
+export { tuneGcForStreaming } from './tune-gc-for-streaming.ts';
+export { NOHUP_VARIABLE, surviveHangup } from './survive-hangup.ts';

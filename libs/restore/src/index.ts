@@ -96,6 +96,7 @@ export { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
   determineVerificationStatus,
+  leaseWarning,
   restorePointNotes,
   encryptionNotes,
   restoreNotices,
@@ -140,3 +141,9 @@ export {
   type WantedChunks,
 } from './thaw/thaw-plan.ts';
 export { type AskedThaw, requireThawable, thaw, waitUntilThawed } from './thaw/thaw.ts';
+export {
+  createPlaintextFolder,
+  removeLeftovers,
+  removePlaintextFolders,
+  withPlaintextFolder,
+} from './temporary-plaintext.ts';

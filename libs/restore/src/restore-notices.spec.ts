@@ -25,7 +25,12 @@ describe('restoreNotices', () => {
     const { warnings } = restoreNotices(of({}), { ...nothing, alarms });
     expect(warnings).toHaveLength(2);
     expect(warnings[0]).toMatch(/NOSPACE of member a1.*etcdctl alarm disarm/);
-    expect(warnings[1]).toMatch(/CORRUPT of member b2.*older snapshot/);
+    expect(warnings[1]).toMatch(
+      /CORRUPT of member b2.*etcdctl alarm disarm.*an older one would only lose data/,
+    );
+    expect(restoreNotices(of({ proof: 'mismatch' }), { ...nothing, alarms }).warnings.at(-1)).toContain(
+      'Choose an older snapshot',
+    );
   });
 
   it('warns of a snapshot of a corrupt cluster, and of one that was not proven', () => {

@@ -23,7 +23,7 @@ export function restoreNotices(
             `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
           ]),
       ...proofWarnings(summary),
-      ...alarmAndAuthWarnings(state, 'snapshot'),
+      ...alarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
       ...(summary.encoding === 'opaque'
         ? [
             `the database could not be decoded, so it was stored unchanged: ${summary.opaqueReason ?? 'the reason is unknown'}`,
@@ -124,13 +124,18 @@ function proofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']
   return [];
 }
 
-/** Warns about restored state other than keys: alarms and authentication. */
+/**
+ * Warns about restored state other than keys: alarms and authentication.
+ *
+ * @param isVerified whether the members confirmed the data, so that it is intact despite a CORRUPT alarm
+ */
 export function alarmAndAuthWarnings(
   { alarms, authEnabled }: Pick<StoredState, 'alarms' | 'authEnabled'>,
   what: 'snapshot' | 'member',
+  isVerified = false,
 ): string[] {
   return [
-    ...alarmWarnings(alarms, what),
+    ...alarmWarnings(alarms, what, isVerified),
     ...(authEnabled
       ? [
           `authentication is enabled in this ${what}: its users, roles and passwords are restored, including those that were changed since`,
@@ -139,16 +144,19 @@ export function alarmAndAuthWarnings(
   ];
 }
 
-function alarmWarnings(alarms: readonly StoredAlarm[], what: string): string[] {
+function alarmWarnings(alarms: readonly StoredAlarm[], what: string, isVerified: boolean): string[] {
   return alarms.map(({ memberId, alarm }) => {
-    const back = `the ${what} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
+    const restored = `the ${what} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
     if (alarm === 'NOSPACE') {
-      return `${back}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
+      return `${restored}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
+    }
+    if (alarm === 'CORRUPT' && isVerified) {
+      return `${restored}: etcd rejects almost every request until you run \`etcdctl alarm disarm\`. The members verified this snapshot, so an older one would only lose data`;
     }
     if (alarm === 'CORRUPT') {
-      return `${back}: that member's data was found to be corrupt. Choose an older snapshot if you can; \`etcdctl alarm disarm\` clears the alarm`;
+      return `${restored}: that member's data was found to be corrupt. Choose an older snapshot if you can; \`etcdctl alarm disarm\` clears the alarm`;
     }
-    return `${back}: see \`etcdctl alarm list\``;
+    return `${restored}: see \`etcdctl alarm list\``;
   });
 }
 

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { type FileHandle, link, open, rename, stat, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import {
@@ -15,6 +14,7 @@ import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
 import { syncFolder } from './symlink-safe-folders.ts';
+import { hasTemporarySuffix, newTemporarySuffix, removeLeftovers } from './temporary-plaintext.ts';
 
 export interface RestoredTo {
   readonly file: string;
@@ -63,8 +63,13 @@ async function writeRestoredFile(
 ): Promise<RestoredTo> {
   const file = path.resolve(output);
   await requireFreeOutput(file);
+  // Earlier releases named their partial files differently, so those are recognised only by this output's name.
+  const isPartial = (name: string): boolean =>
+    (name.startsWith(`${path.basename(file)}.partial-`) && /-[0-9a-f]{8}$/.test(name)) ||
+    (name.includes('.partial-') && hasTemporarySuffix(name));
+  await removeLeftovers(path.dirname(file), isPartial, observer);
   raiseMmapThreshold();
-  const partial = `${file}.partial-${randomBytes(4).toString('hex')}`;
+  const partial = `${file}.partial-${newTemporarySuffix()}`;
   let handle: FileHandle | undefined;
   let writes: PipelinedFileWriter | undefined;
   try {

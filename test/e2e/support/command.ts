@@ -29,6 +29,8 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     env: commandEnvironment(env),
     stdio: ['ignore', 'pipe', 'pipe'],
+    // With the developer's terminal but no stream on it, the program would behave as under nohup.
+    detached: true,
   });
   let stdout = '';
   let stderr = '';

@@ -22,6 +22,7 @@ function reported(fields: Partial<SnapshotSummary>, isProofRequired = false) {
     list: () => Promise.resolve(0),
     pieces: () => Promise.resolve(),
     data: () => Promise.resolve(),
+    adviseOnFailure: () => undefined,
     end: () => undefined,
   };
   const summary = {

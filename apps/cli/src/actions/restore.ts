@@ -41,7 +41,8 @@ import {
   formatRestoredRevision,
 } from './restore-advice.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
-import { tuneGcForStreaming } from '../gc-tuning.ts';
+import { tuneGcForStreaming } from '@etcd-kloset/pipeline';
+import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 
 type RestoreInvocation = Invocation<typeof restoreOptions> & {
   /** Set once the store has been asked: see `findRevisionToExceed`. */
@@ -183,7 +184,6 @@ async function planDataDirWithFallback(
   } catch (error) {
     if (!(error instanceof PipelineError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
-    const { findRestoreToolOnHost } = await import('../recover/choose-tools.ts');
     const { tool, inImage } =
       options.etcdutl === undefined
         ? await findRestoreToolOnHost({ root: '/' }, etcd.version ?? etcd.storageVersion)

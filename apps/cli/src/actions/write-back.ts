@@ -29,9 +29,10 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import { type writeBackOptions } from '../commands/write-back.ts';
 import { limitYoungGeneration } from '../gc-tuning.ts';
 import { plural } from '../output/format.ts';
-import { requireYes } from '../recover/confirmation.ts';
+import { findNewestSnapshot } from '@etcd-kloset/kloset';
+import { requireYes } from '../output/confirmation.ts';
 import { etcdConnection } from '../store/etcd-connection.ts';
-import { findNewestSnapshot, openNamedSnapshot } from '../store/open-snapshot.ts';
+import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';

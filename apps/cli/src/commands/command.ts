@@ -31,7 +31,7 @@ export interface Invocation<O extends Options> {
   /** Standard input, if it is a pipe or a file. */
   readonly input?: Readable | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Aborted on SIGINT or SIGTERM. */
+  /** Aborted on SIGINT, SIGTERM or SIGHUP. */
   readonly signal: AbortSignal;
 }
 

@@ -6,5 +6,5 @@ export const EXIT_CODES: readonly (readonly [code: string, meaning: string])[] =
   ['3', 'The snapshot is stored, but the members disagree with each other or with the change log.'],
   ['4', 'Objects must first be retrieved from cold storage (see `--thaw`).'],
   ['5', 'Partial success: some keys were skipped or could not be decrypted.'],
-  ['130, 143', 'Interrupted by SIGINT or SIGTERM.'],
+  ['129, 130, 143', 'Interrupted by SIGHUP, SIGINT or SIGTERM. Under nohup, a hangup is ignored.'],
 ];

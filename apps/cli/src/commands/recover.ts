@@ -50,8 +50,15 @@ export const recoverOptions = {
   fromMember: flag('recover from the data of the member on this host instead of a snapshot', {
     commandLineOnly: true,
   }),
+  restoreManifests: flag(
+    "roll a Kubernetes upgrade back: also restore the backup's control-plane manifests and kubelet configuration",
+    { commandLineOnly: true },
+  ),
   undo: flag('restore the data that the last recovery on this host moved aside', { commandLineOnly: true }),
   yes: confirmation('do not ask for confirmation'),
+  otherCluster: confirmation(
+    'restore a backup that shares no member, certificate authority or data with the hosts',
+  ),
   dropOtherMembers: withFormerName(
     'alone',
     flag('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
@@ -142,6 +149,10 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
     {
       what: 'point-in-time recovery to just before a mistake at revision 8112007',
       line: 'recover latest --revision 8112006 --store s3://backups/etcd --cluster prod --key-file identity.txt',
+    },
+    {
+      what: 'roll back a failed Kubernetes upgrade that began at 14:00',
+      line: 'recover --time 2026-11-24T13:55:00Z --restore-manifests --ssh cp1,cp2,cp3 --store s3://backups/etcd --key-file identity.txt',
     },
     { what: 'undo the recovery', line: 'recover --undo' },
   ],

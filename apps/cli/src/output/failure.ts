@@ -32,9 +32,17 @@ export function describeFailure(error: unknown): string {
   return `${PROGRAM}: unexpected error, please report it: ${stack}`;
 }
 
-/** Returns the text to write to standard error, as JSON or as plain text. */
-export function formatFailure(error: unknown, json: boolean): string {
-  return `${json ? JSON.stringify({ error: errorDocument(error) }) : describeFailure(error)}\n`;
+/**
+ * Returns the text to write to standard error, as JSON or as plain text.
+ *
+ * @param lastAdvice what the command adds to any failure, such as how to resume it
+ */
+export function formatFailure(error: unknown, json: boolean, lastAdvice?: string): string {
+  const addLastAdvice = (text: string | null): string | null =>
+    lastAdvice === undefined ? text : text === null ? lastAdvice : `${text}\n${lastAdvice}`;
+  if (!json) return `${addLastAdvice(describeFailure(error))!}\n`;
+  const document = errorDocument(error);
+  return `${JSON.stringify({ error: { ...document, advice: addLastAdvice(document.advice) } })}\n`;
 }
 
 /** Returns an error for `--json`. Every error has the same three fields. */

@@ -49,6 +49,8 @@ export interface Report {
   readonly pieces: (pieces: Iterable<string> | AsyncIterable<string>, styleOf?: LineStyler) => Promise<void>;
   /** Prints user data: byte for byte to a file or pipe, and with control characters escaped to a terminal. */
   readonly data: (bytes: Uint8Array) => Promise<void>;
+  /** Sets the last lines that are printed if the command fails or is interrupted from now on. */
+  readonly adviseOnFailure: (advise: () => string) => void;
   /** Removes the progress bar. */
   readonly end: () => void;
 }
@@ -58,9 +60,16 @@ interface ReportOptions {
   readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number };
   readonly json: boolean;
   readonly quiet: boolean;
+  readonly adviseOnFailure?: Report['adviseOnFailure'];
 }
 
-export async function createReporter({ stdout, stderr, json, quiet }: ReportOptions): Promise<Report> {
+export async function createReporter({
+  stdout,
+  stderr,
+  json,
+  quiet,
+  adviseOnFailure = () => undefined,
+}: ReportOptions): Promise<Report> {
   const [answers, words] = [createSafeWriter(stdout), createSafeWriter(stderr)];
   const writeLine = (text: string): void => {
     words.write(`${text}\n`);
@@ -121,6 +130,7 @@ export async function createReporter({ stdout, stderr, json, quiet }: ReportOpti
       else stdout.write(bytes);
       await waitForReader(stdout);
     },
+    adviseOnFailure,
     end: () => display?.end(),
   };
 }

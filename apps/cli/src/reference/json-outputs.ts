@@ -1,7 +1,7 @@
 /**
  * Finds the `--json` output of every command by asking the TypeScript compiler, so that nobody maintains a list of fields.
  *
- * Starting at a command's `load`, it follows the references between top-level declarations in `apps/cli/src`, and takes the
+ * Starting at a command's `load`, it follows the references between top-level declarations in `apps/cli/src` and `libs/recover/src`, and takes the
  * type of each of these:
  * - the first argument of `report.answer` and `report.done`. A comment `// --json: TEXT` above the statement says when it applies.
  * - the `document` option of `report.list`.
@@ -29,7 +29,13 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
     for (const definition of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
       const [name, load] = [findProperty(definition, 'name'), findProperty(definition, 'load')];
       if (name === undefined || load === undefined || !ts.isStringLiteral(name)) continue;
-      outputs.set(name.text, collectOutputs(findReachableNodes(load, checker, source), checker));
+      outputs.set(
+        name.text,
+        collectOutputs(
+          findReachableNodes(load, checker, [source, path.join(root, 'libs/recover/src')]),
+          checker,
+        ),
+      );
     }
   }
   return outputs;
@@ -66,8 +72,8 @@ function findProperty({ properties }: ts.ObjectLiteralExpression, name: string):
   return properties.filter(ts.isPropertyAssignment).find((each) => each.name.getText() === name)?.initializer;
 }
 
-/** Returns all nodes of `start` and of the top-level functions and variables below `folder` that it refers to. */
-function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folder: string): ts.Node[] {
+/** Returns all nodes of `start` and of the top-level functions and variables below `folders` that it refers to. */
+function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: readonly string[]): ts.Node[] {
   const declarations = new Set([start]);
   const reachable: ts.Node[] = [];
   for (const declaration of declarations) {
@@ -76,7 +82,11 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folder: str
     for (const symbol of findReferences(nodes, checker)) {
       const target = (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
         .valueDeclaration;
-      if (target === undefined || !target.getSourceFile().fileName.startsWith(folder)) continue;
+      if (
+        target === undefined ||
+        !folders.some((folder) => target.getSourceFile().fileName.startsWith(folder))
+      )
+        continue;
       const statement = ts.isVariableDeclaration(target) ? target.parent.parent : target;
       if (!ts.isSourceFile(statement) && ts.isSourceFile(statement.parent)) declarations.add(target);
     }

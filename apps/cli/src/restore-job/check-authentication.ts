@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
+import { isConnectionSettingsError } from '@etcd-kloset/recover';
 import {
   type AuthState,
   hasLiveUsers,
@@ -11,7 +12,6 @@ import {
 } from '@etcd-kloset/restore';
 import { compare } from 'bcryptjs';
 import { CliError } from '../cli-error.ts';
-import { isConnectionSettingsError } from '../recover/check-member.ts';
 
 const OTHER_CREDENTIALS = 'in into.tls and into.auth of a new RestoreRun.';
 

@@ -1,10 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type VerifyClusterTask } from '@etcd-kloset/kubernetes';
+import { disarmRestoredAlarms, compareMembers } from '@etcd-kloset/recover';
 import { computeClusterId, isRejectedUser, parseInitialCluster } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { disarmRestoredAlarms } from '../recover/check-member.ts';
-import { compareMembers } from '../recover/checks/etcd-check.ts';
 import { type JobContext, toConnection } from './job-context.ts';
 
 const RETRY_DELAY_MS = 500;

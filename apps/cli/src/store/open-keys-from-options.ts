@@ -207,3 +207,20 @@ export function ownerKeyArguments({
     ...passphraseFile.flatMap((file) => ['--passphrase-file', path.resolve(file)]),
   ];
 }
+
+/** Returns the store and the owner key as options of `suggestCommand`, with absolute paths. */
+export function listStoreOptions({
+  store,
+  identityFile,
+  passphraseFile,
+}: Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> & { readonly store: string | undefined }): {
+  store: string;
+  keyFile: string[];
+  passphraseFile: string[];
+} {
+  return {
+    store: storeArguments(store)[1]!,
+    keyFile: identityFile.map((file) => path.resolve(file)),
+    passphraseFile: passphraseFile.map((file) => path.resolve(file)),
+  };
+}

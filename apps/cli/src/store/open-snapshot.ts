@@ -1,23 +1,17 @@
-import { mapInOrder } from '@etcd-kloset/timing';
 import {
   type Cluster,
-  isObjectError,
+  findNewestSnapshot,
   isBackdatedId,
   type KeyRing,
   KlosetStoreError,
   listClusterObjects,
   resolveSnapshot,
-  readSummary,
-  type SnapshotSummary,
   type Store,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { openSnapshot, requireUnambiguousName } from '@etcd-kloset/restore';
 import { formatCount, formatTime } from '../output/format.ts';
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
-
-/** How many snapshots are searched for a verified one. Each costs a request. */
-const MAX_SNAPSHOTS_SEARCHED = 100;
 
 /**
  * Why a snapshot is opened, which decides the checks that apply.
@@ -86,7 +80,7 @@ async function warnIfUnverified(
 ): Promise<void> {
   const { id, proof, revision, proofReason } = summary;
   if (proof === 'proven' || summary.source === 'file') return;
-  const proven = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', id);
+  const proven = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', { before: id });
   if (proven === undefined) return;
   const ahead = revision - proven.revision;
   const member = summary.etcd.member ?? 'one member';
@@ -99,36 +93,6 @@ async function warnIfUnverified(
       `The newest verified snapshot is ${proven.id} from ${formatTime(proven.time)}` +
       `${ahead > 0 ? `, ${formatCount(ahead)} revisions earlier` : ''}. ${advice}`,
   );
-}
-
-/**
- * Returns the newest snapshot that matches, searching the last hundred.
- *
- * @param before a snapshot id; only older snapshots are searched
- */
-export async function findNewestSnapshot(
-  cluster: Cluster,
-  isTrue: (summary: SnapshotSummary) => boolean,
-  before?: string,
-): Promise<SnapshotSummary | undefined> {
-  const { snapshots } = await listClusterObjects(cluster);
-  const older = snapshots
-    .filter((each) => (before === undefined || each < before) && !isBackdatedId(each))
-    .slice(-MAX_SNAPSHOTS_SEARCHED)
-    .reverse();
-  for await (const { result } of mapInOrder(older, 4, (id) => summaryIfReadable(cluster, id))) {
-    if (result !== undefined && isTrue(result)) return result;
-  }
-  return undefined;
-}
-
-async function summaryIfReadable(cluster: Cluster, id: string): Promise<SnapshotSummary | undefined> {
-  try {
-    return await readSummary(cluster, id);
-  } catch (error) {
-    if (!isObjectError(error)) throw error;
-    return undefined;
-  }
 }
 
 async function findNewestReadable(

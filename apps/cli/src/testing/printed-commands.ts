@@ -7,7 +7,7 @@ import { type CommandDefinition } from '../commands/command.ts';
 import { type Options } from '../options/option.ts';
 import { booleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/resolve-options.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from '../program.ts';
-import { requireCompatibleOptions } from '../recover/option-conflicts.ts';
+import { requireCompatibleOptions } from '../actions/recover-option-conflicts.ts';
 
 export interface PrintedCommand {
   /** The words after the program's name, as a shell would pass them. */

@@ -88,6 +88,8 @@ export function runProcess(
       cwd,
       env: buildEnvironment(env),
       stdio: ['ignore', 'pipe', 'pipe'],
+      // With the developer's terminal but no stream on it, the program would behave as under nohup.
+      detached: true,
     });
     let stdout = '';
     let stderr = '';

@@ -40,12 +40,18 @@ export interface MemberData {
   readonly state: Pick<StoredState, 'alarms' | 'authEnabled'>;
   /** The cluster members that this member knew, including learners and members that never started. */
   readonly members: readonly KnownMember[];
+  /** The revisions and CRC-32Cs of the oldest writes in the database, by which `hasAnyRow` recognises a backup of it. */
+  readonly oldestRows: readonly RowFingerprint[];
   /**
    * Compares the member's keys with a snapshot, regardless of their last revisions. `onlyHere` counts keys
    * that only the member has. Returns undefined for an opaque snapshot.
    */
   readonly compare: (snapshot: OpenedSnapshot, signal?: AbortSignal) => Promise<KeyDifferences | undefined>;
 }
+
+export type RowFingerprint = readonly [revision: number, crc: number];
+
+const FINGERPRINTED_ROWS = 500;
 
 /** Reads are retried because a running etcd may overwrite a page while it is being read. */
 const TRIES = 3;
@@ -109,6 +115,7 @@ function scanMemberDatabase(
   const keys = new LiveKeys(seed);
   const at = { keyStart: 0, keyEnd: 0 };
   const alarms: StoredAlarm[] = [];
+  const oldestRows: RowFingerprint[] = [];
   let revision = 0;
   let authEnabled = false;
   for (const bucket of buckets) {
@@ -120,7 +127,9 @@ function scanMemberDatabase(
       revision = readMainRevision(key, 0);
       // A revision bump leaves a row without a key.
       if (!findUserKey(value, 0, value.length, at) || at.keyStart === at.keyEnd) continue;
-      const version = deriveVersionTag(crc32c(value, crc32c(key)));
+      const crc = crc32c(value, crc32c(key));
+      if (oldestRows.length < FINGERPRINTED_ROWS) oldestRows.push([revision, crc]);
+      const version = deriveVersionTag(crc);
       const userKey = value.subarray(at.keyStart, at.keyEnd);
       keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, version);
     }
@@ -131,11 +140,31 @@ function scanMemberDatabase(
     bytes: size,
     state: { alarms, authEnabled },
     members: knownMembers(buckets),
+    oldestRows,
     compare: async (snapshot, signal) => {
       const theirs = await collectSnapshotKeys(snapshot, seed, signal);
       return theirs && keys.compare(theirs);
     },
   };
+}
+
+/** Whether a snapshot has one of these rows. It reads only the snapshot's tables. */
+export async function hasAnyRow(
+  { cluster, summary, map }: OpenedSnapshot,
+  rows: readonly RowFingerprint[],
+  signal?: AbortSignal,
+): Promise<boolean> {
+  if (summary.encoding !== 'rows' || rows.length === 0) return false;
+  const fingerprints = new Set(rows.map(String));
+  const lastRevision = Math.max(...rows.map(([revision]) => revision));
+  const loadTable = createTableLoader(abortableCluster(cluster, signal), map.tables);
+  for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
+    for (let i = 0; i < block.count; i++) {
+      if (block.main[i]! > lastRevision) return false;
+      if (fingerprints.has(String([block.main[i], block.crc[i]]))) return true;
+    }
+  }
+  return false;
 }
 
 /**

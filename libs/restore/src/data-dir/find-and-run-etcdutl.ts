@@ -1,7 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { spawn } from 'node:child_process';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { PipelineError, surviveHangup } from '@etcd-kloset/pipeline';
 
 /**
  * The etcd program that creates a data directory from a snapshot file. This is etcdutl, or etcdctl for etcd
@@ -127,7 +127,11 @@ export async function runTool(
   signal: AbortSignal | undefined,
 ): Promise<{ stdout: string; stderr: string }> {
   signal?.throwIfAborted();
-  const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], env: toolEnvironment() });
+  const child = spawn(file, args, {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: toolEnvironment(),
+    ...surviveHangup(),
+  });
   const stop = (): void => {
     child.kill('SIGTERM');
   };

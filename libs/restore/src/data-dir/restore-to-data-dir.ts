@@ -4,7 +4,7 @@ import { withOpenFolder, removeTree } from '../symlink-safe-folders.ts';
 import { type RestoredTo, restoreToFile } from '../restore-to-file.ts';
 import {
   moveStagedIntoTarget,
-  findLeftoverFolders,
+  removeLeftoverFolders,
   createStagingFolder,
   createWorkFolder,
 } from './target-folder.ts';
@@ -33,9 +33,7 @@ export async function restoreToDataDir(
   observer: Observer & { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<RestoredDataDir> {
   const { dataDir, walDir } = plan;
-  for (const left of await findLeftoverFolders([dataDir, walDir])) {
-    observer.warn?.(`${left} belongs to another restore: remove it unless that restore is still running`);
-  }
+  await removeLeftoverFolders([dataDir, walDir], observer);
   const work = await createWorkFolder(dataDir, snapshot.summary.stream.bytes);
   try {
     const restored = await restoreToFile(snapshot, path.join(work, 'snapshot.db'), observer);

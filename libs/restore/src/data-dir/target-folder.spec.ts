@@ -17,7 +17,6 @@ import { mountSmallDisk, needs } from '@etcd-kloset/testing';
 import {
   moveStagedIntoTarget,
   resolveTargetFolder,
-  findLeftoverFolders,
   resolveWalFolder,
   type WalFolder,
   createStagingFolder,
@@ -194,12 +193,5 @@ describe('the temporary folder of a restore', () => {
     await symlink(large!.folder, dataDir.path);
     expect(path.dirname(await createWorkFolder(dataDir, MIB / 2))).toBe(small!.folder);
     expect(path.dirname(await createWorkFolder(dataDir, 4 * MIB))).toBe(dataDir.path);
-  });
-
-  it('is reported if a killed restore left it behind', async () => {
-    const dataDir = await find('new');
-    expect(await findLeftoverFolders([dataDir, undefined])).toEqual([]);
-    const left = await createStagingFolder(dataDir);
-    expect(await findLeftoverFolders([dataDir, undefined])).toEqual([left]);
   });
 });

@@ -1,7 +1,8 @@
-import { lchown, lstat, mkdtemp, readdir, realpath, rename, stat, statfs } from 'node:fs/promises';
+import { lchown, lstat, readdir, realpath, rename, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { type Observer, PipelineError } from '@etcd-kloset/pipeline';
 import { chownContents, removeTree, syncFolder } from '../symlink-safe-folders.ts';
+import { createPlaintextFolder, removeLeftovers } from '../temporary-plaintext.ts';
 
 /** A folder that a restore writes into. It is either empty or does not exist yet. */
 export interface TargetFolder {
@@ -172,7 +173,7 @@ async function freeBytes(folder: string): Promise<number> {
 /** @throws PipelineError `restore.data-dir-failed` */
 async function createPrivateFolder(parent: string): Promise<string> {
   try {
-    return await mkdtemp(path.join(parent, WORK_PREFIX));
+    return await createPlaintextFolder(parent, WORK_PREFIX);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     throw new PipelineError('restore.data-dir-failed', `cannot write to ${parent} (${code})`, {
@@ -182,24 +183,18 @@ async function createPrivateFolder(parent: string): Promise<string> {
   }
 }
 
-/**
- * Lists the temporary folders of other restores in and next to the targets. Nothing removes those of a killed
- * restore.
- */
-export async function findLeftoverFolders(folders: readonly (TargetFolder | undefined)[]): Promise<string[]> {
+/** Removes the temporary folders that killed restores have left in and next to the targets. */
+export async function removeLeftoverFolders(
+  folders: readonly (TargetFolder | undefined)[],
+  observer: Observer,
+): Promise<void> {
   const places = new Set<string>();
   for (const folder of folders) {
     if (folder === undefined) continue;
     places.add(path.dirname(folder.path));
     if (folder.exists) places.add(folder.path);
   }
-  const left: string[] = [];
-  for (const place of places) {
-    // Ignore failures, because a user may be able to traverse a folder without being able to list it.
-    const names = await readdir(place).catch(() => []);
-    left.push(...names.filter((name) => name.startsWith(WORK_PREFIX)).map((name) => path.join(place, name)));
-  }
-  return left;
+  for (const place of places) await removeLeftovers(place, (name) => name.startsWith(WORK_PREFIX), observer);
 }
 
 /**

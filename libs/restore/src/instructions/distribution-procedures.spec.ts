@@ -3,10 +3,10 @@ import { type Handover, buildDistributionProcedure as handoverOf } from './distr
 
 const SNAPSHOT = { id: '7f3a9c', time: '2026-01-02T03:04:05.678Z' };
 
-function member(kind: HostKind, toldBy = '', peerUrls: readonly string[] = []): HostMember {
+function member(kind: HostKind, configuredIn = '', peerUrls: readonly string[] = []): HostMember {
   return {
     kind,
-    toldBy,
+    configuredIn,
     name: 'a',
     peerUrls,
     token: undefined,

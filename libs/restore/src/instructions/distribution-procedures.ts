@@ -10,7 +10,7 @@ interface HandedSnapshot {
 }
 
 /** The properties of a member that the procedure depends on. */
-type HandedMember = Pick<HostMember, 'kind' | 'toldBy' | 'peerUrls'>;
+type HandedMember = Pick<HostMember, 'kind' | 'configuredIn' | 'peerUrls'>;
 
 /** One step of a procedure. The command can be typed as it is, after the words in capitals are filled in. */
 export interface HandoverStep {
@@ -75,7 +75,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
   const service = isK3s ? 'k3s' : 'rke2-server';
   const name = isK3s ? 'K3s' : 'RKE2';
   // etcd's configuration is in server/db/etcd, even if its data is linked to another place.
-  const server = path.posix.resolve(path.posix.dirname(member.toldBy), '../..');
+  const server = path.posix.resolve(path.posix.dirname(member.configuredIn), '../..');
   const database = `${server}/db`;
   const folder = `${database}/snapshots`;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;

@@ -301,7 +301,7 @@ async function distributionProcedures(
       ? distribution
       : {
           kind: distribution,
-          toldBy: etcdConfigPath(summary, distribution),
+          configuredIn: etcdConfigPath(summary, distribution),
           peerUrls: first?.peerUrls ?? [],
         },
     summary,

@@ -10,6 +10,8 @@ import path from 'node:path';
 export function installFakeSsh(folder: string): { PATH: string } {
   const bin = path.join(folder, 'bin');
   const ssh = `#!/bin/sh
+# Like ssh with a RemoteCommand in its configuration.
+case " $* " in *" RemoteCommand=none "*) ;; *) echo 'Cannot execute command-line and remote command.' >&2; exit 255 ;; esac
 while [ "$1" != -- ]; do shift; done
 cd "${folder}/$2" 2>/dev/null || { echo "ssh: connect to host $2 port 22: No route to host" >&2; exit 255; }
 echo 'Welcome from a login script'

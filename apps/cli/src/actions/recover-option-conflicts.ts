@@ -1,0 +1,67 @@
+import { type Invocation } from '../commands/command.ts';
+import { type recoverOptions } from '../commands/recover.ts';
+import { flagName } from '../options/option.ts';
+import { UsageError } from '../usage-error.ts';
+
+type Name = keyof typeof recoverOptions;
+
+const RESTORE_POINT: readonly Name[] = ['revision', 'time', 'fromMember', 'recoveryPlan'];
+
+/**
+ * For each mode, the options that it rejects. `--undo` accepts a restore point, so that it can be appended to
+ * the original command.
+ */
+const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason: string])[] = [
+  [
+    'ssh',
+    ['recoveryPlan', 'name', 'initialCluster', 'initialAdvertisePeerUrls'],
+    'The members are those of the hosts that you name.',
+  ],
+  [
+    'check',
+    [...RESTORE_POINT, 'undo', 'rejoin', 'dryRun', 'bumpRevision', 'restoreManifests'],
+    '--check only runs the checks.',
+  ],
+  [
+    'rejoin',
+    [...RESTORE_POINT, 'undo', 'bumpRevision', 'restoreManifests'],
+    'A returning host gets its data from the running cluster.',
+  ],
+  ['recoveryPlan', ['revision', 'time', 'fromMember'], 'The recovery plan already names the restore point.'],
+  ['fromMember', ['revision', 'time', 'restoreManifests'], "--from-member uses the member's current data."],
+];
+
+/** @throws UsageError */
+export function requireCompatibleOptions({
+  options,
+  sourceOf,
+  arguments: [snapshot],
+}: Pick<Invocation<typeof recoverOptions>, 'options' | 'sourceOf' | 'arguments'>): void {
+  const isOnCommandLine = (name: Name): boolean =>
+    sourceOf(name) === 'command line' && options[name] !== false;
+  for (const [mode, others, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
+    const other = others.find(isOnCommandLine);
+    if (other !== undefined)
+      throw new UsageError(`${flagName(mode)} and ${flagName(other)} cannot be combined.`, reason);
+    if (mode !== 'ssh' && snapshot !== undefined)
+      throw new UsageError(`${flagName(mode)} takes no snapshot.`, reason);
+  }
+  if (options.time !== undefined && options.revision !== undefined)
+    throw new UsageError('--time and --revision exclude each other.', 'Give one of them.');
+  // An empty variable in a script must not turn into a recovery of this machine.
+  const empty = (['ssh', 'rejoin'] as const).find(
+    (name) => isOnCommandLine(name) && options[name].length === 0,
+  );
+  if (empty !== undefined)
+    throw new UsageError(`${flagName(empty)} names no host.`, `Give ${flagName(empty)} HOST,HOST,…`);
+  if (options.rejoin.length > 0 && options.ssh.length === 0) {
+    throw new UsageError(
+      '--rejoin needs --ssh.',
+      'Name a host of the recovered cluster: --ssh cp1 --rejoin cp3',
+    );
+  }
+  const hosts = [...options.ssh, ...options.rejoin];
+  const twice = hosts.find((host, at) => hosts.indexOf(host) !== at);
+  if (twice !== undefined)
+    throw new UsageError(`${twice} is named twice.`, 'Name each host once, in --ssh or in --rejoin.');
+}

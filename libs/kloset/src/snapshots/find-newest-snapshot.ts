@@ -1,0 +1,38 @@
+import { mapInOrder } from '@etcd-kloset/timing';
+import { type Cluster, listClusterObjects, readSummary } from '../cluster/cluster-folder.ts';
+import { isObjectError } from '../errors.ts';
+import { isBackdatedId } from '../format/object-names.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+
+export interface SnapshotSearch {
+  /** A snapshot id. Only older snapshots are searched. */
+  readonly before?: string | undefined;
+  /** How many snapshots are searched. Each costs a request. Default: 100. */
+  readonly limit?: number;
+}
+
+/** Returns the newest readable snapshot that matches. Imports with an earlier date are skipped. */
+export async function findNewestSnapshot(
+  cluster: Cluster,
+  matches: (summary: SnapshotSummary) => boolean,
+  { before, limit = 100 }: SnapshotSearch = {},
+): Promise<SnapshotSummary | undefined> {
+  const { snapshots } = await listClusterObjects(cluster);
+  const newestFirst = snapshots
+    .filter((id) => (before === undefined || id < before) && !isBackdatedId(id))
+    .slice(-limit)
+    .reverse();
+  for await (const { result } of mapInOrder(newestFirst, 4, (id) => readSummaryIfIntact(cluster, id))) {
+    if (result !== undefined && matches(result)) return result;
+  }
+  return undefined;
+}
+
+async function readSummaryIfIntact(cluster: Cluster, id: string): Promise<SnapshotSummary | undefined> {
+  try {
+    return await readSummary(cluster, id);
+  } catch (error) {
+    if (!isObjectError(error)) throw error;
+    return undefined;
+  }
+}

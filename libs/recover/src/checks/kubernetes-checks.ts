@@ -1,0 +1,185 @@
+import { plural, PROGRAM, formatNameList } from '@etcd-kloset/errors';
+import { type Check } from '../check-result.ts';
+import { type HostProbes, type KubernetesAddresses } from '../host/host-probes.ts';
+
+/** A host with an API server and an admin kubeconfig. */
+export interface ApiHost extends KubernetesAddresses {
+  readonly name: string;
+  readonly probes: Pick<HostProbes, 'getFromApiServer'>;
+}
+
+interface Lease {
+  readonly metadata: { readonly name: string };
+  readonly spec: { readonly holderIdentity?: string; readonly renewTime?: string };
+}
+
+interface EndpointSlice {
+  readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null;
+  readonly ports?: readonly { readonly port: number }[] | null;
+}
+
+const LEADERS = ['kube-controller-manager', 'kube-scheduler'];
+/**
+ * A kubelet sends this request before it starts a pod. An API server reports that it is ready before its watch cache
+ * has loaded the ConfigMaps, and rejects the request until then.
+ */
+const ROOT_CA_FROM_CACHE =
+  '/api/v1/namespaces/default/configmaps?resourceVersion=0&fieldSelector=metadata.name%3Dkube-root-ca.crt';
+const leasesPath = (namespace: string): string =>
+  `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
+
+/**
+ * Checks that Kubernetes works. Restored leases look valid, and the clocks of hosts can differ, so a lease counts only once it has
+ * been seen to change. The first call of {@link run} therefore never passes.
+ */
+export class KubernetesChecks {
+  readonly #hosts: readonly [ApiHost, ...ApiHost[]];
+  readonly #leftBehind: readonly string[];
+  /** The renew time of each lease when its namespace was first listed. */
+  readonly #firstSeen = new Map<string, ReadonlyMap<string, string | undefined>>();
+
+  /** @param leftBehind names of control-plane nodes that are not part of the recovered cluster */
+  constructor(hosts: readonly [ApiHost, ...ApiHost[]], leftBehind: readonly string[]) {
+    this.#hosts = hosts;
+    this.#leftBehind = leftBehind;
+  }
+
+  async run(): Promise<Check[]> {
+    const checks = [
+      ['api-server', () => this.#checkApiServers()],
+      ['service', () => this.#checkService()],
+      ['leaders', () => this.#checkLeaders()],
+      ['nodes', () => this.#checkNodes()],
+    ] as const;
+    return Promise.all(
+      checks.map(async ([name, check]): Promise<Check> => {
+        try {
+          return { name, ...(await check()) };
+        } catch (error) {
+          if (!(error instanceof UnreadableError)) throw error;
+          return { name, ...failedOutcome(error.message, 'Repair the API server first.') };
+        }
+      }),
+    );
+  }
+
+  async #checkApiServers(): Promise<Result> {
+    for (const { name, local, probes } of this.#hosts) {
+      const { ok, text } = await probes.getFromApiServer({ server: local, path: '/readyz' });
+      if (!ok) {
+        return failedOutcome(
+          `the API server on ${name} is not ready: ${text}`,
+          `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
+        );
+      }
+      const cached = await probes.getFromApiServer({ server: local, path: ROOT_CA_FROM_CACHE });
+      if (!cached.ok) {
+        return failedOutcome(
+          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cached.text}`,
+          `A large database takes minutes to load. If this lasts, read the API server's log on ${name} (\`crictl logs\`).`,
+        );
+      }
+    }
+    const [{ endpoint, probes }] = this.#hosts;
+    const { ok, text } = await probes.getFromApiServer({ server: endpoint, path: '/readyz' });
+    if (ok)
+      return passedOutcome(
+        `ready on ${formatNameList(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`,
+      );
+    return failedOutcome(
+      `the control-plane endpoint ${endpoint} is not ready: ${text}`,
+      'Point the load balancer or the DNS name at the recovered hosts, and only at them.',
+    );
+  }
+
+  async #checkService(): Promise<Result> {
+    const slice = await this.#read<EndpointSlice>(
+      '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
+    );
+    const addresses = (slice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses);
+    const answers = await Promise.all(
+      addresses.map((address) => {
+        const server = `https://${address.includes(':') ? `[${address}]` : address}:${slice.ports?.[0]?.port ?? 6443}`;
+        return this.#hosts[0].probes.getFromApiServer({ server, path: '/livez' });
+      }),
+    );
+    const dead = addresses.filter((_, at) => !answers[at]!.ok);
+    if (addresses.length === 0) {
+      return failedOutcome('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
+    }
+    if (dead.length === 0)
+      return passedOutcome(`the Service kubernetes lists ${formatNameList(addresses)}, all live`);
+    return failedOutcome(
+      `the Service kubernetes lists ${formatNameList(dead)}, where no API server answers`,
+      `If that host is gone, delete its lease: etcdctl del /registry/masterleases/${dead[0]!}`,
+    );
+  }
+
+  async #checkLeaders(): Promise<Result> {
+    const renewed = await this.#listRenewedLeases('kube-system');
+    const missing = LEADERS.filter((name) => !renewed.has(name));
+    if (missing.length === 0) return passedOutcome(`${formatNameList(LEADERS)} renew their leases`);
+    return failedOutcome(
+      `no ${missing.join(' or ')} renews its lease`,
+      'Read its log on a control-plane host (`crictl logs`).',
+    );
+  }
+
+  async #checkNodes(): Promise<Result> {
+    const renewed = await this.#listRenewedLeases('kube-node-lease');
+    const { items } = await this.#read<{ items: Pick<Lease, 'metadata'>[] | null }>('/api/v1/nodes');
+    const nodes = (items ?? []).map(({ metadata }) => metadata.name);
+    const silent = nodes.filter((name) => !renewed.has(name));
+    const unexpected = silent.filter((name) => !this.#leftBehind.includes(name));
+    if (nodes.length === 0)
+      return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
+    if (unexpected.length > 0) {
+      return failedOutcome(
+        `no kubelet renews the lease of ${formatNameList(unexpected)}`,
+        'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
+      );
+    }
+    const detail = `the kubelets of ${plural(nodes.length - silent.length, 'node')} renew their leases`;
+    if (silent.length === 0) return passedOutcome(detail);
+    return {
+      status: 'warning',
+      detail: `${detail}; ${formatNameList(silent)} did not take part in the recovery`,
+      remedy: `Rejoin each with \`${PROGRAM} recover --ssh MEMBER --rejoin HOST\`, or run \`kubectl delete node NAME\`.`,
+    };
+  }
+
+  async #listRenewedLeases(namespace: string): Promise<ReadonlySet<string>> {
+    const { items } = await this.#read<{ items: readonly Lease[] }>(leasesPath(namespace));
+    const first =
+      this.#firstSeen.get(namespace) ??
+      new Map(items.map(({ metadata, spec }) => [metadata.name, spec.renewTime]));
+    this.#firstSeen.set(namespace, first);
+    const renewed = items.filter(
+      ({ metadata, spec }) => spec.holderIdentity && spec.renewTime !== first.get(metadata.name),
+    );
+    return new Set(renewed.map(({ metadata }) => metadata.name));
+  }
+
+  /** Asks a host's own API server, because the load balancer may still lead to an old cluster. */
+  async #read<T>(path: string): Promise<T> {
+    let reason = '';
+    for (const { local, probes } of this.#hosts) {
+      const { ok, text } = await probes.getFromApiServer({ server: local, path });
+      if (ok) return JSON.parse(text) as T;
+      reason = text;
+    }
+    throw new UnreadableError(`no API server answers: ${reason}`);
+  }
+}
+
+class UnreadableError extends Error {}
+
+type Result = Omit<Check, 'name'>;
+
+function passedOutcome(detail: string): Result {
+  return { status: 'passed', detail };
+}
+
+function failedOutcome(detail: string, remedy: string): Result {
+  return { status: 'failed', detail, remedy };
+}

@@ -1,0 +1,35 @@
+import { type CheckedHost, runChecks } from './run-checks.ts';
+
+/** Returns the result of the etcd check on a host without Kubernetes, whose last member answers only at the second attempt. */
+async function checkSlowMember(isEtcdStarting: boolean): Promise<string | undefined> {
+  const statuses = ['failed', 'passed'];
+  const probes = {
+    findKubernetes: () => Promise.resolve(undefined),
+    listBackupUnits: () => Promise.resolve([]),
+    checkEtcd: () => Promise.resolve({ check: { name: 'etcd', status: statuses.shift(), detail: '' } }),
+  };
+  const host = { name: 'cp1', probes, member: { name: 'cp1' } } as unknown as CheckedHost;
+  const context = {
+    report: { note: jest.fn() },
+    signal: new AbortController().signal,
+  };
+  const request = {
+    hosts: [host],
+    leftBehind: [],
+    cluster: undefined,
+    startsBackup: false,
+    timeoutMs: undefined,
+  };
+  const [etcd] = await runChecks({ ...request, isEtcdStarting }, context);
+  return etcd?.status;
+}
+
+describe('the checks of an etcd without Kubernetes', () => {
+  it('run once if the members have already served', async () => {
+    expect(await checkSlowMember(false)).toBe('failed');
+  });
+
+  it('wait for a member that is still starting', async () => {
+    expect(await checkSlowMember(true)).toBe('passed');
+  });
+});

@@ -1,0 +1,117 @@
+import { formatNameList } from '@etcd-kloset/errors';
+import { type Cluster } from '@etcd-kloset/kloset';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { pollUntil } from '@etcd-kloset/timing';
+import { type Check, hasFailed } from '../check-result.ts';
+import { type EtcdCheck } from '../host/etcd-check.ts';
+import { ADMIN_KUBECONFIG, type HostProbes } from '../host/host-probes.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { checkBackups } from './backup-check.ts';
+import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';
+
+const POLL_MS = 2000;
+const REPEAT_NOTE_MS = 5000;
+const TIMEOUT_MS = 300_000;
+/** Without Kubernetes and backup units only etcd is checked, and the caller has usually waited for it. */
+const ETCD_ONLY_TIMEOUT_MS = 0;
+
+export interface CheckedHost {
+  readonly name: string;
+  readonly probes: HostProbes;
+  /** Undefined on a host that runs only an API server. */
+  readonly member: RecoverableMember | undefined;
+}
+
+export interface CheckRequest {
+  readonly hosts: readonly CheckedHost[];
+  /** Old members that are not part of the cluster. They must not run, and their nodes are not waited for. */
+  readonly leftBehind: readonly KnownMember[];
+  /** The cluster in the store, if a store was given. */
+  readonly cluster: Cluster | undefined;
+  /** Starts the hosts' backup services as soon as etcd is healthy. */
+  readonly startsBackup: boolean;
+  /** Set if the caller has not waited until every member serves. */
+  readonly isEtcdStarting?: boolean;
+  readonly timeoutMs: number | undefined;
+}
+
+/** Repeats the checks until none fails or the time is up, and returns their last results. */
+export async function runChecks(
+  { hosts, leftBehind, cluster, startsBackup, isEtcdStarting = false, timeoutMs }: CheckRequest,
+  { report, signal }: { readonly report: { note(sentence: string): void }; readonly signal: AbortSignal },
+): Promise<Check[]> {
+  const [firstApiHost, ...apiHosts] = await findApiHosts(hosts);
+  const names = leftBehind.map(({ name }) => name);
+  const kubernetes = firstApiHost && new KubernetesChecks([firstApiHost, ...apiHosts], names);
+  const units = await listBackupServiceUnits(hosts);
+  const isEtcdOnly = kubernetes === undefined && units.length === 0;
+  const until =
+    Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
+  let etcd: EtcdCheck | undefined;
+  let lastNote = { check: '', at: 0 };
+  const runRound = async (): Promise<Check[] | undefined> => {
+    const ofKubernetes = (await kubernetes?.run()) ?? [NO_KUBERNETES];
+    const isLast = Date.now() >= until;
+    // Hashing and backing up read the whole database, so they wait until Kubernetes has started.
+    const isDue = isLast || !ofKubernetes.some(hasFailed);
+    if (isDue && (etcd === undefined || hasFailed(etcd.check))) {
+      etcd = await checkEtcdOnHosts(hosts, leftBehind);
+      if (startsBackup && !hasFailed(etcd.check))
+        await Promise.all(hosts.map(({ probes }) => probes.startBackups()));
+    }
+    const checks =
+      etcd === undefined
+        ? ofKubernetes
+        : [etcd.check, ...ofKubernetes, await checkBackups(cluster, etcd.clusterId, units)];
+    const failing = checks.find(hasFailed);
+    if (failing === undefined || isLast) return checks;
+    if (failing.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
+      report.note(`waiting for the ${failing.name} check: ${failing.detail}`);
+      lastNote = { check: failing.name, at: Date.now() };
+    }
+    return undefined;
+  };
+  return pollUntil(runRound, { intervalMs: POLL_MS, signal });
+}
+
+const NO_KUBERNETES: Check = {
+  name: 'api-server',
+  status: 'skipped',
+  detail: `no checked host has an API server and ${ADMIN_KUBECONFIG}, so Kubernetes was not checked`,
+};
+
+async function findApiHosts(hosts: readonly CheckedHost[]): Promise<ApiHost[]> {
+  const found = await Promise.all(
+    hosts.map(async ({ name, probes }) => {
+      const addresses = await probes.findKubernetes();
+      return addresses === undefined ? [] : [{ name, probes, ...addresses }];
+    }),
+  );
+  return found.flat();
+}
+
+async function listBackupServiceUnits(hosts: readonly CheckedHost[]): Promise<string[]> {
+  const units = await Promise.all(
+    hosts.map(async ({ name, probes }) =>
+      (await probes.listBackupUnits()).map((unit) => `${unit.replace(/timer$/, 'service')} on ${name}`),
+    ),
+  );
+  return units.flat();
+}
+
+async function checkEtcdOnHosts(
+  hosts: readonly CheckedHost[],
+  leftBehind: readonly KnownMember[],
+): Promise<EtcdCheck> {
+  const first = hosts.find(({ member }) => member !== undefined);
+  if (first?.member === undefined) {
+    const detail = `etcd does not run on ${formatNameList(hosts.map(({ name }) => name))}`;
+    return { check: { name: 'etcd', status: 'skipped', detail } };
+  }
+  const others = hosts.flatMap(({ member }) =>
+    member === undefined || member === first.member
+      ? []
+      : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
+  );
+  return first.probes.checkEtcd({ host: first.member, known: [...others, ...leftBehind] });
+}

@@ -1,0 +1,60 @@
+/* The last lines after a failure or an interrupt: whether the cluster is up, and how to resume or undo. */
+import { formatNameList } from '@etcd-kloset/errors';
+import { hasControlPlanePods } from '../host/host-control.ts';
+import { type Journal } from '../host/journal.ts';
+import { suggestForSameHosts } from './commands.ts';
+import { type Participant } from './participants.ts';
+import { type Session } from './session.ts';
+
+/** The participants are read when the failure happens, so one call covers all later steps. */
+export function adviseOnRecoveryFailure(
+  session: Session,
+  participants: readonly Participant[],
+  isOtherStore = false,
+): void {
+  session.report.adviseOnFailure(() => {
+    if (!participants.some(({ hasJournal }) => hasJournal)) return 'No host was stopped or changed.';
+    const { store, storeId, keyFile, passphraseFile } = session.repeatedOptions;
+    const { cluster } = participants[0]!.journal.choices;
+    const inStore = isOtherStore ? { store: 'STORE' } : { store, storeId };
+    return [
+      describeRecoveryState(participants),
+      `To resume the recovery: ${suggestForSameHosts(session, { ...inStore, cluster, keyFile, passphraseFile })}`,
+      `To undo it: ${suggestForSameHosts(session, { undo: true })}`,
+    ].join('\n');
+  });
+}
+
+function describeRecoveryState(participants: readonly Participant[]): string {
+  const hosts = formatNameList(participants.map(({ name }) => name));
+  const journals = participants.map(({ journal }) => journal);
+  const allDid = (step: string): boolean => journals.every(({ done }) => done.includes(step));
+  const isControlPlaneStopped = ({ host, done }: Journal): boolean =>
+    hasControlPlanePods(host) && !done.includes('clients');
+  if (journals.every(({ state }) => state === 'done'))
+    return `The recovered data is still in use on ${hosts}.`;
+  if (journals[0]!.way === 'snapshot' && !allDid('files'))
+    return `Nothing was stopped on ${hosts}, and etcd still has its old data.`;
+  if (!allDid('start'))
+    return `THE CLUSTER IS DOWN: etcd and the control plane are stopped or stopping on ${hosts}, and a reboot does not start them. The old data is kept.`;
+  if (journals.some(isControlPlaneStopped))
+    return `THE CLUSTER IS DOWN: etcd was started with the restored data on ${hosts}, but the control plane has not finished starting.`;
+  return `The cluster was started with the restored data on ${hosts}, but the checks have not confirmed that it works.`;
+}
+
+export function adviseOnUndoFailure(session: Session, participants: readonly Participant[]): void {
+  session.report.adviseOnFailure(
+    () =>
+      `${describeUndoState(participants)}\nTo finish the undo: ${suggestForSameHosts(session, { undo: true })}`,
+  );
+}
+
+function describeUndoState(participants: readonly Participant[]): string {
+  const hosts = formatNameList(participants.map(({ name }) => name));
+  const journals = participants.map(({ journal }) => journal);
+  if (journals.every(({ undone }) => undone?.includes('start')))
+    return `The cluster was started with its old data on ${hosts}, but the checks have not confirmed that it works.`;
+  if (journals.some(({ state, done }) => state === 'undoing' && done.includes('stop')))
+    return `THE CLUSTER IS DOWN: the undo is unfinished on ${hosts}, where etcd and the control plane are stopped or stopping.`;
+  return describeRecoveryState(participants);
+}

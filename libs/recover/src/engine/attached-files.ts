@@ -1,0 +1,152 @@
+import { hash } from 'node:crypto';
+import { plural } from '@etcd-kloset/errors';
+import { findNewestSnapshot, hasHostFiles } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type Journal } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { parsePeerAddress } from '../host/probe-peer-ports.ts';
+import { selectAttachments } from '../host/restore-attachments.ts';
+import {
+  adaptFilesToNewHost,
+  findMemberInFiles,
+  type HostIdentity,
+  type NewHostSetup,
+} from '../host/set-up-new-kubeadm-host.ts';
+import { type Host } from './hosts.ts';
+import { type Session } from './session.ts';
+
+/** The files of one control-plane host, as a snapshot has them attached. */
+export interface HostFileSet {
+  readonly summary: OpenedSnapshot['summary'];
+  readonly files: readonly AttachedFile[];
+  /** The host that the files came from. Undefined unless it is a kubeadm host. */
+  readonly origin: HostIdentity | undefined;
+}
+
+/** How a host's files compare with the attached files that it should have. */
+export interface FileComparison {
+  readonly missing: readonly AttachedFile[];
+  /** The lines that describe the comparison in a plan. */
+  readonly lines: readonly string[];
+}
+
+/** Decides which attached files each host gets. Each snapshot's files are read once. */
+export class AttachedFiles {
+  readonly #session: Session;
+  readonly #snapshot: OpenedSnapshot | undefined;
+  readonly #sets = new Map<string, Promise<HostFileSet | undefined>>();
+
+  constructor(session: Session, snapshot: OpenedSnapshot | undefined) {
+    this.#session = session;
+    this.#snapshot = snapshot;
+  }
+
+  /**
+   * Returns the host files of the restore point's snapshot. If it has none, as after a remote backup or `--from-member`,
+   * it returns those of the newest snapshot that has, or of the newest earlier one.
+   */
+  readHostFiles(fallback: 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
+    const key = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary) ? 'own' : fallback;
+    if (!this.#sets.has(key)) this.#sets.set(key, this.#findHostFiles(key));
+    return this.#sets.get(key)!;
+  }
+
+  /**
+   * Returns the member that a blank host will have.
+   *
+   * @param oldAddresses the addresses of old members that no other host has
+   * @throws RecoverError `recover.no-member`
+   */
+  async planBlankHost(
+    host: Host,
+    oldAddresses: readonly string[],
+  ): Promise<{ member: RecoverableMember; newHost: NewHostSetup }> {
+    const set = await this.readHostFiles('newest');
+    if (set?.origin === undefined) {
+      throw new RecoverError(
+        'recover.no-member',
+        `${host.name} has no etcd, and no snapshot has the files of a kubeadm host`,
+        {
+          advice:
+            `If a control-plane host survives, leave ${host.name} out, and join it later with kubeadm. Otherwise copy /etc/kubernetes/pki from ` +
+            'a backup of an old host, run `kubeadm init` and `kubeadm join` with it, and then recover those hosts.',
+        },
+      );
+    }
+    const address = await host.run.chooseAddress([...oldAddresses, set.origin.address]);
+    const { files, setup } = adaptFilesToNewHost(selectAttachments(set.files, undefined), set.origin, {
+      name: host.hostname,
+      address,
+    });
+    return { member: (await findMemberInFiles(files))!, newHost: setup };
+  }
+
+  /** Compares a host with the files that it should have after the recovery in this journal. */
+  async compare(
+    host: Pick<Host, 'name' | 'run'>,
+    journal: Pick<Journal, 'host' | 'newHost' | 'replacedFiles'>,
+  ): Promise<FileComparison> {
+    const { host: member, newHost, replacedFiles = [] } = journal;
+    const hasOwnFiles = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary);
+    const set = newHost !== undefined || hasOwnFiles ? await this.readHostFiles('newest') : undefined;
+    if (set === undefined) return { missing: [], lines: [] };
+    const files =
+      newHost === undefined
+        ? selectAttachments(set.files, member.name)
+        : adaptFilesToNewHost(selectAttachments(set.files, undefined), set.origin!, newHost).files;
+    return compareWithHost(
+      host,
+      files.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
+      set.summary.id,
+    );
+  }
+
+  async #findHostFiles(which: 'own' | 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
+    const { requireStore, report, signal } = this.#session;
+    let source = this.#snapshot;
+    if (source !== undefined && which !== 'own') {
+      const before = which === 'earlier' ? source.summary.id : undefined;
+      const summary = await findNewestSnapshot(source.cluster, hasHostFiles, { before, limit: Infinity });
+      source = summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
+    }
+    if (source === undefined) return undefined;
+    const files = await readAttachments(source, signal);
+    const member = await findMemberInFiles(selectAttachments(files, undefined));
+    const origin =
+      member?.kind === 'kubeadm'
+        ? { name: member.name, address: parsePeerAddress(member.peerUrls) }
+        : undefined;
+    return { summary: source.summary, files, origin };
+  }
+}
+
+/** The files can contain private keys, so only their names are sent to the host. */
+export async function compareWithHost(
+  { name: host, run }: Pick<Host, 'name' | 'run'>,
+  files: readonly AttachedFile[],
+  snapshotId: string,
+): Promise<FileComparison> {
+  const found = await run.compareFiles(files.map((file) => ({ ...file, bytes: new Uint8Array(0) })));
+  const different = files
+    .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(found.sha256s[name]))
+    .map(({ name }) => name);
+  const describe = (text: string, names: readonly string[], more = ''): string[] =>
+    names.length === 0 ? [] : [`${text}: ${names.map((name) => `/${name}`).join(', ')}${more}`];
+  return {
+    missing: files.filter(({ name }) => found.missing.includes(name)),
+    lines: [
+      ...describe(`The recovery gives ${host} the attached files that it lacks`, found.missing),
+      ...describe(
+        `It leaves ${plural(different.length, 'file')} on ${host} unchanged, although the backup has other content`,
+        different,
+      ),
+      ...describe(
+        'Not restored, because they are outside the folders of every preset',
+        found.elsewhere,
+        `. \`restore ${snapshotId} --attachments DIR\` writes them into a folder.`,
+      ),
+    ],
+  };
+}

@@ -1,0 +1,47 @@
+import { formatNameList } from '@etcd-kloset/errors';
+import { formatChecks } from '../check-result.ts';
+import { RecoverError } from '../errors.ts';
+import { parseJournalPlan } from '../host/journal.ts';
+import { isSameMember } from '../host/members.ts';
+import { listExcludedMembers } from './choose-members.ts';
+import { type Hosts } from './hosts.ts';
+import { type Session } from './session.ts';
+import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+
+/** `recover --check`: runs the checks that end a recovery, and changes nothing. */
+export async function checkHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
+  const { report } = session;
+  if (hosts.every(({ role }) => role !== 'member' && role !== 'api-server')) {
+    throw new RecoverError(
+      'recover.no-member',
+      `found neither etcd nor an API server on ${formatNameList(hosts.map(({ name }) => name))}`,
+      {
+        advice: 'Run this on a control-plane host, or name such hosts with --ssh.',
+      },
+    );
+  }
+  const journal = hosts.find((host) => host.journal?.state === 'done')?.journal;
+  const excluded =
+    journal === undefined
+      ? []
+      : listExcludedMembers(journal.oldMembers ?? [], parseJournalPlan(journal).members, journal.host);
+  const leftBehind = excluded.filter(
+    (old) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, old)),
+  );
+  const clusterChecks = await verifyCluster(session, {
+    hosts: hosts.map(({ name, run, member }) => ({ name, probes: run, member })),
+    leftBehind,
+    clusterName: journal?.choices.cluster,
+    startsBackup: false,
+  });
+  const checks = [
+    ...unreachable.map(
+      ({ name, reason }) =>
+        ({ name: 'hosts', status: 'failed', detail: `cannot reach ${name}: ${reason}` }) as const,
+    ),
+    ...clusterChecks,
+  ];
+  // --json: with --check
+  report.answer({ checks }, () => formatChecks(checks));
+  return chooseExitCode(session, checks);
+}

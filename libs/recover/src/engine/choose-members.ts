@@ -1,0 +1,226 @@
+/*
+ * Determines the members of the old and the new cluster, from running members, databases, snapshots and journals. A
+ * manifest's `--initial-cluster` is never used: kubeadm lists only the members that existed when that host joined.
+ */
+import { formatNameList, UsageError } from '@etcd-kloset/errors';
+import { findNewestSnapshot } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  type InitialCluster,
+  type KnownMember,
+  parseInitialCluster,
+  readStoredMembers,
+} from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type MemberState } from '../host/inspect-host.ts';
+import { type Journal, parseJournalPlan } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { formatMemberName, isSameMember } from '../host/members.ts';
+import { type PlanChoices } from '../recovery-plan.ts';
+import { type UnreachableHost, unreachableError } from '../ssh/connect-to-hosts.ts';
+import { type Participant } from './participants.ts';
+
+export interface OldMembers {
+  /** The members in this host's database. */
+  readonly inDatabase: readonly KnownMember[];
+  /** The most recent known membership, even if this host's data is outdated or lost. */
+  readonly last: readonly KnownMember[];
+  /**
+   * Every member that any source mentions. One that is not in the new cluster could keep running on old data.
+   */
+  readonly all: readonly KnownMember[];
+}
+
+/**
+ * @param snapshot undefined if there is none of the hosts' own cluster
+ * @param before the journal of this host's previous recovery
+ */
+export async function findOldMembers(
+  { data, cluster }: MemberState,
+  snapshot: OpenedSnapshot | undefined,
+  before: Journal | undefined,
+): Promise<OldMembers> {
+  const answered = cluster?.members ?? [];
+  const chosen = snapshot?.summary.etcd.members ?? [];
+  const stored = typeof data === 'string' ? [] : data.members;
+  // After a restore with etcdctl 3.4, the database also lists the members from before that restore.
+  const confirmed = stored.filter(({ id }) => answered.some((each) => each.id === id));
+  const inDatabase = confirmed.length > 0 ? confirmed : stored;
+  const known = [...inDatabase, ...chosen];
+  // Two different clusters may have been backed up under one name, so the snapshot must share a member.
+  const newest =
+    snapshot &&
+    (await findNewestSnapshot(snapshot.cluster, ({ etcd: { members } }) =>
+      members.some((member) => known.length === 0 || known.some((each) => isSameMember(each, member))),
+    ));
+  const saved = newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
+  // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
+  // Otherwise the database was created from scratch, and the snapshot is used.
+  const isLater =
+    typeof data !== 'string' &&
+    saved.some(({ id }) => inDatabase.some((each) => each.id === id)) &&
+    data.writtenAt.getTime() > Date.parse(newest?.time ?? '');
+  const all = [...answered, ...known, ...saved, ...(before === undefined ? [] : listJournalMembers(before))];
+  const named = all.filter(({ name }) => name !== '');
+  // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
+  const voterIds = new Set(all.filter(({ learner }) => !learner).map(({ id }) => id));
+  // A member that was planned but never started has no name in the cluster.
+  const withKnownNames = (members: readonly KnownMember[]): readonly KnownMember[] =>
+    members.map((member) => ({
+      ...member,
+      name: member.name || (named.find((each) => isSameMember(each, member))?.name ?? ''),
+      learner: member.learner && !voterIds.has(member.id),
+    }));
+  return {
+    inDatabase: withKnownNames(inDatabase),
+    last: withKnownNames(isLater || saved.length === 0 ? inDatabase : saved),
+    all: uniqueMembers(withKnownNames(all)),
+  };
+}
+
+/**
+ * Reads the members from the snapshot's database. Returns none if they are unreliable: a `--from-member`
+ * snapshot of an earlier release lists only one member, and a database of etcd 3.5 or older may lack names.
+ */
+export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
+  const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
+  // A file has no raft log that could correct a stale learner flag, and leaving a voter out is worse than promoting a learner.
+  return members.every(({ name }) => name !== '') ? members.map((each) => ({ ...each, learner: false })) : [];
+}
+
+function listJournalMembers(journal: Journal): readonly KnownMember[] {
+  // After an undo, the data knows its members again, and the undone plan may have been another cluster's.
+  if (journal.state === 'undone') return [];
+  const planned = journal.plan === undefined ? [] : [...parseJournalPlan(journal).members];
+  return [
+    ...planned.map(([name, peerUrls]) => ({ id: '', name, learner: false, peerUrls: [...peerUrls] })),
+    ...(journal.oldMembers ?? []),
+  ];
+}
+
+/**
+ * Chooses the members of the new cluster: those of `--initial-cluster`, or else the voters of the first list
+ * that includes this host.
+ *
+ * @throws UsageError if the members cannot be determined
+ */
+export function chooseNewMembers(
+  known: readonly (readonly KnownMember[])[],
+  host: Pick<RecoverableMember, 'name' | 'peerUrls'>,
+  { initialCluster, alone }: Pick<PlanChoices, 'initialCluster' | 'alone'>,
+): InitialCluster {
+  const { name } = host;
+  const voters = known
+    .map((members) => members.filter((each) => !each.learner && each.name !== '' && each.peerUrls.length > 0))
+    .find((members) => members.some((each) => each.name === name));
+  const before = voters?.find((each) => each.name === name);
+  // This host's address may have changed.
+  const own = host.peerUrls.length > 0 ? host.peerUrls : before?.peerUrls;
+  const members = alone
+    ? new Map(own && [[name, own]])
+    : initialCluster !== undefined
+      ? parseInitialCluster(initialCluster)
+      : new Map(
+          [...(voters ?? [])]
+            .sort((a, b) => (a.name < b.name ? -1 : 1))
+            .map((each) => [each.name, each === before ? own! : each.peerUrls]),
+        );
+  if (members.has(name)) return members;
+  if (alone) {
+    throw new UsageError(
+      `The peer URL of this host's member, ${name}, is not known.`,
+      'Give it with --initial-advertise-peer-urls.',
+    );
+  }
+  throw new UsageError(
+    initialCluster === undefined
+      ? `Neither this host nor a snapshot lists the members of the cluster of ${name}.`
+      : `--initial-cluster does not include this host's member, ${name}.`,
+    'List all members of the new cluster, including this one, with --initial-cluster. If the others are permanently lost, give --drop-other-members instead.',
+  );
+}
+
+/** Returns the old members that will not be in the new cluster. They could keep running on their old data. */
+export function listExcludedMembers(
+  all: readonly KnownMember[],
+  members: ReadonlyMap<string, readonly string[]>,
+  { name, peerUrls }: Pick<RecoverableMember, 'name' | 'peerUrls'>,
+): readonly KnownMember[] {
+  const staying = [...members, [name, peerUrls] as const].map(([each, urls]) => ({
+    name: each,
+    peerUrls: urls,
+  }));
+  return all.filter((member) => !staying.some((each) => isSameMember(each, member)));
+}
+
+/** With SSH, the new cluster consists of the hosts that were reached. @throws UsageError */
+export function listMembersOfHosts(
+  hosts: readonly { readonly name: string; readonly member: RecoverableMember }[],
+): InitialCluster {
+  for (const [at, host] of hosts.entries()) {
+    const twin = hosts.slice(0, at).find(({ member }) => isSameMember(member, host.member));
+    if (twin === undefined) continue;
+    throw new UsageError(
+      `The members on ${formatNameList([twin.name, host.name])} have the same name or peer URL.`,
+      'Name only the hosts of one cluster.',
+    );
+  }
+  return new Map(
+    hosts.map(({ member }) => [member.name, member.peerUrls] as const).sort(([a], [b]) => (a < b ? -1 : 1)),
+  );
+}
+
+/** Without SSH, the members come from a plan or from the old cluster. @throws RecoverError `recover.other-plan` */
+export function requireMemberInPlan(
+  members: InitialCluster,
+  { name, peerUrls }: RecoverableMember,
+  warn: (sentence: string) => void,
+): void {
+  const plannedUrls = members.get(name);
+  if (plannedUrls === undefined) {
+    throw new RecoverError(
+      'recover.other-plan',
+      `this host's member is ${name}, but the members of the new cluster are ${[...members.keys()].join(', ')}`,
+      {
+        advice:
+          "Give this host's member name with --name, or list all members with --initial-cluster on the first host.",
+      },
+    );
+  }
+  if (peerUrls.length > 0 && !plannedUrls.some((url) => peerUrls.includes(url))) {
+    warn(
+      `the other members will connect to ${name} at ${plannedUrls.join(', ')}, but this host is configured with ${peerUrls.join(', ')}. If its address has changed, list all members with --initial-cluster on the first host`,
+    );
+  }
+}
+
+/**
+ * Refuses if an excluded member answers on its peer URL. Two clusters that have both accepted writes cannot be merged.
+ *
+ * @throws RecoverError `recover.still-runs`
+ */
+export async function requireMembersStopped(
+  { run, journal }: Pick<Participant, 'run' | 'journal'>,
+  excluded: readonly KnownMember[],
+  unreachable: readonly UnreachableHost[],
+): Promise<void> {
+  const running = await run.findRunningMembers({ member: journal.host, others: excluded });
+  if (running.length === 0) return;
+  const danger = `etcd is running on ${formatNameList(running.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
+  const howToStop =
+    'Stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
+    'or run `systemctl disable --now etcd`. Then run this command again.';
+  if (unreachable.length === 0)
+    throw new RecoverError('recover.still-runs', danger, { advice: `Nothing was changed. ${howToStop}` });
+  // A running member whose host cannot be reached is most likely a typing error in --ssh.
+  const { message, advice } = unreachableError(unreachable);
+  throw new RecoverError('recover.still-runs', `${message}, and ${danger}`, {
+    advice: `${advice!}\nDo you mean to leave that host out? ${howToStop}`,
+  });
+}
+
+export function uniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
+  return members
+    .filter((member, at) => !members.slice(0, at).some((each) => isSameMember(each, member)))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}

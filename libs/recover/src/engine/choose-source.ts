@@ -1,0 +1,210 @@
+/* Decides between the two sources of a recovery: a restore point in the store, or the data of a member. */
+import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
+import { formatCount, formatTime, isKlosetError, plural } from '@etcd-kloset/errors';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { alarmAndAuthWarnings } from '@etcd-kloset/restore';
+import { formatDuration } from '@etcd-kloset/timing';
+import { RecoverError } from '../errors.ts';
+import { type MemberState } from '../host/inspect-host.ts';
+import { formatRestorePoint, type RestorePoint } from './restore-point.ts';
+import { type Session } from './session.ts';
+
+/** Returns the highest revision in this member's data or in the answer of any member. */
+export function findLiveRevision({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): number {
+  const answered = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
+  return Math.max(typeof data === 'string' ? 0 : data.revision, ...answered);
+}
+
+/**
+ * Whether the cluster serves at a lower revision than its own snapshot. This is how lost data looks with kubeadm: the kubelet finds an
+ * empty data directory and starts a new, empty etcd on it.
+ */
+export function hasLostData(
+  state: Pick<MemberState, 'data' | 'cluster'>,
+  summary: SnapshotSummary | undefined,
+): boolean {
+  return (
+    state.cluster?.quorum === true && summary !== undefined && findLiveRevision(state) < summary.revision
+  );
+}
+
+export type RecoverySource = 'snapshot' | 'member';
+
+export interface SourceChoice {
+  /** The source that the command line chose, with a restore point or with `--from-member`. */
+  readonly requested: RecoverySource | undefined;
+  /** The member with the newest data. */
+  readonly state: MemberState;
+  /** Undefined with `--from-member`. */
+  readonly point: RestorePoint | undefined;
+  /** The snapshot with which the member is compared. */
+  readonly summary: SnapshotSummary | undefined;
+  /** Names of the other members that do not answer. */
+  readonly silentMembers: readonly string[];
+  /** For each source, the command that selects it. */
+  readonly commands: Readonly<Record<RecoverySource, string>>;
+  /** Undefined if the recovery is not interactive. */
+  readonly ask: ((question: string) => Promise<string>) | undefined;
+  readonly explain: (text: string) => void;
+}
+
+/**
+ * Shows both sources and asks the operator, unless the command has chosen or only one is possible. A member's data is
+ * newer than any backup, but only a backup can undo a bad write.
+ *
+ * @throws RecoverError `recover.not-agreed`, `recover.no-member`
+ */
+export async function chooseRecoverySource(choice: SourceChoice): Promise<RecoverySource> {
+  const { requested, state, summary, commands, ask, explain } = choice;
+  const isReadable = typeof state.data !== 'string';
+  if (requested === 'member' && !isReadable) {
+    throw new RecoverError('recover.no-member', `cannot recover from this member's data: ${state.data}`, {
+      advice: 'Omit --from-member to recover from a snapshot.',
+    });
+  }
+  if (hasLostData(state, summary)) return chooseAfterDataLoss(choice, summary!);
+  if (requested !== undefined) return requested;
+  if (state.cluster?.quorum === true) {
+    throw new RecoverError(
+      'recover.not-agreed',
+      'this cluster is serving, so it needs no recovery unless you want to roll it back',
+      {
+        advice: `To roll it back to ${formatRestorePoint(choice.point!)}, run: ${commands.snapshot}`,
+      },
+    );
+  }
+  if (!isReadable) return 'snapshot';
+  explain(formatSources(choice));
+  if (ask === undefined) {
+    throw new RecoverError(
+      'recover.not-agreed',
+      'you can recover from a member or from a snapshot, and the command chose neither',
+      {
+        advice: `Run: ${commands.member}\nor:  ${commands.snapshot}`,
+      },
+    );
+  }
+  for (;;) {
+    const answer = (await ask('Recover from this member or from the snapshot? [member/snapshot] '))
+      .trim()
+      .toLowerCase();
+    if (answer === 'member' || answer === 'snapshot') return answer;
+    if (answer === '')
+      throw new RecoverError('recover.not-agreed', 'no source was chosen, so nothing was changed');
+  }
+}
+
+/** The wrong `--cluster` looks the same as lost data, so `--yes` still needs the snapshot to be named. */
+function chooseAfterDataLoss(
+  { requested, state, commands, ask, explain }: SourceChoice,
+  { id, time, revision }: SnapshotSummary,
+): RecoverySource {
+  explain(
+    `\nThis etcd has lost data. It serves at revision ${formatCount(findLiveRevision(state))}, but snapshot ${id} of ${formatTime(time)} has ` +
+      `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
+      `${requested === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
+  );
+  if (requested !== undefined) return requested;
+  if (ask !== undefined) return 'snapshot';
+  throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
+    advice: `Recover from the snapshot: ${commands.snapshot}`,
+  });
+}
+
+function formatSources({ state, point, silentMembers, commands }: SourceChoice): string {
+  return [
+    '',
+    `1. From this member: ${describeMemberSource(state, false)}`,
+    `    ${commands.member}`,
+    `2. From snapshot ${point!.snapshot.summary.id}: ${describeSnapshotSource(state, point!)}`,
+    `    ${commands.snapshot}`,
+    '',
+    ...(silentMembers.length === 0
+      ? []
+      : [
+          `If ${silentMembers.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
+          '',
+        ]),
+  ].join('\n');
+}
+
+/** Says what a recovery from a member's data restores, and what it loses. */
+export function describeMemberSource({ data, differences }: MemberState, isDataLost: boolean): string {
+  if (typeof data === 'string') return data;
+  const missingKeys = differences?.onlyThere ?? 0;
+  return [
+    `revision ${formatCount(data.revision)}, last written ${formatTime(data.writtenAt.toISOString())}.`,
+    isDataLost
+      ? 'The data that it has lost stays lost.'
+      : 'Only writes that it had not yet received when it stopped are lost.',
+    ...(missingKeys === 0
+      ? []
+      : [
+          `However, the snapshot has ${plural(missingKeys, 'key')} that this member lacks. They were deleted later, or lost in an earlier recovery.`,
+        ]),
+  ].join(' ');
+}
+
+/** Says what a restore point is, and what a recovery to it loses. */
+export function describeSnapshotSource(state: MemberState, point: RestorePoint): string {
+  return `${formatRestorePoint(point)}. ${describeLostWrites(state, point.time)}`;
+}
+
+/** It uses keys and times, because a recovery reuses or bumps revisions. */
+function describeLostWrites({ data, differences }: MemberState, time: Date | undefined): string {
+  if (typeof data === 'string' || differences === undefined) return 'Later writes are lost.';
+  const lostKeys = differences.onlyHere + differences.changed;
+  if (lostKeys === 0) return "It contains all of this member's data.";
+  const laterMs = time === undefined ? -1 : data.writtenAt.getTime() - time.getTime();
+  return `Later writes are lost: ${plural(lostKeys, 'key')} changed${laterMs < 0 ? '' : ` in ${formatDuration(laterMs)}`}.`;
+}
+
+/** Warns about the alarms and passwords that a recovery from a member's data keeps. */
+export function listMemberWarnings({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): string[] {
+  if (typeof data === 'string') return [];
+  // A running etcd writes an alarm to its database slightly later than it raises it, so its answer is preferred.
+  const alarms =
+    cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type })) ?? data.state.alarms;
+  return alarmAndAuthWarnings({ ...data.state, alarms }, 'member');
+}
+
+/**
+ * In an interactive recovery without a restore point, asks whether to restore the newest stored write or only the
+ * latest snapshot.
+ *
+ * @returns whether the operator chose the newest write
+ * @throws RecoverError `recover.not-agreed` for any other answer
+ */
+export async function offerNewestWrite({
+  options,
+  ask,
+  requireStore,
+  report,
+  signal,
+}: Session): Promise<boolean> {
+  const hasChosen =
+    (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
+  if (ask === undefined || hasChosen || [options.yes, options.dryRun, options.json].includes(true))
+    return false;
+  // The recovery opens the snapshot again, and then reports any error or warning.
+  const snapshot = await requireStore()
+    .openSnapshot('latest', options.cluster, () => undefined)
+    .catch((error: unknown) => {
+      if (!isKlosetError(error)) throw error;
+      return undefined;
+    });
+  const newer = snapshot && (await findNewestWriteAfterSnapshot(snapshot, signal));
+  if (snapshot === undefined || newer === undefined) return false;
+  const { id, revision, time } = snapshot.summary;
+  report.explain(
+    [
+      'The store has two recent restore points:',
+      `  1. the newest stored write: revision ${formatCount(newer.revision)} of ${formatTime(newer.time.toISOString())}`,
+      `  2. the latest snapshot, ${id}: revision ${formatCount(revision)} of ${formatTime(time)}`,
+      'To undo a mistake, cancel and give a time before it with --time.',
+    ].join('\n'),
+  );
+  const answer = (await ask('Restore point (1 or 2) [1]: ')).trim();
+  if (['', '1', '2'].includes(answer)) return answer !== '2';
+  throw new RecoverError('recover.not-agreed', 'no restore point was chosen, so nothing was changed');
+}

@@ -1,0 +1,198 @@
+/* k3s, RKE2, OpenShift and Talos restore etcd with their own commands. `recover` provides the snapshot file, and prints their procedure. */
+import { mkdir, rename, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { formatBytes, plural, shellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { resolveHostPath } from '@etcd-kloset/hosts';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  buildDistributionProcedure,
+  type Handover,
+  readAttachments,
+  removeTree,
+  requireBumpable,
+  restoreToFile,
+  staticPodArchive,
+  withOpenFolder,
+} from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { findLiveRevision } from './choose-source.ts';
+import { type Host } from './hosts.ts';
+import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
+import { type RequestedSource } from './plan-recovery.ts';
+import { assessRestorePoint, formatRestorePoint, type RestorePoint } from './restore-point.ts';
+import { type Session } from './session.ts';
+
+type DistributionHost = Host & { readonly member: RecoverableMember };
+
+export function hasOwnRestoreCommand(host: Host): host is DistributionHost {
+  return host.member !== undefined && ['k3s', 'rke2', 'openshift'].includes(host.member.kind);
+}
+
+/** @param host undefined for Talos, whose procedure starts from a file on the operator's machine */
+export async function handOverToDistribution(
+  session: Session,
+  host: DistributionHost | undefined,
+  request: RequestedSource,
+): Promise<0> {
+  const { options, report } = session;
+  const kind = host?.member.kind ?? 'talos';
+  if (request.point === undefined) {
+    throw new RecoverError('recover.nothing-there', `${kind} has its own command to recover from a member`, {
+      advice: 'Omit --from-member. The printed procedure includes that command.',
+    });
+  }
+  if (options.restoreManifests === true) {
+    throw new RecoverError(
+      'recover.no-manifests',
+      `--restore-manifests works only with kubeadm, not with ${kind}`,
+      {
+        advice: "Omit it, and follow the distribution's own procedure for a rollback.",
+      },
+    );
+  }
+  const seenRevision =
+    host === undefined ? 0 : findLiveRevision(await host.run.inspectMember({ member: host.member }));
+  const point = await assessRestorePoint(session, request.point, {
+    seenRevision,
+    bumpRevision: options.bumpRevision,
+  });
+  const { summary } = point.snapshot;
+  // The file contains the bump, because only OpenShift 4.18 and later adds one itself. A second bump is harmless.
+  if (point.bumpRevision > 0) requireBumpable(summary);
+  const procedure = (await buildDistributionProcedure(
+    host?.member ?? 'talos',
+    summary,
+    async (file) => (await host?.run.hasFile(file)) ?? false,
+  ))!;
+  point.notes.forEach(report.note);
+  point.warnings.forEach(report.warn);
+  const restorePointLine = `Restore point: ${formatRestorePoint(point)}.`;
+  const memberAlternative =
+    procedure.withoutBackup.length === 0
+      ? []
+      : [
+          `If a member's data is intact, it is newer than any backup. To recover from it:\n\n${formatCommands(procedure.withoutBackup)}\n`,
+        ];
+  const document = {
+    snapshot: summary.id,
+    cluster: summary.cluster,
+    bumpRevision: point.bumpRevision,
+    needs: procedure.needs,
+    withoutBackup: procedure.withoutBackup,
+  };
+  const neededFiles = procedure.needs.map((need) => `The restore also needs ${need.path}: ${need.what}.`);
+
+  if (host !== undefined && !session.isLocal) {
+    const next = [describeCopyStep(session, host, point, procedure), ...procedure.commands];
+    // --json: with --ssh, for a distribution with its own restore procedure
+    report.answer({ ...document, distribution: host.member.kind, next }, () =>
+      [
+        `${host.name} runs ${kind}, which restores etcd with its own commands. Nothing has been restored yet.`,
+        ...memberAlternative,
+        `${restorePointLine} To restore it (${procedure.source}):`,
+        formatCommands(next),
+        ...neededFiles,
+      ].join('\n\n'),
+    );
+    return 0;
+  }
+  const toLocalPath = (file: string): string =>
+    host === undefined
+      ? path.resolve(file)
+      : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
+  const file = path.join(toLocalPath(procedure.folder), procedure.file);
+  const { missing = [], lines = [] } =
+    (host && (await request.attached.compare(host, { host: host.member }))) ?? {};
+  // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
+  const phases: Phase[] = [
+    ...(missing.length === 0
+      ? []
+      : [
+          {
+            what: `restore ${plural(missing.length, 'attached file')} that this host lacks`,
+            act: () => host!.run.restoreFiles(missing),
+          },
+        ]),
+    {
+      what: `write the snapshot to ${file}${point.bumpRevision === 0 ? '' : `, with its revision bumped by ${point.bumpRevision}`}`,
+      act: async () => {
+        await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+        if (kind === 'openshift')
+          await writeStaticPods(session, point.snapshot, toLocalPath(procedure.needs[0]!.path));
+        const { size } = await restoreToFile(point.snapshot, file, {
+          progress: report.progress,
+          signal: session.signal,
+          bumpRevision: point.bumpRevision,
+        });
+        report.note(`wrote ${formatBytes(size)}`);
+      },
+    },
+  ];
+  await confirmPlan(
+    session,
+    [...memberAlternative, restorePointLine, ...lines, formatPhases(session, phases)].join('\n'),
+  );
+  await runPhases(session, phases);
+  // --json: without --ssh, for a distribution with its own restore procedure
+  report.answer({ ...document, file, next: procedure.commands }, () =>
+    [
+      `wrote snapshot ${summary.id} to ${file}`,
+      ...neededFiles,
+      `Next steps (from ${procedure.source}):`,
+      formatCommands(procedure.commands),
+    ].join('\n\n'),
+  );
+  return 0;
+}
+
+function describeCopyStep(
+  { storeOptions }: Session,
+  { name }: Host,
+  point: RestorePoint,
+  { folder, file }: Handover & { folder: string; file: string },
+): Handover['commands'][number] {
+  const { snapshot, revision, bumpRevision } = point;
+  const { id, cluster } = snapshot.summary;
+  const receive = `sudo install -D -m 600 /dev/stdin ${shellCommand([`${folder}/${file}`])}`;
+  return {
+    title: 'Copy the snapshot',
+    on: 'elsewhere',
+    where: 'this machine',
+    why: `Write the snapshot file, and copy it to ${name}, where the restore takes place.`,
+    command: [
+      suggestCommand('restore', [id], { revision, ...storeOptions, cluster, bumpRevision, output: file }),
+      `${shellCommand(['ssh', name, receive])} < ${file} && rm ${file}`,
+    ].join('\n  '),
+  };
+}
+
+function formatCommands(commands: Handover['commands']): string {
+  return commands.map(({ where, why, command }) => `  # ${where}: ${why}\n  ${command}`).join('\n\n');
+}
+
+/**
+ * Writes the archive of static pods that OpenShift's restore script needs, from the files of `--attach-preset
+ * openshift`.
+ */
+async function writeStaticPods(
+  { report, signal }: Session,
+  snapshot: OpenedSnapshot,
+  file: string,
+): Promise<void> {
+  const archive = await staticPodArchive(await readAttachments(snapshot, signal));
+  if (archive === undefined) {
+    report.warn(
+      `the snapshot has no static pods attached, so you must copy ${file} from a backup that OpenShift made`,
+    );
+    return;
+  }
+  // The archive is renamed into place, so that a partial file is never mistaken for a complete one. The
+  // parent folder belongs to the user `core`, so the folder is opened without following links.
+  await withOpenFolder(path.dirname(file), async (place) => {
+    const draft = path.join(place, `${path.basename(file)}.new`);
+    await removeTree(draft);
+    await writeFile(draft, archive, { mode: 0o600, flag: 'wx' });
+    await rename(draft, path.join(place, path.basename(file)));
+  });
+}

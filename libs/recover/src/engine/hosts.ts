@@ -1,0 +1,142 @@
+/* Gives the engine its hosts: this machine, or those of `--ssh`. The rest of the engine treats both alike. */
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { formatNameList, UsageError } from '@etcd-kloset/errors';
+import { RecoverError } from '../errors.ts';
+import { createHostOperations, type HostOperations } from '../host/host-operations.ts';
+import { type HostFacts } from '../host/inspect-host.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type ConnectedHosts, type UnreachableHost, withSshHosts } from '../ssh/connect-to-hosts.ts';
+import { type Session } from './session.ts';
+
+export interface Host extends HostFacts {
+  /** The ssh destination, or {@link THIS_HOST}. */
+  readonly name: string;
+  readonly run: HostOperations;
+}
+
+export interface Hosts {
+  /** At least one, in the order given. */
+  readonly hosts: readonly Host[];
+  readonly unreachable: readonly UnreachableHost[];
+}
+
+const THIS_HOST = 'this host';
+
+/** Connects to the hosts, locks them unless they are only checked, inspects them, and runs `work`. */
+export function withHosts<Result>(
+  session: Session,
+  work: (hosts: Hosts) => Promise<Result>,
+): Promise<Result> {
+  const { options, report, signal, waits } = session;
+  const inspectAndWork = async ({ hosts, unreachable }: ConnectedHosts<HostOperations>): Promise<Result> => {
+    if (options.check !== true) await lockHosts(session, hosts);
+    return work({ hosts: await runOnAll(session, hosts, (host) => inspect(session, host)), unreachable });
+  };
+  if (session.isLocal) {
+    const run = createLocalOperations(session);
+    return inspectAndWork({ hosts: [{ name: THIS_HOST, run }], unreachable: [] }).finally(run.unlock);
+  }
+  const sshOptions = {
+    agentCommand: 'recover-agent',
+    programArchive: options.sshProgram,
+    hostRoot: options.hostRoot ?? '/',
+    mayPrompt: session.ask !== undefined,
+    report,
+    signal,
+    waits,
+  };
+  return withSshHosts([...options.ssh, ...options.rejoin], sshOptions, inspectAndWork);
+}
+
+function createLocalOperations({ options, report, ask, signal, waits }: Session): HostOperations {
+  const operations = createHostOperations({
+    files: { root: path.resolve(options.hostRoot ?? '/') },
+    report: {
+      note: report.note,
+      warn: report.warn,
+      waitingFor: (subject) => waits.describeWait(THIS_HOST, subject),
+    },
+    ask,
+    signal,
+  });
+  return new Proxy(operations, {
+    get: (_, name: keyof HostOperations) => (argument: never) =>
+      // The operation starts only after its wait is registered, because it may describe that wait at once.
+      waits.waitFor<unknown>(
+        THIS_HOST,
+        Promise.resolve().then<unknown>(() => operations[name](argument)),
+      ),
+  });
+}
+
+export async function inspect(
+  { options }: Session,
+  { name, run }: Pick<Host, 'name' | 'run'>,
+): Promise<Host> {
+  const { distribution, member, initialAdvertisePeerUrls, dataDir, walDir } = options;
+  const memberOptions = {
+    distribution,
+    member,
+    name: options.name,
+    initialAdvertisePeerUrls,
+    dataDir,
+    walDir,
+  };
+  return { name, run, ...(await run.inspectHost({ ...memberOptions, isUndo: options.undo === true })) };
+}
+
+async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>['hosts']): Promise<void> {
+  const identities = hosts.length === 1 ? [] : await runOnAll(session, hosts, ({ run }) => run.identify());
+  const duplicates = hosts.filter(
+    (_, at) => identities.filter((identity) => identity === identities[at]).length > 1,
+  );
+  if (duplicates.length > 0)
+    throw new UsageError(
+      `${formatNameList(duplicates.map(({ name }) => name))} are the same host.`,
+      'Name each host once.',
+    );
+  const operator = `${process.env['SUDO_USER'] ?? process.env['USER'] ?? 'a user'}@${hostname()}`;
+  await runOnAll(session, hosts, ({ run }) => run.lock(operator));
+}
+
+/**
+ * With `--yes`, requires `--drop-other-members` to leave hosts out, because such a host may still run the old
+ * cluster.
+ *
+ * @throws RecoverError `recover.not-agreed`
+ */
+export function requireConsentToExclude({ options }: Session, missing: readonly string[]): void {
+  if (
+    missing.length === 0 ||
+    options.yes !== true ||
+    options.dropOtherMembers === true ||
+    options.dryRun === true
+  )
+    return;
+  throw new RecoverError(
+    'recover.not-agreed',
+    `${formatNameList(missing)} would be left out, and --yes alone does not confirm that`,
+    {
+      advice:
+        'Nothing was changed. Make them reachable and name them in --ssh. If they are off and stay off, add --drop-other-members.',
+    },
+  );
+}
+
+export function noMemberError({ name, role, cause }: Host): RecoverError {
+  const [what, advice] = {
+    'api-server': [
+      'runs an API server, but no etcd',
+      'Name the etcd hosts, and stop the API servers by hand first.',
+    ],
+    worker: ['is a node without etcd', 'Name only control-plane hosts.'],
+    blank: ['is a blank host', 'Join it with `kubeadm join --control-plane`.'],
+    unknown: [
+      'has neither etcd nor kubeadm',
+      cause ?? 'Name only hosts that run etcd as a static pod or a systemd unit.',
+    ],
+    member: [],
+  }[role];
+  return new RecoverError('recover.no-member', `${name} ${what}`, { advice });
+}

@@ -1,0 +1,181 @@
+/* Finds out what the hosts of a new recovery have, and shows it to the operator. */
+import { isIP } from 'node:net';
+import { formatBytes, formatCount, formatFields, formatTable, formatTime, plural } from '@etcd-kloset/errors';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { RecoverError } from '../errors.ts';
+import { MICROK8S } from '../host/find-member.ts';
+import { type MemberState } from '../host/inspect-host.ts';
+import { type KubernetesFacts } from '../host/inspect-kubernetes.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { isSameMember } from '../host/members.ts';
+import { countRestoredBytes } from '../host/preconditions.ts';
+import { listOwnAddresses, parsePeerAddress } from '../host/probe-peer-ports.ts';
+import { selectAttachments } from '../host/restore-attachments.ts';
+import { findMemberInFiles, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type AttachedFiles, compareWithHost } from './attached-files.ts';
+import { hasLostData } from './choose-source.ts';
+import { type Host, inspect, noMemberError } from './hosts.ts';
+import { confirmPlan, formatPhases } from './phases.ts';
+import { planTools } from './provide-tools.ts';
+import { type Session } from './session.ts';
+
+export interface MemberHost extends Host {
+  readonly member: RecoverableMember;
+  readonly state: MemberState;
+  readonly kubernetes: KubernetesFacts;
+  /** Set for a blank host. `member` is then the one that it will have. */
+  readonly newHost?: NewHostSetup;
+}
+
+export function inspectMembers(
+  session: Session,
+  hosts: readonly Host[],
+  snapshot: OpenedSnapshot | undefined,
+  attached: AttachedFiles,
+): Promise<MemberHost[]> {
+  const existing = hosts.flatMap(({ member }) => member ?? []);
+  const vacantAddresses = (snapshot?.summary.etcd.members ?? [])
+    .filter((old) => old.peerUrls.length > 0 && !existing.some((each) => isSameMember(each, old)))
+    .map(({ peerUrls }) => parsePeerAddress(peerUrls));
+  const isCompared = session.isLocal && session.options.recoveryPlan === undefined;
+  return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
+    if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
+    const setup =
+      host.member === undefined
+        ? await attached.planBlankHost(host, vacantAddresses)
+        : { member: host.member };
+    const { member } = setup;
+    const [state, kubernetes] = await Promise.all([
+      host.run.inspectMember({ member, snapshot: isCompared ? snapshot : undefined }),
+      host.run.inspectKubernetes(member),
+    ]);
+    return { ...host, ...setup, state, kubernetes };
+  });
+}
+
+/**
+ * On a local host without a member, offers to restore the attached files of a lost host, and finds the member in those.
+ * Unlike a blank host of `--ssh`, it keeps the lost host's name and address, and need not run kubeadm.
+ *
+ * @throws RecoverError `recover.no-member`
+ */
+export async function setUpReplacementHost(
+  session: Session,
+  host: Host,
+  snapshot: OpenedSnapshot | undefined,
+  attached: AttachedFiles,
+): Promise<Host> {
+  const noEtcdError = ({ searched, cause }: Host): RecoverError =>
+    new RecoverError('recover.no-member', `found no etcd on this host; searched ${searched.join(', ')}`, {
+      advice:
+        cause ??
+        'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
+    });
+  const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attached.readHostFiles('newest');
+  if (set === undefined) throw noEtcdError(host);
+  const { id, time } = set.summary;
+  const { missing, lines } = await compareWithHost(host, selectAttachments(set.files, undefined), id);
+  if (missing.length === 0) throw noEtcdError(host);
+  const member = await findMemberInFiles(missing);
+  if (member !== undefined) await requireReady(session, { ...host, member }, snapshot!.summary);
+  session.report.explain(
+    `${noEtcdError(host).message}.\nSnapshot ${id} of ${formatTime(time)} has the files of a host attached. Continue only if this host replaces that host, with the same name and address.`,
+  );
+  await confirmPlan(
+    session,
+    [...lines, formatPhases(session, [{ what: `restore ${plural(missing.length, 'attached file')}` }])].join(
+      '\n',
+    ),
+  );
+  await host.run.restoreFiles(missing);
+  const replacement = await inspect(session, host);
+  if (replacement.member === undefined) throw noEtcdError(replacement);
+  return replacement;
+}
+
+/** Checks what the recovery of a replacement host needs, before the first file is written. */
+async function requireReady(
+  session: Session,
+  host: Host & { member: RecoverableMember },
+  summary: SnapshotSummary,
+): Promise<void> {
+  const { member } = host;
+  await planTools(session, [host], summary.etcd.version);
+  await host.run.requireSpace({ member, bytes: countRestoredBytes(summary) });
+  const address = parsePeerAddress(member.peerUrls);
+  if (
+    session.options.hostRoot === undefined &&
+    isIP(address) !== 0 &&
+    !listOwnAddresses().includes(address)
+  ) {
+    session.report.warn(
+      `the attached files are for the address ${address}, which this host does not have. \`recover --ssh\` adapts them to a new address`,
+    );
+  }
+}
+
+/** Returns the host with the newest data that has not been lost, or any host if there is none. */
+export function chooseNewestHost(
+  hosts: readonly MemberHost[],
+  summary: SnapshotSummary | undefined,
+): MemberHost {
+  const rank = ({ state }: MemberHost): number => {
+    if (typeof state.data === 'string') return 0;
+    return hasLostData(state, summary) ? 1 : 2 + state.data.revision;
+  };
+  return hosts.reduce((best, host) => (rank(host) > rank(best) ? host : best));
+}
+
+export function formatHosts(
+  { isLocal }: Session,
+  hosts: readonly MemberHost[],
+  summary: SnapshotSummary | undefined,
+  isOtherCluster: boolean,
+): string {
+  const describeData = ({ state: { data }, state, newHost }: MemberHost): string => {
+    if (newHost !== undefined) return 'none: a blank host';
+    if (typeof data === 'string') return `unreadable: ${data}`;
+    const writtenAt = formatTime(data.writtenAt.toISOString());
+    const loss = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';
+    return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${writtenAt}${loss}`;
+  };
+  if (isLocal) return formatLocalHost(hosts[0]!, describeData(hosts[0]!));
+  const stored = summary?.etcd.members ?? [];
+  const describeEtcd = ({ cluster, runningIn }: MemberState): string =>
+    cluster?.quorum === true ? 'serves' : (cluster ?? runningIn) === undefined ? 'down' : 'no quorum';
+  return formatTable(
+    ['HOST', 'MEMBER', 'PEER URL', 'IN SNAPSHOT', 'ETCD', 'DATA'].map((title) => ({ title })),
+    hosts.map((host) => [
+      host.name,
+      host.member.name,
+      host.member.peerUrls.join(','),
+      stored.length === 0
+        ? 'unknown'
+        : !isOtherCluster && stored.some((each) => isSameMember(each, host.member))
+          ? 'yes'
+          : 'NO',
+      describeEtcd(host.state),
+      describeData(host),
+    ]),
+  );
+}
+
+/** A single host cannot show the other members in rows of their own, so it lists their answers. */
+function formatLocalHost({ member, state: { cluster } }: MemberHost, data: string): string {
+  const { name, peerUrls, version, kind, configuredIn, dataDir } = member;
+  const members = cluster?.members ?? [];
+  const silent = members.filter(({ status }) => status === undefined).map((each) => each.name || each.id);
+  const answers =
+    `${members.length - silent.length} of ${plural(members.length, 'member')} answer` +
+    `${silent.length === 0 ? '' : ` (no answer from ${silent.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;
+  return [
+    `This host has etcd ${version ?? 'of an unknown version'} (${kind}, configured in ${configuredIn})`,
+    formatFields([
+      ['member', [name, ...peerUrls].join(' ')],
+      ['data', `${dataDir}: ${data}`],
+      ['cluster', cluster === undefined ? 'no member answers' : answers],
+    ]),
+  ].join('\n');
+}

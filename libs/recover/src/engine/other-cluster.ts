@@ -1,0 +1,72 @@
+import { hash } from 'node:crypto';
+import { hasAnyRow } from '@etcd-kloset/inspect';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type AttachedFiles } from './attached-files.ts';
+import { readSnapshotMembers } from './choose-members.ts';
+import { type MemberHost } from './inspect-members.ts';
+import { type Session } from './session.ts';
+
+/**
+ * Whether the hosts belong to a cluster that shares no member, certificate authority or data with the snapshot. A host
+ * belongs to a cluster if it has data or a certificate authority.
+ */
+export async function isOtherClustersBackup(
+  { signal }: Pick<Session, 'signal'>,
+  allHosts: readonly MemberHost[],
+  snapshot: OpenedSnapshot,
+  attached: Pick<AttachedFiles, 'readHostFiles'>,
+): Promise<boolean> {
+  const hosts = allHosts.filter(
+    ({ newHost, kubernetes, state: { data } }) =>
+      newHost === undefined &&
+      ((typeof data !== 'string' && data.oldestRows.length > 0) ||
+        Object.keys(kubernetes.authorities).length > 0),
+  );
+  if (hosts.length === 0) return false;
+  const { members } = snapshot.summary.etcd;
+  const storedMembers = members.length > 0 ? members : await readSnapshotMembers(snapshot);
+  const hostMembers = hosts.flatMap(
+    ({ member, state: { data } }): Pick<KnownMember, 'name' | 'peerUrls'>[] => [
+      member,
+      ...(typeof data === 'string' ? [] : data.members),
+    ],
+  );
+  const peerUrls = hostMembers.flatMap((member) => member.peerUrls);
+  if (storedMembers.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)))) return false;
+
+  const rows = hosts.flatMap(({ state: { data } }) => (typeof data === 'string' ? [] : data.oldestRows));
+  if (await hasAnyRow(snapshot, rows, signal)) return false;
+
+  const files = (await attached.readHostFiles('earlier'))?.files ?? [];
+  const authorityMatches = hosts.flatMap(({ kubernetes: { authorities } }) =>
+    files
+      .filter(({ name }) => name in authorities)
+      .map(({ name, bytes }) => authorities[name] === hash('sha256', bytes)),
+  );
+  // Many clusters name their members alike, so a name counts only if the authorities cannot be compared.
+  if (authorityMatches.length > 0) return !authorityMatches.includes(true);
+  return !storedMembers.some(({ name }) => name !== '' && hostMembers.some((member) => member.name === name));
+}
+
+/**
+ * Refuses another cluster's backup, unless `--other-cluster` confirms it or only the plan is asked for.
+ *
+ * @returns the warning for the plan
+ * @throws RecoverError `recover.other-cluster`
+ */
+export function requireConsentToOtherCluster(
+  { options, isLocal }: Session,
+  { summary }: OpenedSnapshot,
+): string {
+  const memberNames = summary.etcd.members.map(({ name }) => name).filter((name) => name !== '');
+  const finding =
+    `this is probably another cluster's backup: snapshot ${summary.id} of ${summary.cluster}` +
+    `${memberNames.length === 0 ? '' : ` (members ${memberNames.join(', ')})`} shares no member, certificate authority or data with ${isLocal ? 'this host' : 'these hosts'}`;
+  if (options.otherCluster === true) return finding;
+  if (options.dryRun === true) return `${finding}. It is restored only with --other-cluster`;
+  throw new RecoverError('recover.other-cluster', finding, {
+    advice: `Nothing was changed. Check --cluster, --store and the hosts. If you do mean ${summary.cluster}, add --other-cluster.`,
+  });
+}

@@ -1,0 +1,172 @@
+import path from 'node:path';
+import { shellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { type KnownMember, parseInitialCluster } from '@etcd-kloset/restore';
+import { type Journal, parseJournalPlan } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { formatMemberName, quorumSize } from '../host/members.ts';
+import { type RecoveryPlan } from '../recovery-plan.ts';
+
+/** The new cluster. Its members are known even while a `--from-member` recovery has no plan yet. */
+export interface NewCluster extends Pick<RecoveryPlan, 'members'> {
+  /** A heading that names the source of the recovery. */
+  readonly title: string;
+}
+
+export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | 'choices'>): NewCluster {
+  if (journal.plan === undefined) {
+    return {
+      title: `Recovery of ${journal.choices.cluster} from a member's data`,
+      members: parseInitialCluster(journal.members!),
+    };
+  }
+  const { cluster, snapshot, isEarlier, revision, members } = parseJournalPlan(journal);
+  const at = isEarlier ? ` at revision ${revision}` : '';
+  return { title: `Recovery of ${cluster} from snapshot ${snapshot}${at}`, members };
+}
+
+/**
+ * Returns the plan's notes about the other hosts, which a recovery of this host does not touch.
+ *
+ * @param old the members of the old cluster
+ * @param excluded the old members that will not be in the new cluster
+ * @param isFirst whether this host creates the plan. The operator is then warned that another host may
+ * already have one
+ */
+export function listOtherHostNotes(
+  { name, apiServer, manifests }: Pick<RecoverableMember, 'name' | 'apiServer' | 'manifests'>,
+  { members }: Pick<NewCluster, 'members'>,
+  old: readonly KnownMember[],
+  excluded: readonly KnownMember[],
+  isFirst: boolean,
+): string[] {
+  const lines: string[] = [];
+  if (excluded.length > 0) {
+    const excludedNames = excluded.map(formatMemberName).join(' and ');
+    lines.push(
+      `${excludedNames} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
+      'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
+      `They can join later as new members, without their old data.${
+        isFirst ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
+      }`,
+    );
+  }
+  if (!isFirst) return lines;
+  const others = [...members.keys()].filter((each) => each !== name);
+  if (others.length > 0) {
+    lines.push(
+      'This host is treated as the first one. If another host is already recovered, cancel, copy its etcd-recovery-plan.txt here, and',
+      'give it with --recovery-plan. Members of different recoveries reject each other.',
+      `Recover ${others.join(' and ')} right after this one, with the plan that it writes. Until then they keep their old data, and any write that they accept is lost.`,
+    );
+    if (canOldClusterKeepQuorum(old, members)) {
+      lines.push(
+        `Stop etcd and the API server on ${others.join(' and ')} first: the new cluster has additional members, so both clusters could have a quorum.`,
+      );
+    } else {
+      lines.push(
+        'If they are permanently lost, add --drop-other-members. This host then forms a single-member cluster, which others can join later.',
+      );
+    }
+  }
+  return [...lines, ...describeUnmanagedClients({ apiServer, manifests })];
+}
+
+/** Names the clients of etcd that `recover` cannot stop and start. */
+export function describeUnmanagedClients({
+  apiServer,
+  manifests,
+}: Pick<RecoverableMember, 'apiServer' | 'manifests'>): string[] {
+  if (apiServer === undefined) {
+    return [
+      'The clients of this etcd, such as API servers, run on other hosts. Stop them first, and start them when this command reports that etcd is serving.',
+    ];
+  }
+  if (manifests.length > 0) return [];
+  return [
+    'The API server of this host is a service. Stop it first, and start it when this command reports that etcd is serving.',
+  ];
+}
+
+/**
+ * Whether the members that are not yet recovered can still be a quorum of the old cluster when the new
+ * cluster reaches its own.
+ */
+function canOldClusterKeepQuorum(old: readonly KnownMember[], members: RecoveryPlan['members']): boolean {
+  const voters = old.filter(({ learner }) => !learner);
+  const staying = voters.filter(({ name }) => members.has(name)).length;
+  const fresh = members.size - staying;
+  const recovered = Math.max(1, quorumSize(members.size) - fresh);
+  return staying - recovered >= quorumSize(voters.length);
+}
+
+/**
+ * Returns the instructions for rejoining the excluded members. Their order never lets two of them run at
+ * once: they would have a quorum on the old data, and a join token created then could end up in the old
+ * cluster.
+ *
+ * @param via the ssh destination of a recovered host
+ */
+export function listRejoinInstructions(
+  { kind, clientUrls, tls }: Pick<RecoverableMember, 'kind' | 'clientUrls' | 'tls'>,
+  excluded: readonly KnownMember[],
+  via: string,
+): string[] {
+  const named = excluded.filter(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
+  const [first, ...others] = named;
+  if (first === undefined) return [];
+  const names = named.map(formatMemberName);
+  const rejoin = [
+    `Before ${names.join(' or ')} is powered on, take it out of the load balancer and of clients' endpoints. It starts etcd on its old data.`,
+    `Power on ${first.name} only, and run: ${suggestCommand('recover', [], { ssh: via, rejoin: first.name })}${
+      others.length === 0
+        ? ''
+        : `\n     When that has finished, do the same for ${others.map(formatMemberName).join(', then ')}.`
+    }`,
+  ];
+  if (kind === 'kubeadm') {
+    return [
+      ...rejoin,
+      'Or, without ssh or with new hosts: power on one old host, run `kubeadm reset` there, and only then power on the next.' +
+        `\n     When no old host has its data, run on ${via}: kubectl delete node ${names.join(' ')}` +
+        '\n     Print the join command: kubeadm token create --print-join-command --certificate-key "$(kubeadm init phase upload-certs --upload-certs | tail -n 1)"' +
+        '\n     Run that `kubeadm join … --control-plane …` on each host in turn.',
+    ];
+  }
+  const etcdctl = [
+    `etcdctl --endpoints=${clientUrls[0] ?? 'URL'}`,
+    ...(tls === undefined ? [] : [`--cacert=${tls.caFile} --cert=${tls.certFile} --key=${tls.keyFile}`]),
+  ].join(' ');
+  return [
+    ...rejoin,
+    `Or, without ssh or with a new host: stop etcd on ${first.name} and move its data directory away.` +
+      `\n     Add it on ${via}: ${etcdctl} member add ${first.name} --learner --peer-urls=${first.peerUrls.join(',')}` +
+      '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
+      `\n     Promote it on ${via}: ${etcdctl} member promote ID${others.length === 0 ? '' : `. Then the same for ${others.map(formatMemberName).join(' and ')}`}`,
+  ];
+}
+
+/** Tells the operator how to continue a recovery without SSH on the hosts that are still waiting. */
+export function listStepsForOtherHosts(
+  planFile: string,
+  waiting: readonly string[],
+  journal: Journal,
+): string[] {
+  const { storeWords, isServing, replacedFiles } = journal;
+  const { snapshot, cluster } = parseJournalPlan(journal);
+  const names = waiting.join(' and ');
+  const choices = {
+    restoreManifests: replacedFiles && true,
+    otherCluster: journal.choices.isOtherCluster || undefined,
+  };
+  const withStore = (command: string): string => `${command} ${shellCommand(storeWords)}`;
+  const followPlan = suggestCommand('recover', [], { recoveryPlan: path.basename(planFile), ...choices });
+  const dropOthers = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
+  return [
+    `Copy ${planFile} to ${names}, and run on each host in turn: ${withStore(followPlan)}`,
+    ...(isServing === false
+      ? [
+          `Or, if ${names} ${waiting.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${withStore(dropOthers)}`,
+        ]
+      : []),
+  ];
+}

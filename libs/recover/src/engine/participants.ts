@@ -1,0 +1,65 @@
+import { type HostOperations } from '../host/host-operations.ts';
+import { type ChosenTools, type Journal } from '../host/journal.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type Session } from './session.ts';
+
+/** A host that takes part in a recovery or an undo. */
+export interface Participant {
+  readonly name: string;
+  readonly run: HostOperations;
+  journal: Journal;
+  /** Whether the host has the journal yet. Until then nothing on it refers to this recovery. */
+  hasJournal: boolean;
+  /** Set while the journal's programs are planned, but not yet on the host. */
+  installTools?: (() => Promise<ChosenTools>) | undefined;
+}
+
+/** Runs one journalled step on a host. */
+export type RunStep = (participant: Participant) => Promise<Journal>;
+
+export function runStepOnAll(
+  session: Session,
+  participants: readonly Participant[],
+  runStep: RunStep,
+): Promise<unknown> {
+  return runOnAll(session, participants, async (each) => (each.journal = await runStep(each)));
+}
+
+/** The time after which a member with etcd's default settings gives up on a peer that does not answer. */
+const PEER_TIMEOUT_MS = 7000;
+
+/**
+ * Starts each member when the previous one answers its peers. With kubeadm's initial corruption check, a member asks
+ * its peers for their hashes before it answers them, so members that start together wait out one timeout for each
+ * peer. If a member takes longer than that timeout to start, the remaining ones start together.
+ */
+export async function startEtcdInTurn(
+  session: Session,
+  participants: readonly Participant[],
+  start: RunStep,
+): Promise<void> {
+  const waiting = [...participants];
+  for (let isAnswering = true; isAnswering && waiting.length > 1;) {
+    const next = waiting.shift()!;
+    await runStepOnAll(session, [next], start);
+    isAnswering = await next.run.waitForPeerPort({ host: next.journal.host, timeoutMs: PEER_TIMEOUT_MS });
+  }
+  await runStepOnAll(session, waiting, start);
+}
+
+/** Applies a change to every host's journal and writes it. */
+export function updateJournals(
+  session: Session,
+  participants: readonly Participant[],
+  change: (journal: Journal) => Partial<Journal> = () => ({}),
+): Promise<unknown> {
+  return runOnAll(session, participants, async (each) => {
+    each.journal = await each.run.writeJournal({ ...each.journal, ...change(each.journal) });
+    each.hasJournal = true;
+  });
+}
+
+/** Returns the words that say where a step happens. The heading of a local plan says it already. */
+export function onAllHosts({ isLocal }: Session): string {
+  return isLocal ? '' : ' on all hosts';
+}

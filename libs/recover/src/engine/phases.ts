@@ -1,0 +1,52 @@
+import { type Session } from './session.ts';
+
+/** One step of a plan. All hosts finish it before any host begins the next. */
+export interface Phase {
+  /** The description in the plan, as an imperative: `stop etcd`. */
+  readonly what: string;
+  readonly act: () => Promise<unknown>;
+}
+
+export function formatPhases({ isLocal }: Session, phases: readonly Pick<Phase, 'what'>[]): string {
+  return formatNumbered(
+    `What will be done${isLocal ? ' on this host' : ''}:`,
+    phases.map(({ what }) => what),
+  );
+}
+
+export function formatNumbered(heading: string, items: readonly string[]): string {
+  return [heading, ...items.map((item, at) => `  ${at + 1}. ${item}`)].join('\n');
+}
+
+export async function runPhases({ report, signal }: Session, phases: readonly Phase[]): Promise<void> {
+  for (const [at, { what, act }] of phases.entries()) {
+    signal.throwIfAborted();
+    report.note(`step ${at + 1} of ${phases.length}: ${what}`);
+    await act();
+  }
+}
+
+/** Ends a `recover` that was only asked for its plan. */
+export class PlanOnly extends Error {
+  /** For the JSON answer. */
+  readonly plan: { readonly plan: string };
+
+  constructor(plan: PlanOnly['plan']) {
+    super('only the plan was asked for');
+    this.plan = plan;
+  }
+}
+
+/**
+ * Shows a plan and asks for confirmation.
+ *
+ * @param document the plan's fields for `--json`
+ * @throws PlanOnly with `--dry-run`, and with `--ssh --json` unless `--yes` is given; KlosetError `recover.not-agreed`
+ */
+export async function confirmPlan(session: Session, text: string, document: object = {}): Promise<void> {
+  const { options, report, isLocal } = session;
+  const isForScript = !isLocal && options.json === true && options.yes !== true;
+  if (options.dryRun !== true && !isForScript) return session.confirm(text);
+  report.explain(text);
+  throw new PlanOnly({ ...document, plan: text });
+}

@@ -1,0 +1,325 @@
+/* Inspects the hosts, compares them with the store, and decides everything about a new recovery. No host's etcd is touched. */
+import { hash } from 'node:crypto';
+import { UsageError } from '@etcd-kloset/errors';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  formatInitialCluster,
+  type InitialCluster,
+  type KnownMember,
+  readAlarmsAndAuthState,
+  requireCompatibleTool,
+  type RestoreTool,
+} from '@etcd-kloset/restore';
+import { findJournalRevision, newJournal } from '../host/journal.ts';
+import { formatMemberName } from '../host/members.ts';
+import { countRestoredBytes } from '../host/preconditions.ts';
+import { newPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type AttachedFiles } from './attached-files.ts';
+import {
+  chooseNewMembers,
+  findOldMembers,
+  listExcludedMembers,
+  listMembersOfHosts,
+  type OldMembers,
+  requireMemberInPlan,
+  requireMembersStopped,
+  uniqueMembers,
+} from './choose-members.ts';
+import {
+  chooseRecoverySource,
+  describeMemberSource,
+  describeSnapshotSource,
+  findLiveRevision,
+  hasLostData,
+  listMemberWarnings,
+  type RecoverySource,
+} from './choose-source.ts';
+import { suggestRecoveryFromMember, suggestRecoveryTo } from './commands.ts';
+import { type Hosts, requireConsentToExclude } from './hosts.ts';
+import { chooseNewestHost, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
+import { isOtherClustersBackup, requireConsentToOtherCluster } from './other-cluster.ts';
+import { type Participant } from './participants.ts';
+import { planTools } from './provide-tools.ts';
+import { type Recovery } from './recovery-phases.ts';
+import {
+  assessRestorePoint,
+  type BumpChoices,
+  type OpenedPoint,
+  type RestorePoint,
+} from './restore-point.ts';
+import { type Session } from './session.ts';
+import { compareKubernetesVersions, planReplacedFiles } from './upgrade-rollback.ts';
+
+/** What the operator has asked a new recovery to restore. */
+export interface RequestedSource {
+  /** Undefined with `--from-member`. */
+  readonly point: OpenedPoint | undefined;
+  /** The snapshot of `point`. With `--from-member` it is only compared with the members, and may not exist. */
+  readonly snapshot: OpenedSnapshot | undefined;
+  readonly attached: AttachedFiles;
+  /** The plan of `--recovery-plan`. */
+  readonly givenPlan: RecoveryPlan | undefined;
+}
+
+export async function planRecovery(
+  session: Session,
+  connected: Hosts,
+  request: RequestedSource,
+): Promise<Recovery> {
+  const { report, isLocal } = session;
+  const { snapshot, attached, givenPlan } = request;
+  const { unreachable } = connected;
+  const hosts = await inspectMembers(session, connected.hosts, snapshot, attached);
+  const isOtherCluster =
+    snapshot !== undefined && (await isOtherClustersBackup(session, hosts, snapshot, attached));
+  // Another cluster's snapshot says nothing about the members or the lost data of this one.
+  const ownSnapshot = isOtherCluster ? undefined : snapshot;
+  const newest = chooseNewestHost(hosts, ownSnapshot?.summary);
+  report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));
+  listHostRemarks(session, connected, newest).forEach(report.explain);
+  const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
+
+  const bumpChoices = collectBumpChoices(session, hosts, givenPlan);
+  const assessed = request.point && (await assessRestorePoint(session, request.point, bumpChoices));
+  const oldMembersByHost = await Promise.all(
+    hosts.map(({ state, journal }) => findOldMembers(state, ownSnapshot, journal)),
+  );
+  const oldMembers = {
+    ...oldMembersByHost[hosts.indexOf(newest)]!,
+    all: uniqueMembers(oldMembersByHost.flatMap(({ all }) => all)),
+  };
+  const source = await chooseSource(session, newest, assessed, ownSnapshot, oldMembers);
+  const point = source === 'snapshot' ? assessed : undefined;
+
+  const choices = {
+    ...collectChoices(session, snapshot, point),
+    highestRevision: assessed?.highestRevision ?? bumpChoices.seenRevision,
+    isOtherCluster,
+  };
+  const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
+  if (isLocal) requireMemberInPlan(members, newest.member, report.warn);
+  const plan =
+    givenPlan ??
+    (point &&
+      newPlan(
+        { summary: point.snapshot.summary, bumpRevision: point.bumpRevision },
+        newest.member.name,
+        choices,
+        members,
+      ));
+  const versions =
+    point &&
+    (await compareKubernetesVersions(
+      session,
+      hosts,
+      point.snapshot,
+      attached,
+      suggestRecoveryTo(session, point, { restoreManifests: true }),
+    ));
+  const participants = await listParticipants(session, hosts, point, attached, {
+    ...newJournal({
+      way: source,
+      choices,
+      members: formatInitialCluster(members),
+      oldMembers: oldMembers.all,
+      // The store's address can contain credentials, so other machines do not get it.
+      storeWords: isLocal ? listStoreWords(session) : [],
+    }),
+    ...(plan && { plan: serializePlan(plan) }),
+    nextSteps: versions?.next ?? [],
+  });
+  if (!isLocal) await requireAllHostsOrConsent(session, participants[0]!, oldMembers, members, unreachable);
+
+  const isDataLost = hasLostData(newest.state, ownSnapshot?.summary);
+  return {
+    participants,
+    unreachable,
+    attached,
+    point,
+    isResumed: false,
+    lastMembers: oldMembers.last,
+    warnings: [
+      ...(point?.warnings ?? listMemberWarnings(newest.state)),
+      ...(versions?.warnings ?? []),
+      ...otherClusterWarnings,
+    ],
+    lines: [
+      point === undefined
+        ? `The data of ${newest.member.name}: ${describeMemberSource(newest.state, isDataLost)}`
+        : `Restore point: ${describeSnapshotSource(newest.state, point)}`,
+      ...(versions?.lines ?? []),
+    ],
+  };
+}
+
+function listHostRemarks(
+  { isLocal }: Session,
+  { hosts, unreachable }: Hosts,
+  { name, state, journal }: MemberHost,
+): string[] {
+  return [
+    ...unreachable.map((host) => `Cannot reach ${host.name}: ${host.reason}`),
+    ...(hosts.length > 1 && typeof state.data !== 'string'
+      ? [`The member on ${name} has the newest data.`]
+      : []),
+    ...(isLocal && journal?.state === 'done'
+      ? [
+          `This host was already recovered at ${journal.startedAt}. This command creates another new cluster. To revert that recovery instead, run \`etcd-kloset recover --undo\`.`,
+        ]
+      : []),
+  ];
+}
+
+function collectBumpChoices(
+  { options }: Session,
+  hosts: readonly MemberHost[],
+  givenPlan: RecoveryPlan | undefined,
+): BumpChoices {
+  const revisions = hosts.flatMap(({ state: { data, cluster }, journal }) => [
+    // The members that have followed a plan already answer with its new revision, so only this host's own history counts.
+    findLiveRevision({ data, cluster: givenPlan === undefined ? cluster : undefined }),
+    findJournalRevision(journal),
+  ]);
+  return {
+    seenRevision: Math.max(...revisions),
+    bumpRevision: givenPlan?.bumpRevision ?? options.bumpRevision,
+    isPlanned: givenPlan !== undefined,
+  };
+}
+
+function chooseSource(
+  session: Session,
+  { state, member }: MemberHost,
+  point: RestorePoint | undefined,
+  snapshot: OpenedSnapshot | undefined,
+  { last }: OldMembers,
+): Promise<RecoverySource> {
+  const { options, report, ask, isLocal } = session;
+  if (options.recoveryPlan !== undefined) return Promise.resolve('snapshot');
+  const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
+  const answering =
+    state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
+  const silentMembers = last
+    .filter(({ learner, name }) => !learner && ![...answering, member.name, ''].includes(name))
+    .map(({ name }) => name);
+  return chooseRecoverySource({
+    requested: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
+    state,
+    point,
+    summary: snapshot?.summary,
+    silentMembers: isLocal && options.dropOtherMembers !== true ? silentMembers.sort() : [],
+    commands: {
+      member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
+      snapshot: point === undefined ? '' : suggestRecoveryTo(session, point),
+    },
+    ask: options.yes === true ? undefined : ask,
+    explain: report.explain,
+  });
+}
+
+function collectChoices(
+  { options, requireStore }: Session,
+  snapshot: OpenedSnapshot | undefined,
+  point: RestorePoint | undefined,
+): PlanChoices {
+  const { store, ring } = requireStore();
+  const cluster = snapshot?.summary.cluster ?? options.cluster ?? ring.clusterOnly?.name;
+  if (cluster === undefined)
+    throw new UsageError('--from-member needs the name of the cluster in the store.', 'Give --cluster NAME.');
+  return {
+    store: store.id,
+    storeAddressSha256: options.store && hash('sha256', options.store),
+    cluster,
+    initialCluster: options.initialCluster,
+    alone: options.dropOtherMembers === true,
+    restoresManifests: point !== undefined && options.restoreManifests === true,
+    revision: point?.revision,
+    bumpRevision: options.bumpRevision,
+    request: point && {
+      reference: options.reference ?? 'latest',
+      revision: options.revision,
+      time: options.timeText,
+    },
+  };
+}
+
+function chooseMembers(
+  session: Session,
+  hosts: readonly MemberHost[],
+  source: RecoverySource,
+  { inDatabase, last }: OldMembers,
+  choices: PlanChoices,
+): InitialCluster {
+  if (!session.isLocal) return listMembersOfHosts(hosts);
+  return chooseNewMembers(
+    source === 'member' ? [inDatabase, last] : [last, inDatabase],
+    hosts[0]!.member,
+    choices,
+  );
+}
+
+function listStoreWords({ storeOptions: { store, keyFile, passphraseFile } }: Session): string[] {
+  return [
+    '--store',
+    store,
+    ...keyFile.flatMap((file) => ['--key-file', file]),
+    ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),
+  ];
+}
+
+/** Checks that every host has the space and the programs for the recovery, and gives each its journal. */
+async function listParticipants(
+  session: Session,
+  hosts: readonly MemberHost[],
+  point: RestorePoint | undefined,
+  attached: AttachedFiles,
+  common: ReturnType<typeof newJournal>,
+): Promise<Participant[]> {
+  const memberBytes = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
+  const bytes = point === undefined ? Math.max(...memberBytes) : countRestoredBytes(point.snapshot.summary);
+  await runOnAll(session, hosts, ({ run, member }) => run.requireSpace({ member, bytes }));
+  const version = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
+  const installers = await planTools(
+    session,
+    hosts,
+    version,
+    point && (await createToolCheck(point.snapshot)),
+  );
+  return runOnAll(session, hosts, async ({ name, run, member, newHost }, at): Promise<Participant> => {
+    const isReplacing = common.choices.restoresManifests === true && newHost === undefined;
+    const own = isReplacing ? await planReplacedFiles(member, attached) : { host: member };
+    // The programs get their paths when they are installed, which is before the journal is first written.
+    const journal = {
+      ...common,
+      ...own,
+      ...(newHost && { newHost }),
+      tools: { restore: '', etcd: undefined },
+    };
+    return { name, run, journal, hasJournal: false, installTools: installers[at] };
+  });
+}
+
+/** Returns a function that throws if a program is too old for the snapshot. */
+async function createToolCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
+  const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
+  return (tool) => requireCompatibleTool(snapshot.summary, clusterVersion, tool);
+}
+
+async function requireAllHostsOrConsent(
+  session: Session,
+  first: Participant,
+  { all, last }: OldMembers,
+  members: InitialCluster,
+  unreachable: Hosts['unreachable'],
+): Promise<void> {
+  const listExcluded = (old: readonly KnownMember[]) => listExcludedMembers(old, members, first.journal.host);
+  await requireMembersStopped(first, listExcluded(all), unreachable);
+  const missingVoters = listExcluded(last.filter(({ learner }) => !learner))
+    .map(formatMemberName)
+    .sort();
+  requireConsentToExclude(
+    session,
+    missingVoters.length > 0 ? missingVoters : unreachable.map(({ name }) => name),
+  );
+}

@@ -1,0 +1,171 @@
+/*
+ * Clients of a recovered cluster have seen revisions that the old data does not have. If `--undo` put the old data back unchanged, their
+ * watches would wait for those revisions and miss every change. So `--undo` restores a copy of the old data with a bump.
+ *
+ * That makes a new cluster, whose members must all be restored from the same copy. An `--undo` on one host of several cannot do that: it
+ * puts the old data back unchanged and warns.
+ */
+import { suggestCommand } from '@etcd-kloset/errors';
+import { computeSafeBump, formatInitialCluster, newClusterToken } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { parseMinor } from '../host/choose-tools.ts';
+import { type MemberState } from '../host/inspect-host.ts';
+import { findJournalRevision, type Journal, parseJournalPlan, type UndoPlan } from '../host/journal.ts';
+import { formatMemberName } from '../host/members.ts';
+import { type OldData } from '../host/pre-recovery-data.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { findLiveRevision } from './choose-source.ts';
+import { describeNewCluster } from './other-host-instructions.ts';
+import { type Participant } from './participants.ts';
+import { type Session } from './session.ts';
+
+export interface Undo {
+  /** Undefined if the old data returns unchanged. The undo clears it if the copy fails. */
+  undoPlan: UndoPlan | undefined;
+  /** The highest revision that the recovered cluster has served. */
+  readonly servedRevision: number;
+  /** The host whose old data is copied. Undefined if there is no bump, or the copies have been made. */
+  readonly source: Participant | undefined;
+  /** How many revisions were written since the recovery. Undefined if that is unknown. */
+  readonly discardedRevisions: number | undefined;
+  /** Without SSH: the running members that joined the recovered cluster after this host. */
+  readonly laterMembers: readonly string[];
+}
+
+/** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
+export async function decideUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
+  const oldData = await runOnAll(session, participants, ({ run, journal }) => run.readOldData(journal));
+  const newest = chooseSourceIndex(participants, oldData);
+  const interrupted = participants.find(({ journal }) =>
+    ['undoing', 'undone'].includes(journal.state),
+  )?.journal;
+  if (interrupted !== undefined) {
+    const { undoPlan, servedRevision = 0, undone = [] } = interrupted;
+    // An earlier release recorded the undo before it had made the copy.
+    const source = undoPlan !== undefined && !undone.includes('bump') ? participants[newest] : undefined;
+    return { undoPlan, servedRevision, source, discardedRevisions: undefined, laterMembers: [] };
+  }
+  const swapped = participants.filter(({ journal }) => mayHaveServed(journal));
+  const states = await runOnAll(session, swapped, ({ run, journal }) =>
+    run.inspectMember({ member: journal.host }),
+  );
+  const journal = chooseRepresentativeJournal(participants);
+  if (!session.isLocal) requireNoJoinedMember(journal, states);
+  const liveRevision = Math.max(0, ...states.map(findLiveRevision));
+  const servedRevision = Math.max(
+    liveRevision,
+    ...participants.map((each) => findJournalRevision(each.journal)),
+  );
+  const swappedNames = swapped.map((each) => each.journal.host.name);
+  const undoPlan = planBump(
+    { ...journal, servedRevision },
+    oldData[newest],
+    swappedNames,
+    session.options.bumpRevision,
+  );
+  const { host, before = [] } = journal;
+  const running =
+    states[0]?.cluster?.members.filter(({ status }) => status !== undefined).map(({ name }) => name) ?? [];
+  return {
+    undoPlan,
+    servedRevision,
+    source: undoPlan && participants[newest],
+    discardedRevisions: swapped.length === 0 ? 0 : countWritesSince(swapped[0]!.journal, liveRevision),
+    laterMembers: session.isLocal
+      ? running.filter((name) => name !== host.name && !before.includes(name))
+      : [],
+  };
+}
+
+/**
+ * Returns the index of the host with the newest old data, or -1 if that cannot be copied to the others. In the middle of
+ * an upgrade, only the hosts with the oldest etcd write a copy that all can read.
+ */
+function chooseSourceIndex(
+  participants: readonly Participant[],
+  oldData: readonly (OldData | undefined)[],
+): number {
+  const versions = participants.map(({ journal }) => journal.host.version);
+  const oldestMinor = Math.min(...versions.filter((version) => version !== undefined).map(parseMinor));
+  const revisions = oldData.map((data) => data?.revision ?? -1);
+  return revisions.findIndex(
+    (revision, at) => revision === Math.max(...revisions) && parseMinor(versions[at]) <= oldestMinor,
+  );
+}
+
+function countWritesSince(journal: Journal, liveRevision: number): number | undefined {
+  const { revision, bumpRevision } = parseJournalPlan(journal);
+  return liveRevision === 0
+    ? undefined
+    : Math.max(0, liveRevision - (journal.expected?.revision ?? revision + bumpRevision));
+}
+
+function requireNoJoinedMember(journal: Journal, states: readonly MemberState[]): void {
+  const plannedUrls = [...describeNewCluster(journal).members.values()].flat();
+  const joined = states
+    .flatMap(({ cluster }) => cluster?.members ?? [])
+    .find(({ peerUrls }) => !peerUrls.some((url) => plannedUrls.includes(url)));
+  if (joined === undefined) return;
+  throw new RecoverError(
+    'recover.still-runs',
+    `${formatMemberName(joined)} joined the cluster after the recovery, and would keep the recovered data`,
+    {
+      advice:
+        'Nothing was changed. To return to an earlier state, recover all hosts from a snapshot of that time.',
+    },
+  );
+}
+
+/** Returns the journal that shows whether clients can have seen the recovered cluster, which they can once etcd was started on any host. */
+function chooseRepresentativeJournal(participants: readonly Participant[]): Journal {
+  const journals = participants.map(({ journal }) => journal);
+  return (
+    journals.find(({ done }) => done.includes('start')) ??
+    journals.find((journal) => !mayHaveServed(journal)) ??
+    journals[0]!
+  );
+}
+
+/**
+ * Decides whether the old data is restored with a bump. By default it is if the recovery had one.
+ *
+ * @param undone the names of the members that this command undoes
+ * @param bumpRevision the value of `--bump-revision`
+ */
+function planBump(
+  journal: Journal,
+  old: OldData | undefined,
+  undone: readonly string[],
+  bumpRevision: number | undefined,
+): UndoPlan | undefined {
+  if (old === undefined || !mayHaveServed(journal)) return undefined;
+  if ((bumpRevision ?? parseJournalPlan(journal).bumpRevision) === 0) return undefined;
+  const voters = old.members.filter(({ learner }) => !learner);
+  const names = voters.map(({ name }) => name);
+  if (names.toSorted().join() !== undone.toSorted().join()) return undefined;
+  return {
+    revision: old.revision,
+    token: newClusterToken(`undo-${journal.id}`),
+    members: formatInitialCluster(new Map(voters.map(({ name, peerUrls }) => [name, peerUrls]))),
+    bumpRevision: bumpRevision ?? computeSafeBump(old.revision, findJournalRevision(journal)),
+  };
+}
+
+/** Returns warnings about what the operator must restart if the revision goes backwards. */
+export function listUndoWarnings(participants: readonly Participant[], { undoPlan }: Undo): string[] {
+  const journal = chooseRepresentativeJournal(participants);
+  if (undoPlan !== undefined || journal.hadData === false || !mayHaveServed(journal)) return [];
+  if (parseJournalPlan(journal).bumpRevision === 0) {
+    return [
+      'the revision can go backwards, so restart the clients that watch this etcd, or they may miss changes',
+    ];
+  }
+  return [
+    'the revision goes backwards, so kubelets will miss changes although their nodes report Ready. When etcd serves again, restart the ' +
+      `kubelet, kube-proxy and all controllers on every node, or raise the revision with \`${suggestCommand('recover', [], { ssh: 'HOSTS', fromMember: true })}\``,
+  ];
+}
+
+function mayHaveServed({ done }: Journal): boolean {
+  return done.includes('place');
+}

@@ -1,0 +1,148 @@
+import { createReadStream } from 'node:fs';
+import path from 'node:path';
+import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { type EtcdTool } from '@etcd-kloset/hosts';
+import { findProgram, findRestoreTool, type RestoreTool } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { isSameMinor } from '../host/choose-tools.ts';
+import { type ChosenTools } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { receiveFile, sendFile } from '../ssh/transfer.ts';
+import { type Host } from './hosts.ts';
+import { type Session } from './session.ts';
+
+type Target = Pick<Host, 'name' | 'run'> & { readonly member: RecoverableMember };
+
+/** A program that could restore the snapshot on a host. */
+interface Candidate {
+  /** Undefined for a program that may be built for the host only, and so cannot be asked for its version here. */
+  readonly tool: RestoreTool | undefined;
+  /** Puts the program on the host, and returns its path there. */
+  readonly install: () => Promise<string>;
+}
+
+/**
+ * Finds a program for every host that restores snapshots of this etcd version. `--etcdutl` comes first, then the host's
+ * own, then that of another host, then the one on this machine's PATH. A host's own program of another minor version is
+ * the last resort.
+ *
+ * @param requireCompatible throws if a program cannot restore the snapshot
+ * @returns for each host, the function that installs its programs. Nothing is uploaded before that is called.
+ * @throws RecoverError `recover.no-tool`
+ */
+export async function planTools(
+  session: Session,
+  targets: readonly Target[],
+  version: string | undefined,
+  requireCompatible: (tool: RestoreTool) => void = () => undefined,
+): Promise<(() => Promise<ChosenTools>)[]> {
+  const { options, isLocal, signal } = session;
+  const hosts = await runOnAll(session, targets, async (target) => {
+    const { restore, etcd, inImage } = await target.run.findTools({ member: target.member, version });
+    const isUsed = restore !== undefined && options.etcdutl === undefined;
+    return { ...target, etcd, inImage, tool: isUsed ? await target.run.identifyTool(restore) : undefined };
+  });
+  const matches = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
+  const donor = hosts.find(({ tool }) => matches(tool));
+  const givenFile = options.etcdutl && (await requireLocalProgram(options.etcdutl));
+  const givenTool = givenFile !== undefined && isLocal ? await findRestoreTool(givenFile, signal) : undefined;
+  const pathTool =
+    (givenFile ?? donor) === undefined
+      ? await findRestoreTool(undefined, signal).catch(() => undefined)
+      : undefined;
+
+  const listCandidates = (host: (typeof hosts)[number]): Candidate[] => {
+    const fromThisMachine = (file: string, tool: RestoreTool | undefined): Candidate => ({
+      tool,
+      install: () =>
+        isLocal ? host.run.keepTool(file) : uploadTool(host, path.basename(file), createReadStream(file)),
+    });
+    if (givenFile !== undefined) return [fromThisMachine(givenFile, givenTool)];
+    const { tool } = host;
+    const own = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
+    if (matches(tool)) return own;
+    if (donor?.tool !== undefined) {
+      const { program, path: file } = donor.tool;
+      return [
+        { tool: donor.tool, install: () => uploadTool(host, program, receiveFile(donor.run, file)) },
+        ...own,
+      ];
+    }
+    const isPathToolBetter = pathTool !== undefined && (tool === undefined || matches(pathTool));
+    return isPathToolBetter ? [fromThisMachine(pathTool.path, pathTool), ...own] : own;
+  };
+  const lacking = hosts.filter((host) => listCandidates(host).length === 0);
+  if (lacking.length > 0) throw noToolError(session, lacking, version);
+  return hosts.map((host) => {
+    const candidates = listCandidates(host);
+    if (candidates[0]!.tool !== undefined) requireCompatible(candidates[0]!.tool);
+    return async () => {
+      const tool = await installFirstWorking(session, host, candidates);
+      requireCompatible(tool);
+      return { restore: tool.path, etcd: host.etcd && (await host.run.keepTool(host.etcd)) };
+    };
+  });
+}
+
+async function installFirstWorking(
+  session: Session,
+  target: Target,
+  [first, ...others]: readonly Candidate[],
+): Promise<RestoreTool> {
+  try {
+    return await target.run.identifyTool(await first!.install());
+  } catch (error) {
+    // A program from another machine may be built for another platform.
+    if (others.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.')) throw error;
+    session.report.warn(error.message);
+    return installFirstWorking(session, target, others);
+  }
+}
+
+function noToolError(
+  { isLocal }: Session,
+  hosts: readonly { readonly name: string; readonly inImage: EtcdTool | undefined }[],
+  version: string | undefined,
+): RecoverError {
+  const inImage = isLocal ? hosts[0]!.inImage : undefined;
+  const where = isLocal ? ', and none on PATH' : ', neither on a host nor on this machine';
+  return new RecoverError(
+    'recover.no-tool',
+    `found no etcdutl for ${formatNameList(hosts.map(({ name }) => name))}${where}`,
+    {
+      advice:
+        inImage === undefined
+          ? `Download the Linux release of etcd${version === undefined ? '' : ` ${version}`} to this machine, and give its etcdutl with --etcdutl FILE.`
+          : `An image on this host contains ${inImage.program} ${inImage.version ?? ''}. If you trust that image, add --etcdutl ${inImage.path}`,
+    },
+  );
+}
+
+/** Finds an etcd server program for the target, which gets the donor's if it has none. @returns the function that installs it */
+export async function planEtcd(target: Target, donor: Target): Promise<() => Promise<string>> {
+  const find = async ({ run, member }: Target): Promise<string | undefined> =>
+    (await run.findTools({ member, version: member.version })).etcd;
+  const ownFile = await find(target);
+  if (ownFile !== undefined) return () => target.run.keepTool(ownFile);
+  const donorFile = await find(donor);
+  if (donorFile !== undefined) return () => uploadTool(target, 'etcd', receiveFile(donor.run, donorFile));
+  throw new RecoverError('recover.no-tool', `found no etcd program on ${target.name} or ${donor.name}`, {
+    advice: `Nothing was changed. Copy the etcd of the cluster's version to /usr/local/bin on ${target.name}.`,
+  });
+}
+
+async function requireLocalProgram(name: string): Promise<string> {
+  const file = await findProgram(name);
+  if (file !== undefined) return file;
+  throw new RecoverError('recover.no-tool', `there is no program ${name} on this machine`, {
+    advice: '--etcdutl names an executable file on this machine. With --ssh it is copied to the hosts.',
+  });
+}
+
+async function uploadTool({ run }: Target, name: string, bytes: AsyncIterable<Uint8Array>): Promise<string> {
+  // The name has a prefix, so that an upload for the wrong platform cannot replace a working program.
+  const file = await run.placeTool(`uploaded-${name}`);
+  await sendFile(bytes, [{ host: run, file }], { mode: 0o700 });
+  return file;
+}

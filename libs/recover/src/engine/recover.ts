@@ -1,0 +1,114 @@
+/*
+ * `recover` replaces the etcd data of control-plane hosts with a restore point. One engine drives all participants in
+ * lockstep: this machine directly, or the hosts of `--ssh` through an agent. It keeps these invariants:
+ *
+ * 1. No etcd is stopped and no data is moved before the operator has confirmed the plan.
+ * 2. The old data is never deleted or modified. It is moved within its file system, and `--undo` can restore it.
+ * 3. The restored data is complete on every participant before any old data is moved.
+ * 4. While data is moved, etcd and the static pods that use it are stopped, and a reboot does not start them. `recover` never
+ *    starts etcd on an empty data directory, because etcd would create a new cluster there.
+ * 5. Every step can be repeated, and is recorded in the host's journal only after it has finished. An interrupted recovery can
+ *    therefore be resumed or undone. The journal's fields and step names are a stored format.
+ * 6. All members are restored from one plan: the same snapshot, revision, bump, member list and new cluster token.
+ * 7. A recovery is refused while an old member that it excludes is seen to run, because two clusters would accept writes.
+ * 8. If etcd reports a hash that differs from the snapshot's, the API server is not started.
+ * 9. Only one `recover` changes a host at a time.
+ * 10. With `--ssh`, the owner key and the store's credentials never leave the operator's machine.
+ */
+import { suggestCommand } from '@etcd-kloset/errors';
+import { removePlaintextFolders } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type Journal } from '../host/journal.ts';
+import { adviseOnRecoveryFailure, adviseOnUndoFailure } from './advise-on-failure.ts';
+import { AttachedFiles } from './attached-files.ts';
+import { checkHosts } from './check-hosts.ts';
+import { offerNewestWrite } from './choose-source.ts';
+import { handOverToDistribution, hasOwnRestoreCommand } from './hand-over.ts';
+import { type Hosts, withHosts } from './hosts.ts';
+import { setUpReplacementHost } from './inspect-members.ts';
+import { PlanOnly } from './phases.ts';
+import { planRecovery, type RequestedSource } from './plan-recovery.ts';
+import { readGivenPlan } from './read-given-plan.ts';
+import { rejoinHosts } from './rejoin.ts';
+import { openLastGoodSnapshot, openPlannedPoint, openRestorePoint } from './restore-point.ts';
+import { listJournalHolders, needsStoreToResume, resumeRecovery } from './resume-recovery.ts';
+import { runRecovery } from './run-recovery.ts';
+import { type RecoverRequest, type Session, startSession, withOpenStore } from './session.ts';
+import { undoRecovery } from './undo.ts';
+
+/** Begins, resumes, undoes or checks a recovery, or rejoins hosts. @returns the exit code */
+export async function recover(request: RecoverRequest): Promise<0 | 1> {
+  const session = startSession(request);
+  const { options, report } = session;
+  try {
+    await removePlaintextFolders(report);
+    // Talos has no SSH and no shell, so there is no host to inspect.
+    if (options.distribution === 'talos' && options.undo !== true && options.check !== true)
+      return await withOpenStore(session, async (opened) =>
+        handOverToDistribution(opened, undefined, await openSource(opened)),
+      );
+    return await withHosts(session, (hosts) => runOnHosts(session, hosts));
+  } catch (error) {
+    if (!(error instanceof PlanOnly)) throw error;
+    // --json: with --dry-run, or with --ssh and without --yes
+    report.answer({ dryRun: true, ...error.plan }, () => 'This was a dry run. No etcd was changed.');
+    return 0;
+  } finally {
+    session.waits.stop();
+  }
+}
+
+async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
+  const { options } = session;
+  const { hosts } = connected;
+  if (options.check === true) return checkHosts(session, connected);
+  if (options.rejoin.length > 0) return rejoinHosts(session, connected);
+  if (session.isLocal && hosts[0]!.joinState !== undefined) {
+    throw new RecoverError('recover.under-way', 'this host was interrupted while it rejoined a cluster', {
+      advice: `Finish that from your workstation: ${suggestCommand('recover', [], { ssh: 'MEMBER', rejoin: hosts[0]!.hostname })}`,
+    });
+  }
+  if (options.undo === true) return undoRecovery(session, connected);
+  const undoing = hosts.find(({ journal }) => journal?.state === 'undoing');
+  if (undoing !== undefined) {
+    adviseOnUndoFailure(session, listJournalHolders(hosts, undoing.journal!));
+    throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoing.name}`);
+  }
+  const interrupted = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
+  if (interrupted === undefined) return withOpenStore(session, (opened) => beginRecovery(opened, connected));
+  adviseOnRecoveryFailure(session, listJournalHolders(hosts, interrupted));
+  const resume = async (current: Session): Promise<0 | 1> =>
+    runRecovery(current, await resumeRecovery(current, connected, interrupted));
+  return needsStoreToResume(session, hosts, interrupted) ? withOpenStore(session, resume) : resume(session);
+}
+
+async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
+  const first = connected.hosts[0]!;
+  const source = await openSource(session, first.journal);
+  const needsSetUp = session.isLocal && first.member === undefined;
+  const hosts = needsSetUp
+    ? [await setUpReplacementHost(session, first, source.snapshot, source.attached)]
+    : connected.hosts;
+  const distributionHost = hosts.find(hasOwnRestoreCommand);
+  if (distributionHost !== undefined) return handOverToDistribution(session, distributionHost, source);
+  return runRecovery(session, await planRecovery(session, { ...connected, hosts }, source));
+}
+
+async function openSource(session: Session, previous?: Journal): Promise<RequestedSource> {
+  const { options } = session;
+  if (options.fromMember === true) {
+    const snapshot = await openLastGoodSnapshot(session);
+    return {
+      point: undefined,
+      snapshot,
+      attached: new AttachedFiles(session, snapshot),
+      givenPlan: undefined,
+    };
+  }
+  const givenPlan = await readGivenPlan(session, previous);
+  const time = (await offerNewestWrite(session)) ? 'now' : options.time;
+  const point = await (givenPlan === undefined
+    ? openRestorePoint(session, { ...options, time })
+    : openPlannedPoint(session, givenPlan));
+  return { point, snapshot: point.snapshot, attached: new AttachedFiles(session, point.snapshot), givenPlan };
+}

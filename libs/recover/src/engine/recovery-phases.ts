@@ -1,0 +1,127 @@
+/* The steps of a recovery, which all participants take in lockstep. Each can be repeated, and each host records it in its journal. */
+import { type KnownMember } from '@etcd-kloset/restore';
+import { hasControlPlanePods } from '../host/host-control.ts';
+import { parseJournalPlan } from '../host/journal.ts';
+import { recoveryFolderNames } from '../host/member-folders.ts';
+import { type RecoveryStep } from '../host/steps.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type UnreachableHost } from '../ssh/connect-to-hosts.ts';
+import { type AttachedFiles } from './attached-files.ts';
+import {
+  onAllHosts,
+  type Participant,
+  type RunStep,
+  runStepOnAll,
+  startEtcdInTurn,
+  updateJournals,
+} from './participants.ts';
+import { type Phase } from './phases.ts';
+import { restoreSnapshotOnHosts, saveNewestMember } from './restore-on-hosts.ts';
+import { type RestorePoint } from './restore-point.ts';
+import { type Session } from './session.ts';
+import { readReplacements } from './upgrade-rollback.ts';
+
+/** A recovery that has been planned or rebuilt from journals, but not yet confirmed. */
+export interface Recovery {
+  readonly participants: readonly Participant[];
+  readonly unreachable: readonly UnreachableHost[];
+  readonly attached: AttachedFiles;
+  /** Undefined while `--from-member` has not stored it, and once every host has its data and files. */
+  readonly point: RestorePoint | undefined;
+  readonly isResumed: boolean;
+  /** The last known members of the old cluster. */
+  readonly lastMembers: readonly KnownMember[];
+  readonly warnings: readonly string[];
+  /** The lines of the plan that describe the source. */
+  readonly lines: readonly string[];
+}
+
+/** The steps that need the store, a program or disk space come before the old data is moved. */
+export function listRecoveryPhases(session: Session, { participants, attached, point }: Recovery): Phase[] {
+  const first = participants[0]!;
+  const { way, host, id, choices } = first.journal;
+  const withClients = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
+  const everywhere = onAllHosts(session);
+  const toStep =
+    (step: RecoveryStep): RunStep =>
+    ({ run, journal }) =>
+      run.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
+  const runStep = (step: RecoveryStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
+  const stop = `stop etcd${withClients.length > 0 ? ' and the control plane' : ''}${everywhere}`;
+
+  const saveMember: Phase[] = [
+    {
+      what: stop,
+      act: async () => {
+        await installTools(session, participants);
+        await updateJournals(session, participants);
+        await runStep('stop for saving');
+      },
+    },
+    {
+      what: 'store the newest data of a member as a snapshot',
+      act: () => saveNewestMember(session, participants),
+    },
+  ];
+  const startClients: Phase = {
+    what: `start the control plane${everywhere}`,
+    act: async () => {
+      const { members, revision, bumpRevision } = parseJournalPlan(first.journal);
+      // While other members wait for their turn, the control plane of their hosts may still run.
+      if (members.size === participants.length) {
+        const { run, journal } = withClients[0]!;
+        await run.deleteStaleLeases({ host: journal.host, revision: revision + bumpRevision });
+      }
+      await runStepOnAll(session, withClients, toStep('clients'));
+      await runOnAll(session, participants, ({ run, journal }) => run.finishNewNode(journal));
+    },
+  };
+  return [
+    ...(way === 'member' ? saveMember : []),
+    {
+      what: `restore the snapshot${everywhere}, beside the old data`,
+      act: async () => {
+        await installTools(session, participants);
+        await restoreSnapshotOnHosts(session, participants, point?.snapshot);
+      },
+    },
+    {
+      what: 'restore the attached files that are missing, if any',
+      act: () =>
+        runStepOnAll(session, participants, async (each) => {
+          const { run, journal } = each;
+          if (journal.done.includes('files')) return journal;
+          const { missing } = await attached.compare(each, journal);
+          return run.putFiles({
+            journal,
+            attached: missing,
+            replacements: await readReplacements(journal, attached),
+          });
+        }),
+    },
+    {
+      what: way === 'member' ? `make sure that etcd is still stopped${everywhere}` : stop,
+      act: () => runStep('stop'),
+    },
+    {
+      what: `move the old data to ${host.dataDir}/${recoveryFolderNames(id).before}; nothing is deleted`,
+      act: () => runStep('aside'),
+    },
+    {
+      what: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
+      act: () => runStep('place'),
+    },
+    { what: `start etcd${everywhere}`, act: () => startEtcdInTurn(session, participants, toStep('start')) },
+    { what: 'wait for etcd, and compare its hash with the snapshot', act: () => runStep('check') },
+    ...(withClients.length > 0 ? [startClients] : []),
+  ];
+}
+
+/** Programs inside etcd's container disappear when it stops, so they are copied before anything is stopped. */
+function installTools(session: Session, participants: readonly Participant[]): Promise<unknown> {
+  return runOnAll(session, participants, async (each) => {
+    if (each.installTools === undefined) return;
+    each.journal = { ...each.journal, tools: await each.installTools() };
+    each.installTools = undefined;
+  });
+}

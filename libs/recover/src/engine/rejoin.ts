@@ -1,0 +1,178 @@
+/**
+ * `recover --ssh MEMBER --rejoin HOSTS` joins hosts that missed a recovery to the recovered cluster. It needs
+ * no store.
+ */
+import { formatNameList } from '@etcd-kloset/errors';
+import { formatChecks } from '../check-result.ts';
+import { RecoverError } from '../errors.ts';
+import { type MemberState } from '../host/inspect-host.ts';
+import { type JoinState } from '../host/join-member.ts';
+import { newRecoveryId } from '../host/journal.ts';
+import { recoveryFolderNames, type RecoverableMember } from '../host/member-folders.ts';
+import { isSameMember } from '../host/members.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { unreachableError } from '../ssh/connect-to-hosts.ts';
+import { suggestForSameHosts } from './commands.ts';
+import { type Host, type Hosts, noMemberError } from './hosts.ts';
+import { confirmPlan, formatNumbered, formatPhases, type Phase, runPhases } from './phases.ts';
+import { planEtcd } from './provide-tools.ts';
+import { type Session } from './session.ts';
+import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+
+interface MemberHost extends Host {
+  readonly member: RecoverableMember;
+  readonly state: MemberState;
+}
+
+interface ReturningHost extends MemberHost {
+  join: JoinState;
+  /** Set while the program of `join` is not yet on the host. */
+  readonly installEtcd: (() => Promise<string>) | undefined;
+}
+
+export async function rejoinHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
+  const { options, report } = session;
+  if (unreachable.length > 0) throw unreachableError(unreachable);
+  const inspected = await runOnAll(session, hosts, async (host): Promise<MemberHost> => {
+    if (host.member === undefined) throw noMemberError(host);
+    return { ...host, member: host.member, state: await host.run.inspectMember({ member: host.member }) };
+  });
+  const members = inspected.filter(({ name }) => !options.rejoin.includes(name));
+  const via = requireServing(members);
+  const cluster = via.state.cluster!;
+  const returning: ReturningHost[] = [];
+  for (const host of inspected.filter((each) => !members.includes(each))) {
+    const entry = cluster.members.find((each) => isSameMember(each, host.member));
+    if (host.joinState === undefined && entry?.status !== undefined && !entry.learner) {
+      report.explain(`${host.name} is already a member of this cluster.`);
+      continue;
+    }
+    requireNotRecoveredLater(host, via);
+    await host.run.requireSpace({
+      member: host.member,
+      bytes: typeof via.state.data === 'string' ? 0 : via.state.data.bytes,
+    });
+    const { clusterId } = cluster;
+    const resumed =
+      host.joinState?.clusterId === clusterId && entry !== undefined ? host.joinState : undefined;
+    const join = resumed ?? {
+      id: newRecoveryId(),
+      host: host.member,
+      etcd: '',
+      clusterId,
+      stage: 'stopping',
+    };
+    returning.push({
+      ...host,
+      join,
+      installEtcd: resumed === undefined ? await planEtcd(host, via) : undefined,
+    });
+  }
+
+  const names = returning.map(({ name }) => name);
+  const phases = returning.length === 0 ? [] : listPhases(session, via, returning);
+  const document = { clusterId: cluster.clusterId, rejoined: names };
+  const text = `${formatNameList(names)} will join the cluster of ${via.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
+  const plan = { ...document, steps: phases.map(({ what }) => what) };
+  if (phases.length > 0) await confirmPlan(session, text, plan);
+  report.adviseOnFailure(
+    () =>
+      `The cluster of ${via.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
+      `To resume: ${suggestForSameHosts(session, { rejoin: options.rejoin.join(',') })}`,
+  );
+  await runPhases(session, phases);
+
+  const present = [...cluster.members, ...inspected.map(({ member }) => member)];
+  const checks = await verifyCluster(session, {
+    hosts: [via, ...inspected.filter((host) => host !== via)].map(({ name, run, member }) => ({
+      name,
+      probes: run,
+      member,
+    })),
+    leftBehind: (via.journal?.oldMembers ?? []).filter(
+      (old) => !present.some((each) => isSameMember(each, old)),
+    ),
+    clusterName: via.journal?.choices.cluster,
+    startsBackup: options.dryRun !== true,
+  });
+  const next = returning.flatMap(({ name, member, join }) => [
+    ...(member.apiServer === undefined ? [] : [`Add ${name} to the load balancer again.`]),
+    `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${recoveryFolderNames(join.id).before}`,
+  ]);
+  // --json: with --rejoin
+  report.answer({ ...document, checks, next }, () =>
+    [
+      ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
+      formatChecks(checks),
+      ...(next.length === 0 ? [] : ['', formatNumbered('Next:', next)]),
+    ].join('\n'),
+  );
+  return chooseExitCode(session, checks);
+}
+
+/** All old control planes stop first, because two of them can have a quorum of their own. etcd allows one learner at a time. */
+function listPhases(session: Session, via: MemberHost, returning: readonly ReturningHost[]): Phase[] {
+  const retire: Phase = {
+    what: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
+    act: () =>
+      runOnAll(session, returning, async (host) => {
+        const etcd = (await host.installEtcd?.()) ?? host.join.etcd;
+        host.join = await host.run.retireOldMember({ ...host.join, etcd });
+      }),
+  };
+  const joins = returning.flatMap((host): Phase[] => {
+    const change = { via: via.member, member: host.member };
+    return [
+      {
+        what: `add ${host.name} as a learner, and wait until it has the data`,
+        act: async () => {
+          if (host.join.stage === 'fetched') return;
+          host.join = await host.run.fetchAsLearner({
+            state: host.join,
+            members: await via.run.addLearner(change),
+          });
+        },
+      },
+      {
+        what: `start etcd on ${host.name}, promote it to a voter, and start its control plane`,
+        act: async () => {
+          await host.run.startJoinedEtcd(host.join);
+          await via.run.promoteLearner(change);
+          await host.run.finishJoin(host.join);
+        },
+      },
+    ];
+  });
+  return [retire, ...joins];
+}
+
+function requireServing(members: readonly MemberHost[]): MemberHost {
+  const serving = members.filter(({ state }) => state.cluster?.quorum === true);
+  const names = formatNameList(members.map(({ name }) => name));
+  const advice =
+    'Nothing was changed. In --ssh name only hosts of the recovered cluster, and in --rejoin the hosts that return.';
+  if (serving.length === 0)
+    throw new RecoverError('recover.not-serving', `etcd is not serving on ${names}`, { advice });
+  if (new Set(serving.map(({ state }) => state.cluster!.clusterId)).size > 1) {
+    throw new RecoverError('recover.other-plan', `${names} are in different clusters`, { advice });
+  }
+  return serving[0]!;
+}
+
+/**
+ * Detects swapped `--ssh` and `--rejoin` hosts, which would replace the recovered cluster with the old one.
+ */
+function requireNotRecoveredLater(host: MemberHost, via: MemberHost): void {
+  const recoveredAt = ({ journal }: MemberHost): string =>
+    journal === undefined || journal.state === 'undone' ? '' : journal.startedAt;
+  if (host.state.cluster?.quorum !== true || host.state.cluster.clusterId === via.state.cluster!.clusterId)
+    return;
+  if (recoveredAt(host) <= recoveredAt(via)) return;
+  throw new RecoverError(
+    'recover.other-plan',
+    `${host.name} serves a cluster that was recovered later than that of ${via.name}`,
+    {
+      advice: `Nothing was changed. You probably mean --ssh ${host.name} --rejoin ${via.name}. If not, stop etcd on ${host.name} first.`,
+    },
+  );
+}

@@ -1,0 +1,209 @@
+/* Brings a database to the hosts and restores it beside their data. No host's etcd is touched. */
+import { createWriteStream } from 'node:fs';
+import path from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { importFile } from '@etcd-kloset/backup';
+import { formatNameList } from '@etcd-kloset/errors';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  computeExpectedHashKV,
+  formatInitialCluster,
+  parseInitialCluster,
+  readAlarmsAndAuthState,
+  restoreToFile,
+  streamOpenedSnapshot,
+  withPlaintextFolder,
+} from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type MemberCopy } from '../host/copy-member.ts';
+import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
+import { newPlan, serializePlan } from '../recovery-plan.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
+import { type Participant, updateJournals } from './participants.ts';
+import { decideBump, openPlannedPoint } from './restore-point.ts';
+import { type Session } from './session.ts';
+
+/**
+ * The step `restore`. The journals are written only when every host has the data, so a failure before that leaves the
+ * hosts as they were.
+ *
+ * @param opened undefined if the plan was made after the store was inspected, as with `--from-member`
+ */
+export async function restoreSnapshotOnHosts(
+  session: Session,
+  participants: readonly Participant[],
+  opened: OpenedSnapshot | undefined,
+): Promise<void> {
+  const waiting = participants.filter(({ journal }) => !journal.done.includes('restore'));
+  if (waiting.length === 0) return;
+  const plan = parseJournalPlan(waiting[0]!.journal);
+  const snapshot = opened ?? (await openPlannedPoint(session, plan)).snapshot;
+  const options = {
+    token: plan.token,
+    members: formatInitialCluster(plan.members),
+    bumpRevision: plan.bumpRevision,
+  };
+  let prediction: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
+  await restoreOnHosts(session, waiting, 'ready', options, async (destinations) => {
+    await writeSnapshot(session, snapshot, destinations);
+    // The prediction is computed while the hosts run etcdutl.
+    prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
+    prediction.catch(() => undefined);
+  });
+  const predicted = await prediction;
+  await updateJournals(session, waiting, ({ done }) => ({ ...predicted, done: [...done, 'restore'] }));
+}
+
+/**
+ * Has `write` put a database file on every host, and restores it into a subfolder of etcd's data directory. A failure
+ * removes what was prepared.
+ */
+export async function restoreOnHosts(
+  session: Session,
+  participants: readonly Participant[],
+  into: 'ready' | 'bumped',
+  options: NewClusterOptions,
+  write: (destinations: readonly Destination[]) => Promise<void>,
+): Promise<void> {
+  const discard = ({ run, journal }: Participant): Promise<void> =>
+    run.discardPrepared({ journal, kind: into });
+  try {
+    const destinations = await runOnAll(session, participants, async (each) => {
+      await discard(each);
+      return { host: each.run, file: await each.run.placeDatabase(each.journal) };
+    });
+    await write(destinations);
+    await runOnAll(session, participants, ({ run, journal }, at) =>
+      // Only a file from the store ends with a checksum. The old data of an undo is a copy of a member's database.
+      run.restoreDatabase({
+        journal,
+        source: { file: destinations[at]!.file, hasChecksum: into === 'ready' },
+        into,
+        options,
+      }),
+    );
+  } catch (error) {
+    await Promise.allSettled(participants.map(discard));
+    throw error;
+  }
+}
+
+async function writeSnapshot(
+  { isLocal, report, signal }: Session,
+  snapshot: OpenedSnapshot,
+  destinations: readonly Destination[],
+): Promise<void> {
+  if (isLocal) {
+    // The plan has shown the warnings already.
+    await restoreToFile(snapshot, destinations[0]!.file, { progress: report.progress, signal });
+    return;
+  }
+  const stream = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
+  const onProgress = (bytes: number): void =>
+    report.progress({ stage: 'restore', bytes, expected: stream.size });
+  await sendFile(stream.parts, destinations, { onProgress }).finally(() => stream.close());
+}
+
+/** Returns the hash and the alarms that etcd will have on the restored data. */
+async function predictHashAndAlarms(
+  { report, signal }: Session,
+  snapshot: OpenedSnapshot,
+  bumpRevision: number,
+): Promise<Pick<Journal, 'expected' | 'alarms'>> {
+  const alarms = [...new Set((await readAlarmsAndAuthState(snapshot)).alarms.map(({ alarm }) => alarm))];
+  if (snapshot.summary.encoding !== 'opaque')
+    return { alarms, expected: await computeExpectedHashKV(snapshot, bumpRevision, signal) };
+  report.warn('the restored etcd cannot be compared with the snapshot, because the snapshot is opaque');
+  return { alarms };
+}
+
+/** The step `save`: stores the newest data of the stopped members as a snapshot, from which all members are then restored. */
+export async function saveNewestMember(
+  session: Session,
+  participants: readonly Participant[],
+): Promise<void> {
+  let plan = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
+  if (plan === undefined) {
+    const { run, journal } = await findNewestMember(session, participants);
+    try {
+      const copy = await run.copyMember({ journal, data: 'current' });
+      // The store's key stays on this machine, so the database of another host comes here to be stored.
+      plan = session.isLocal
+        ? await storeMemberCopy(session, journal, copy)
+        : await withPlaintextFolder(async (folder) => {
+            const file = path.join(folder, 'db');
+            await pipeline(receiveFile(run, copy.file), createWriteStream(file, { mode: 0o600 }));
+            return storeMemberCopy(session, journal, { ...copy, file });
+          });
+    } finally {
+      await run.removeMemberCopy(journal).catch(() => undefined);
+    }
+  }
+  const waiting = participants.filter(({ journal }) => !journal.done.includes('save'));
+  await updateJournals(session, waiting, ({ done }) => ({ plan, done: [...done, 'save'] }));
+}
+
+async function findNewestMember(
+  session: Session,
+  participants: readonly Participant[],
+): Promise<Participant> {
+  if (participants.length === 1) return participants[0]!;
+  const revisions = await runOnAll(session, participants, async ({ run, journal }) => {
+    const { data } = await run.inspectMember({ member: journal.host });
+    return typeof data === 'string' ? -1 : data.revision;
+  });
+  const highest = Math.max(...revisions);
+  if (highest < 0) {
+    throw new RecoverError(
+      'recover.no-member',
+      `the data on ${formatNameList(participants.map(({ name }) => name))} cannot be read`,
+      {
+        advice: 'Undo this recovery, then recover from a snapshot.',
+      },
+    );
+  }
+  const newest = participants[revisions.indexOf(highest)]!;
+  session.report.note(`${newest.name} has the newest data`);
+  return newest;
+}
+
+/** Imports the copy as a snapshot. @returns the text of the recovery plan that restores it */
+async function storeMemberCopy(
+  session: Session,
+  { host, choices, members: newMembers }: Journal,
+  { file, writtenAt, members }: MemberCopy,
+): Promise<string> {
+  const { report, signal } = session;
+  const { store, ring, openSnapshot } = session.requireStore();
+  const { cluster, highestRevision = 0 } = choices;
+  const { id } = await importFile({
+    store,
+    ring,
+    cluster,
+    file,
+    time: new Date(writtenAt),
+    skipHashCheck: true,
+    labels: { 'recovered-from': host.name },
+    ...(members !== undefined && { members }),
+    progress: report.progress,
+    note: report.note,
+    warn: report.warn,
+    signal,
+  });
+  report.note(`stored the member's data as snapshot ${id}`);
+  const snapshot = await openSnapshot(id, cluster, report.warn);
+  const { bumpRevision, warnings } = await decideBump(session, snapshot, {
+    seenRevision: highestRevision,
+    bumpRevision: choices.bumpRevision,
+  });
+  warnings.forEach(report.warn);
+  return serializePlan(
+    newPlan(
+      { summary: snapshot.summary, bumpRevision },
+      host.name,
+      choices,
+      parseInitialCluster(newMembers!),
+    ),
+  );
+}

@@ -1,0 +1,219 @@
+/* Shows the plan of a recovery, runs it after confirmation, and reports the result. */
+import { describeError, formatCount, formatNameList, plural } from '@etcd-kloset/errors';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { type Check, formatChecks } from '../check-result.ts';
+import { type Journal, parseJournalPlan } from '../host/journal.ts';
+import { recoveryFolderNames } from '../host/member-folders.ts';
+import { formatMemberName, quorumSize } from '../host/members.ts';
+import { adviseOnRecoveryFailure } from './advise-on-failure.ts';
+import { listExcludedMembers, requireMembersStopped } from './choose-members.ts';
+import { suggestForSameHosts } from './commands.ts';
+import {
+  describeNewCluster,
+  describeUnmanagedClients,
+  listOtherHostNotes,
+  listRejoinInstructions,
+  listStepsForOtherHosts,
+} from './other-host-instructions.ts';
+import { updateJournals } from './participants.ts';
+import { confirmPlan, formatNumbered, formatPhases, type Phase, runPhases } from './phases.ts';
+import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
+import { type Session } from './session.ts';
+import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+
+export async function runRecovery(session: Session, recovery: Recovery): Promise<0 | 1> {
+  const { report, isLocal } = session;
+  const { participants, unreachable } = recovery;
+  const first = participants[0]!;
+  const { members } = describeNewCluster(first.journal);
+  const excluded = listExcludedMembers(first.journal.oldMembers ?? [], members, first.journal.host);
+  let checks: Check[] = [];
+  const verify: Phase = {
+    what: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
+    act: async () => {
+      // While other hosts wait for their turn, the cluster cannot pass the checks.
+      if (listWaitingMembers(session, first.journal).length > 0) return;
+      checks = await verifyCluster(session, {
+        hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
+        leftBehind: excluded,
+        clusterName: first.journal.choices.cluster,
+        startsBackup: true,
+      });
+    },
+  };
+  const phases = [...listRecoveryPhases(session, recovery), verify];
+  recovery.point?.notes.forEach(report.note);
+  recovery.warnings.forEach(report.warn);
+  const text = [...(await formatPlan(session, recovery, excluded)), formatPhases(session, phases)].join('\n');
+  await confirmPlan(session, text, {
+    ...describeRecovery(recovery, excluded),
+    steps: phases.map(({ what }) => what),
+  });
+  // The confirmation may have taken a long time, during which an excluded member could have started.
+  if (!first.journal.done.includes('start')) await requireMembersStopped(first, excluded, unreachable);
+  adviseOnRecoveryFailure(session, participants);
+  await runPhases(session, phases);
+  const planFile = isLocal ? await first.run.writePlanFile(first.journal) : undefined;
+  // The journals are closed only after the checks. If the checks are interrupted, the same command then resumes them
+  // instead of starting a second recovery.
+  await updateJournals(session, participants, () => ({ state: 'done' })).catch((error: unknown) => {
+    if (isLocal) throw error;
+    report.warn(
+      `the recovery is complete, but this could not be recorded on every host: ${describeError(error)}`,
+    );
+  });
+
+  const { journal } = first;
+  const { snapshot, token } = parseJournalPlan(journal);
+  const next = listNextSteps(session, recovery, excluded, planFile);
+  const ofThisHost = {
+    member: journal.host.name,
+    serving: journal.isServing ?? null,
+    dataDir: journal.host.dataDir,
+    oldData: oldDataFolder(journal),
+    recoveryPlan: planFile ?? null,
+  };
+  const cluster = { initialClusterToken: token, members: [...members.keys()] };
+  // --json: after a recovery (member, serving, dataDir, oldData and recoveryPlan only without --ssh)
+  report.answer(
+    { ...describeRecovery(recovery, excluded), ...cluster, ...(isLocal && ofThisHost), checks, next },
+    () =>
+      [
+        isLocal
+          ? `recovered ${journal.host.name} from snapshot ${snapshot}${formatServingStatus(journal, members.size)}`
+          : `recovered ${formatNameList(participants.map(({ name }) => name))} from snapshot ${snapshot}`,
+        ...(checks.length === 0 ? [] : [formatChecks(checks)]),
+        formatNumbered('Next:', next),
+      ].join('\n\n'),
+  );
+  return chooseExitCode(session, checks);
+}
+
+/** Returns the members that commands on their own hosts have yet to recover. */
+function listWaitingMembers({ isLocal }: Session, journal: Journal): string[] {
+  const { host, before = [] } = journal;
+  return isLocal
+    ? [...describeNewCluster(journal).members.keys()].filter(
+        (name) => name !== host.name && !before.includes(name),
+      )
+    : [];
+}
+
+function oldDataFolder({ host, id }: Journal): string {
+  return `${host.dataDir}/${recoveryFolderNames(id).before}`;
+}
+
+function describeRecovery(
+  { participants, unreachable, isResumed, point, warnings }: Recovery,
+  excluded: readonly KnownMember[],
+) {
+  const { journal } = participants[0]!;
+  const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
+  return {
+    cluster: journal.choices.cluster,
+    snapshot: plan?.snapshot ?? null,
+    revision: plan?.revision ?? null,
+    time: point?.time?.toISOString() ?? null,
+    verification: point?.verification.status ?? null,
+    restoredRevision: plan === undefined ? null : plan.revision + plan.bumpRevision,
+    warnings,
+    resumed: isResumed,
+    hosts: participants.map(({ name, journal: own }) => ({
+      host: name,
+      member: own.host.name,
+      peerUrls: own.host.peerUrls,
+      blank: own.newHost !== undefined,
+      oldData: oldDataFolder(own),
+    })),
+    unreachable,
+    leftBehind: excluded.map(formatMemberName),
+  };
+}
+
+async function formatPlan(
+  session: Session,
+  recovery: Recovery,
+  excluded: readonly KnownMember[],
+): Promise<string[]> {
+  const { participants, attached, isResumed, lastMembers } = recovery;
+  const { journal } = participants[0]!;
+  const cluster = describeNewCluster(journal);
+  const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
+  const lines = [
+    ...(isResumed
+      ? [`Resuming the interrupted recovery that began at ${journal.startedAt}. Finished steps are skipped.`]
+      : []),
+    `${cluster.title}: a new cluster of ${[...cluster.members.keys()].join(', ')}`,
+    ...recovery.lines,
+    ...(plan === undefined || plan.bumpRevision === 0
+      ? []
+      : [
+          `The revision is bumped by ${formatCount(plan.bumpRevision)}, so the cluster starts at revision ${formatCount(plan.revision + plan.bumpRevision)}.`,
+        ]),
+  ];
+  for (const each of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
+    const { newHost } = each.journal;
+    const comparison = await attached.compare(each, each.journal);
+    if (newHost === undefined) lines.push(...comparison.lines);
+    else {
+      lines.push(
+        `${each.name} is blank and becomes the control-plane node ${newHost.name} at ${newHost.address}, with new certificates and ` +
+          `${plural(comparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
+        ...comparison.lines.slice(1),
+      );
+    }
+  }
+  if (session.isLocal) {
+    const isFirst = !isResumed && session.options.recoveryPlan === undefined;
+    return [...lines, ...listOtherHostNotes(journal.host, cluster, lastMembers, excluded, isFirst)];
+  }
+  if (excluded.length > 0) {
+    lines.push(
+      `${formatNameList(excluded.map(formatMemberName))} will not be in the new cluster. With their old data they could form a second cluster that accepts writes.`,
+      'Keep them off and out of the load balancer. They can return later with --rejoin.',
+    );
+  }
+  return [...new Set(lines), ...describeUnmanagedClients(journal.host)];
+}
+
+function listNextSteps(
+  session: Session,
+  recovery: Recovery,
+  excluded: readonly KnownMember[],
+  planFile: string | undefined,
+): string[] {
+  const { name, journal } = recovery.participants[0]!;
+  const { host, alarms = [], isServing } = journal;
+  const waiting = listWaitingMembers(session, journal);
+  const hasReplacedHosts =
+    excluded.length > 0 && recovery.participants.some((each) => each.journal.newHost !== undefined);
+  const excludedNames = excluded.map((member) => member.name).filter((each) => each !== '');
+  return [
+    ...(waiting.length === 0 ? [] : listStepsForOtherHosts(planFile!, waiting, journal)),
+    // Alarms cannot be disarmed before etcd serves.
+    ...(isServing === false || alarms.length === 0
+      ? []
+      : [
+          `Review the restored alarms (${alarms.join(', ')}) with \`etcdctl alarm list\`, then run \`etcdctl alarm disarm\`. Add --user root if authentication is enabled.`,
+        ]),
+    ...(waiting.length > 0
+      ? [`When all hosts are recovered, check the cluster: ${suggestForSameHosts(session, { check: true })}`]
+      : []),
+    ...(hasReplacedHosts
+      ? [
+          `If the old hosts are gone for good, remove their nodes: kubectl delete node ${excludedNames.join(' ')}`,
+        ]
+      : []),
+    ...(waiting.length > 0 ? [] : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
+    ...(journal.nextSteps ?? []),
+    `To undo the recovery: ${suggestForSameHosts(session, { undo: true })}`,
+    `When the cluster has worked for some days, delete the old data in ${oldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,
+  ];
+}
+
+function formatServingStatus({ isServing }: Journal, members: number): string {
+  if (isServing === undefined) return '';
+  return isServing
+    ? '; etcd is serving'
+    : `; etcd will serve once ${quorumSize(members)} of the ${members} members are recovered`;
+}

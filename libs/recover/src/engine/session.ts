@@ -1,0 +1,132 @@
+import { type TargetTime } from '@etcd-kloset/catalog';
+import { type CommandOptions, UsageError } from '@etcd-kloset/errors';
+import { type KeyRing, type Store } from '@etcd-kloset/kloset';
+import { type OpenedSnapshot, type Progress } from '@etcd-kloset/pipeline';
+import { type MemberOptions } from '../host/find-member.ts';
+import { WaitNotices } from '../wait-notices.ts';
+
+/** The options of `etcd-kloset recover`, whose help describes them. */
+export interface RecoverOptions extends MemberOptions {
+  /** The SNAPSHOT argument. */
+  readonly reference: string | undefined;
+  readonly revision: number | undefined;
+  readonly time: TargetTime | undefined;
+  /** `--time` as the operator wrote it. */
+  readonly timeText: string | undefined;
+  readonly store: string | undefined;
+  readonly cluster: string | undefined;
+  readonly ssh: readonly string[];
+  readonly rejoin: readonly string[];
+  readonly sshProgram: string | undefined;
+  readonly hostRoot: string | undefined;
+  readonly recoveryPlan: string | undefined;
+  readonly initialCluster: string | undefined;
+  readonly bumpRevision: number | undefined;
+  readonly etcdutl: string | undefined;
+  readonly checkTimeout: number | undefined;
+  readonly fromMember: boolean | undefined;
+  readonly dropOtherMembers: boolean | undefined;
+  readonly restoreManifests: boolean | undefined;
+  readonly otherCluster: boolean | undefined;
+  readonly undo: boolean | undefined;
+  readonly check: boolean | undefined;
+  readonly requireChecks: boolean | undefined;
+  readonly dryRun: boolean | undefined;
+  readonly yes: boolean | undefined;
+  readonly json: boolean | undefined;
+}
+
+export interface RecoverReport {
+  readonly note: (sentence: string) => void;
+  readonly warn: (sentence: string) => void;
+  /** Prints text that the operator must read before confirming. */
+  readonly explain: (text: string) => void;
+  readonly progress: (progress: Progress) => void;
+  /** Prints the result, as a document or as text. */
+  readonly answer: (document: unknown, text: () => string) => void;
+  /** Sets the last lines that are printed if the command fails or is interrupted from now on. */
+  readonly adviseOnFailure: (advise: () => string) => void;
+}
+
+/** A store that was opened with an owner key. */
+export interface OwnerStore {
+  readonly store: Store;
+  readonly ring: KeyRing;
+  /** Opens a snapshot with the guards of a restore. @param reference `latest`, an id or an id prefix */
+  readonly openSnapshot: (
+    reference: string,
+    cluster: string | undefined,
+    warn: (sentence: string) => void,
+  ) => Promise<OpenedSnapshot>;
+}
+
+/** Everything that the engine needs from its caller. */
+export interface RecoverRequest {
+  readonly options: RecoverOptions;
+  /** The options that a suggested `recover` command repeats. They do not include the restore point. */
+  readonly repeatedOptions: CommandOptions['recover'];
+  /** The options that name the store and its key in a command that runs in another shell. */
+  readonly storeOptions: {
+    readonly store: string;
+    readonly keyFile: readonly string[];
+    readonly passphraseFile: readonly string[];
+  };
+  /** Opens the store for the duration of `work`. */
+  readonly withStore: <Result>(work: (opened: OwnerStore) => Promise<Result>) => Promise<Result>;
+  /** Shows the plan, and rejects unless the operator confirms it. */
+  readonly confirm: (plan: string) => Promise<void>;
+  /** Undefined without a terminal. */
+  readonly ask: ((question: string) => Promise<string>) | undefined;
+  readonly report: RecoverReport;
+  readonly signal: AbortSignal;
+}
+
+/** One run of the engine. */
+export interface Session extends RecoverRequest {
+  /** Whether the only participant is this machine. Other members are then recovered by commands on their own hosts. */
+  readonly isLocal: boolean;
+  readonly waits: WaitNotices;
+  /** The store, once this run has opened it. */
+  readonly opened: OwnerStore | undefined;
+  /** @throws UsageError if the store is not open */
+  readonly requireStore: () => OwnerStore;
+}
+
+/** Starts the notices about long waits. The caller must stop `waits` at the end. */
+export function startSession(request: RecoverRequest): Session {
+  const { options, report, ask, confirm } = request;
+  const waits = new WaitNotices(report.note);
+  const asOutput =
+    <Message>(print: (message: Message) => void) =>
+    (message: Message): void => {
+      waits.noteOutput();
+      print(message);
+    };
+  return {
+    ...request,
+    report: {
+      ...report,
+      note: asOutput(report.note),
+      warn: asOutput(report.warn),
+      explain: asOutput(report.explain),
+      progress: asOutput(report.progress),
+    },
+    ask: ask && ((question) => waits.pauseFor(ask(question))),
+    confirm: (plan) => waits.pauseFor(confirm(plan)),
+    isLocal: options.ssh.length === 0,
+    waits,
+    opened: undefined,
+    requireStore: () => {
+      throw new UsageError('This step needs the store.', 'Give --store STORE and --key-file FILE.');
+    },
+  };
+}
+
+/** Runs `work` in a session whose store is open. */
+export function withOpenStore<Result>(
+  session: Session,
+  work: (session: Session) => Promise<Result>,
+): Promise<Result> {
+  if (session.opened !== undefined) return work(session);
+  return session.withStore((opened) => work({ ...session, opened, requireStore: () => opened }));
+}

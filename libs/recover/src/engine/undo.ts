@@ -1,0 +1,247 @@
+/*
+ * `recover --undo` restores the data that the last recovery moved aside. If all old members take part, they get the
+ * same copy of it with a revision bump.
+ */
+import {
+  describeError,
+  formatCount,
+  formatFields,
+  formatNameList,
+  isKlosetError,
+  plural,
+} from '@etcd-kloset/errors';
+import { formatChecks } from '../check-result.ts';
+import { RecoverError } from '../errors.ts';
+import { type Journal } from '../host/journal.ts';
+import { recoveryFolderNames } from '../host/member-folders.ts';
+import { type UndoStep } from '../host/steps.ts';
+import { receiveFile, sendFile } from '../ssh/transfer.ts';
+import { adviseOnUndoFailure } from './advise-on-failure.ts';
+import { type Host, type Hosts, requireConsentToExclude } from './hosts.ts';
+import { describeNewCluster } from './other-host-instructions.ts';
+import {
+  onAllHosts,
+  type Participant,
+  type RunStep,
+  runStepOnAll,
+  startEtcdInTurn,
+  updateJournals,
+} from './participants.ts';
+import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
+import { decideUndo, listUndoWarnings, type Undo } from './plan-undo.ts';
+import { restoreOnHosts } from './restore-on-hosts.ts';
+import { type Session } from './session.ts';
+import { chooseExitCode, verifyCluster } from './verify-cluster.ts';
+
+const REMOVE_FILES = 'remove the attached files that the recovery restored, unless they have changed';
+
+export async function undoRecovery(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
+  const { options, report, isLocal } = session;
+  const [last] = hosts
+    .flatMap(({ journal }) => (journal === undefined || journal.state === 'undone' ? [] : [journal]))
+    .sort((a, b) => (a.startedAt < b.startedAt ? 1 : -1));
+  if (last === undefined) return removeFilesWithoutJournal(session, hosts);
+  const participants = hosts.flatMap(({ name, run, journal }): Participant[] =>
+    journal !== undefined && belongsToRecovery(journal, last)
+      ? [{ name, run, journal, hasJournal: true }]
+      : [],
+  );
+  const undo = await decideUndo(session, participants);
+  listUndoWarnings(participants, undo).forEach(report.warn);
+
+  const names = participants.map(({ name }) => name);
+  // Without SSH, the other hosts are undone by their own commands.
+  const absent = isLocal ? [] : listAbsentMembers(hosts, participants, last);
+  const phases = await listUndoPhases(session, participants, undo);
+  const text = [
+    `This undoes the recovery of ${last.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
+    ...(undo.laterMembers.length === 0
+      ? []
+      : [
+          `Undo it on ${formatNameList(undo.laterMembers)} first: they joined later and still serve the restored data.`,
+        ]),
+    ...unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}`),
+    ...(absent.length === 0
+      ? []
+      : [
+          `${formatNameList(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`,
+        ]),
+    formatPhases(session, phases),
+  ];
+  requireConsentToExclude(session, absent);
+  const document = { undone: last.id, hosts: names, unreachable };
+  await confirmPlan(session, text.join('\n'), { ...document, steps: phases.map(({ what }) => what) });
+  adviseOnUndoFailure(session, participants);
+  await runPhases(session, phases);
+
+  // Without a bump the hosts return to their old state, which is probably broken, so the checks run only on request.
+  const isBumped = undo.undoPlan !== undefined;
+  const isChecked = (isBumped && !isLocal) || options.requireChecks === true;
+  const checks = isChecked
+    ? await verifyCluster(session, {
+        hosts: participants.map(({ name, run, journal }) => ({ name, probes: run, member: journal.host })),
+        leftBehind: [],
+        clusterName: last.choices.cluster,
+        startsBackup: true,
+        isEtcdStarting: isBumped,
+      })
+    : [];
+  await updateJournals(session, participants, () => ({ state: 'undone' }));
+  const warnings = listUndoWarnings(participants, undo);
+  const restoredData = await findRestoredData(participants[0]!);
+  const { name: member, dataDir } = participants[0]!.journal.host;
+  const ofThisHost = { member, dataDir, restoredData: restoredData ?? null };
+  // --json: with --undo (member, dataDir and restoredData only without --ssh)
+  report.answer(
+    {
+      ...document,
+      ...(isLocal && ofThisHost),
+      bumpRevision: undo.undoPlan?.bumpRevision ?? 0,
+      warnings,
+      checks,
+    },
+    () =>
+      [
+        isLocal ? `the recovery of ${member} is undone` : `undid the recovery on ${formatNameList(names)}`,
+        ...(restoredData === undefined
+          ? []
+          : [formatFields([['restored data', `${restoredData} (delete it when you no longer need it)`]])]),
+        ...(isChecked ? ['', formatChecks(checks)] : []),
+        ...warnings.map((warning) => `\nImportant: ${warning}.`),
+      ].join('\n'),
+  );
+  return chooseExitCode(session, checks);
+}
+
+async function listUndoPhases(
+  session: Session,
+  participants: readonly Participant[],
+  undo: Undo,
+): Promise<Phase[]> {
+  const first = participants[0]!;
+  const { host, id, choices } = first.journal;
+  const everywhere = onAllHosts(session);
+  const toStep =
+    (step: UndoStep): RunStep =>
+    ({ run, journal }) =>
+      run.runUndoStep({ journal, step });
+  const runStep = (step: UndoStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
+  const revision = (undo.undoPlan?.revision ?? 0) + (undo.undoPlan?.bumpRevision ?? 0);
+  const restoredFiles = await Promise.all(
+    participants.map(({ run, journal }) => run.listRestoredFiles(journal.id)),
+  );
+  const copy: Phase = {
+    what: `restore a copy of the old data of ${undo.source?.name}${everywhere}, at revision ${formatCount(revision)}`,
+    act: () => copyPreRecoveryData(session, participants, undo),
+  };
+  const stop: Phase = {
+    what: `stop etcd and the control plane${everywhere}`,
+    act: async () => {
+      const { undoPlan, servedRevision } = undo;
+      const waiting = participants.filter(
+        ({ journal }) => undo.source !== undefined || !['undoing', 'undone'].includes(journal.state),
+      );
+      await updateJournals(session, waiting, () => ({
+        undoPlan,
+        servedRevision,
+        state: 'undoing',
+        undone: undoPlan ? ['bump'] : [],
+      }));
+      await runStep('stop');
+    },
+  };
+  return [
+    ...(undo.source === undefined ? [] : [copy]),
+    stop,
+    {
+      what: `move the recovered data to ${host.dataDir}/${recoveryFolderNames(id).undone}; nothing is deleted`,
+      act: () => runStep('aside'),
+    },
+    {
+      what: `move the old data${choices.restoresManifests === true ? ' and the replaced manifests' : ''} back into place`,
+      act: () => runStep('place'),
+    },
+    ...(restoredFiles.flat().length > 0 ? [{ what: REMOVE_FILES, act: () => runStep('files') }] : []),
+    {
+      what: `start etcd and the control plane${everywhere}`,
+      act: async () => {
+        await startEtcdInTurn(session, participants, toStep('start'));
+        if (undo.undoPlan !== undefined) await first.run.deleteStaleLeases({ host, revision });
+      },
+    },
+  ];
+}
+
+/** Restores one host's old data, with a bump, on every host. An undo must always be possible, so it continues without the bump if that fails. */
+async function copyPreRecoveryData(
+  session: Session,
+  participants: readonly Participant[],
+  undo: Undo,
+): Promise<void> {
+  const { run, journal } = undo.source!;
+  try {
+    const { file } = await run.copyMember({ journal, data: 'old' });
+    await restoreOnHosts(session, participants, 'bumped', undo.undoPlan!, async (destinations) => {
+      await sendFile(receiveFile(run, file), destinations);
+      await run.removeMemberCopy(journal);
+    });
+  } catch (error) {
+    session.signal.throwIfAborted();
+    if (isKlosetError(error) && error.code === 'recover.connection-lost') throw error;
+    session.report.warn(
+      `the old data is restored without a revision bump, because it could not be copied: ${describeError(error)}`,
+    );
+    undo.undoPlan = undefined;
+  } finally {
+    await run.removeMemberCopy(journal).catch(() => undefined);
+  }
+}
+
+/** Hosts that were recovered one by one have different journal ids, but the same plan. */
+function belongsToRecovery(journal: Journal, last: Journal): boolean {
+  return journal.id === last.id || (journal.plan !== undefined && journal.plan === last.plan);
+}
+
+/** Returns the members that may have the recovered data, but are not undone. */
+function listAbsentMembers(
+  hosts: readonly Host[],
+  participants: readonly Participant[],
+  last: Journal,
+): string[] {
+  // Before anything is stopped, a host without the journal has not been touched.
+  const reached = participants.some(({ journal }) => journal.done.includes('stop'))
+    ? participants.map(({ journal }) => journal.host.name)
+    : hosts.flatMap(({ member }) => member?.name ?? []);
+  return [...describeNewCluster(last).members.keys()].filter((name) => !reached.includes(name));
+}
+
+function describeDiscardedWrites(revisions: number | undefined): string {
+  if (revisions === undefined) return 'all writes since then will be discarded';
+  return revisions === 0
+    ? 'nothing was written since then'
+    : `${plural(revisions, 'revision')} written since then will be discarded`;
+}
+
+/** Returns the folder with the restored data, which the undo moved aside or the recovery never moved into place. */
+async function findRestoredData({ run, journal: { host, id } }: Participant): Promise<string | undefined> {
+  const { undone, ready } = recoveryFolderNames(id);
+  for (const name of [undone, ready])
+    if (await run.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
+  return undefined;
+}
+
+/** A recovery has restored only files if it was cancelled on a replacement host, or if the distribution's own command did the rest. */
+async function removeFilesWithoutJournal(session: Session, hosts: readonly Host[]): Promise<0> {
+  const files = await Promise.all(hosts.map(({ run }) => run.listRestoredFiles(undefined)));
+  if (files.flat().length === 0)
+    throw new RecoverError(
+      'recover.nothing-there',
+      `there is no recovery to undo on ${formatNameList(hosts.map(({ name }) => name))}`,
+    );
+  const paths = [...new Set(files.flat())].map((name) => `/${name}`);
+  await confirmPlan(session, formatPhases(session, [{ what: `${REMOVE_FILES}: ${paths.join(', ')}` }]));
+  await Promise.all(hosts.map(({ run }) => run.removeRestoredFiles()));
+  // --json: with --undo, if the recovery had only restored files
+  session.report.answer({ undone: null }, () => 'removed the attached files that the recovery had restored');
+  return 0;
+}

@@ -1,0 +1,219 @@
+/*
+ * A restore point from before a Kubernetes upgrade belongs under the control plane of that time. This file detects the
+ * difference, and plans `--restore-manifests`. etcd's own manifest is never replaced: a newer etcd reads an older
+ * snapshot, while an older one could not read the data that `--undo` must be able to restore.
+ */
+import path from 'node:path';
+import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { listEntriesWithPrefix, viewSnapshot } from '@etcd-kloset/inspect';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type AttachedFile } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { parseMinor } from '../host/choose-tools.ts';
+import { compareVersions, findControlPlaneVersion } from '../host/inspect-kubernetes.ts';
+import { type Journal } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { parsePeerAddress } from '../host/probe-peer-ports.ts';
+import { adaptFilesToNewHost } from '../host/set-up-new-kubeadm-host.ts';
+import { type AttachedFiles, type HostFileSet } from './attached-files.ts';
+import { type MemberHost } from './inspect-members.ts';
+import { type Session } from './session.ts';
+
+/** The files that `kubeadm upgrade` rewrites, apart from etcd's manifest. The certificates that it renews remain valid. */
+const MANIFEST = /\/manifests\/kube-(apiserver|controller-manager|scheduler)\.yaml$/;
+const KUBELET_CONFIG = 'var/lib/kubelet/config.yaml';
+
+export interface VersionFindings {
+  readonly warnings: readonly string[];
+  /** The lines for the plan. */
+  readonly lines: readonly string[];
+  /** What the operator must do after the recovery. */
+  readonly next: readonly string[];
+}
+
+const NO_FINDINGS: VersionFindings = { warnings: [], lines: [], next: [] };
+
+/**
+ * Compares the hosts' Kubernetes version with that of the restore point.
+ *
+ * @param rollbackCommand the command that adds `--restore-manifests`
+ * @throws RecoverError `recover.no-manifests`
+ */
+export async function compareKubernetesVersions(
+  session: Session,
+  hosts: readonly MemberHost[],
+  snapshot: OpenedSnapshot,
+  attached: AttachedFiles,
+  rollbackCommand: string,
+): Promise<VersionFindings> {
+  const isRollback = session.options.restoreManifests === true;
+  const isKnown = hosts.some(
+    ({ kubernetes }) => (kubernetes.controlPlaneVersion ?? kubernetes.kubeletVersion) !== undefined,
+  );
+  if (!isKnown && !isRollback) return NO_FINDINGS;
+  const listDiffering = (version: string | undefined): MemberHost[] =>
+    hosts.filter(({ kubernetes }) => ![undefined, version].includes(kubernetes.controlPlaneVersion));
+  const dataVersion = await readVersionInData(snapshot, session.signal);
+  const needsFiles = isRollback || dataVersion === undefined || listDiffering(dataVersion).length > 0;
+  const set = needsFiles ? await attached.readHostFiles('earlier') : undefined;
+  const filesVersion = findControlPlaneVersion(selectFiles(set?.files ?? []).map(({ bytes }) => bytes));
+  const version = dataVersion ?? filesVersion;
+  const obstacle = findObstacle(hosts, set, version, filesVersion);
+  if (isRollback && obstacle !== undefined) {
+    throw new RecoverError('recover.no-manifests', `cannot restore the manifests: ${obstacle}`, {
+      advice:
+        'Nothing was changed. Choose a restore point from before the upgrade, or recover only the data. kubeadm keeps the manifests from before an upgrade in /etc/kubernetes/tmp.',
+    });
+  }
+  if (version === undefined) return NO_FINDINGS;
+  const differing = listDiffering(version);
+  const difference = `the restore point is from Kubernetes ${version}, but ${describeVersions(differing, 'controlPlaneVersion')}`;
+  const kubeletSteps = listKubeletSteps(hosts, version);
+  if (!isRollback) {
+    if (differing.length === 0) return { warnings: [], lines: kubeletSteps, next: kubeletSteps };
+    const remedy =
+      obstacle === undefined
+        ? `To roll the control plane back as well, run: ${rollbackCommand}`
+        : `The manifests cannot be restored with it, because ${obstacle}`;
+    return {
+      ...NO_FINDINGS,
+      warnings: [`${difference}. This recovery puts the data under the hosts' version. ${remedy}`],
+    };
+  }
+  return {
+    warnings:
+      differing.length > 0
+        ? []
+        : [
+            `the hosts already have the restore point's Kubernetes version, ${version}. To roll an upgrade back, choose a restore point from before it`,
+          ],
+    lines: [
+      ...(differing.length === 0
+        ? []
+        : [
+            `This rolls the control plane back: ${difference}. The hosts must have or be able to pull the images of ${version}.`,
+          ]),
+      `The hosts get these files of snapshot ${set!.summary.id}, which came from ${set!.origin!.name}: ${selectFiles(
+        set!.files,
+      )
+        .map(({ name }) => `/${name}`)
+        .join(', ')}`,
+      ...describeNewerEtcd(hosts, snapshot.summary.etcd.version),
+      ...kubeletSteps,
+    ],
+    next: [
+      ...kubeletSteps,
+      `Look for other nodes whose kubelet is newer than ${version} with \`kubectl get nodes\`. Install kubelet and kubeadm ${version} there, and restart the kubelet.`,
+    ],
+  };
+}
+
+/** Returns the host's part of a journal for `--restore-manifests`. A manifest that the host has lost is added to its member. */
+export async function planReplacedFiles(
+  member: RecoverableMember,
+  attached: AttachedFiles,
+): Promise<Pick<Journal, 'host' | 'replacedFiles'>> {
+  const folder = member.manifestFolder ?? path.posix.dirname(member.manifests.at(-1)!);
+  const manifests = [...member.manifests];
+  const replacedFiles = selectFiles((await attached.readHostFiles('earlier'))!.files).map(({ name }) => {
+    if (name === KUBELET_CONFIG) return `/${name}`;
+    const fileName = path.posix.basename(name);
+    const manifest = manifests.find((each) => path.posix.basename(each) === fileName);
+    if (manifest !== undefined) return manifest;
+    manifests.unshift(path.posix.join(folder, fileName));
+    return manifests[0]!;
+  });
+  return { host: { ...member, manifests }, replacedFiles };
+}
+
+/** Returns the content of a journal's `replacedFiles`, adapted to the name and address of its host. */
+export async function readReplacements(
+  { host, replacedFiles }: Journal,
+  attached: AttachedFiles,
+): Promise<Uint8Array[]> {
+  if (replacedFiles === undefined) return [];
+  const { files, origin } = (await attached.readHostFiles('earlier'))!;
+  const identity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
+  const adapted = adaptFilesToNewHost(selectFiles(files), origin!, identity).files;
+  return replacedFiles.map(
+    (file) => adapted.find(({ name }) => path.posix.basename(name) === path.posix.basename(file))!.bytes,
+  );
+}
+
+function selectFiles(files: readonly AttachedFile[]): AttachedFile[] {
+  return files.filter(({ name }) => MANIFEST.test(name) || name === KUBELET_CONFIG);
+}
+
+/** Returns why the backup's manifests cannot be restored, if they cannot. */
+function findObstacle(
+  hosts: readonly MemberHost[],
+  set: HostFileSet | undefined,
+  version: string | undefined,
+  filesVersion: string | undefined,
+): string | undefined {
+  const other = hosts.find(({ member }) => member.kind !== 'kubeadm');
+  if (other !== undefined) return `${other.name} does not run etcd as a static pod of kubeadm`;
+  if (set?.origin === undefined || filesVersion === undefined)
+    return 'no snapshot up to the restore point has the manifests of a kubeadm host attached';
+  return filesVersion === version
+    ? undefined
+    : `the restore point is from Kubernetes ${version!}, and the manifests of snapshot ${set.summary.id} are from ${filesVersion}`;
+}
+
+/** The mirror pods show the version at the restore point itself, which may be later than the snapshot's attached files. */
+async function readVersionInData(snapshot: OpenedSnapshot, signal: AbortSignal): Promise<string | undefined> {
+  try {
+    const view = await viewSnapshot(snapshot, { signal });
+    try {
+      const pods: Uint8Array[] = [];
+      for (const prefix of view.kubernetes) {
+        const entries = await listEntriesWithPrefix(
+          view,
+          Buffer.from(`${prefix}pods/kube-system/kube-apiserver-`),
+        );
+        await view.read(entries, (_, value) => void pods.push(Uint8Array.from(value)), signal);
+      }
+      return findControlPlaneVersion(pods);
+    } finally {
+      await view.close();
+    }
+  } catch (error) {
+    // An opaque snapshot cannot be read by key. The attached manifests then give the version.
+    if (!isKlosetError(error)) throw error;
+    return undefined;
+  }
+}
+
+function describeVersions(
+  hosts: readonly MemberHost[],
+  part: 'controlPlaneVersion' | 'kubeletVersion',
+): string {
+  const groups = Map.groupBy(hosts, ({ kubernetes }) => kubernetes[part]);
+  const sentences = Array.from(
+    groups,
+    ([version, group]) =>
+      `${formatNameList(group.map(({ name }) => name))} ${group.length === 1 ? 'has' : 'have'} ${version!}`,
+  );
+  return sentences.join(', and ');
+}
+
+function listKubeletSteps(hosts: readonly MemberHost[], version: string): string[] {
+  const toMinor = (text: string): string => text.replace(/\.\d+$/, '');
+  const newer = hosts.filter(
+    ({ kubernetes: { kubeletVersion } }) =>
+      compareVersions(toMinor(kubeletVersion ?? version), toMinor(version)) > 0,
+  );
+  if (newer.length === 0) return [];
+  return [
+    `A kubelet must not be newer than the API server, but ${describeVersions(newer, 'kubeletVersion')}. Install kubelet and kubeadm ${version} there, then run \`systemctl restart kubelet\`.`,
+  ];
+}
+
+function describeNewerEtcd(hosts: readonly MemberHost[], backupVersion: string | undefined): string[] {
+  const newer = hosts.filter(({ member }) => parseMinor(member.version) > parseMinor(backupVersion));
+  if (backupVersion === undefined || newer.length === 0) return [];
+  return [
+    `etcd stays at ${newer[0]!.member.version!} on ${formatNameList(newer.map(({ name }) => name))}. It reads the backup of etcd ${backupVersion}, so you need not change it. ` +
+      'If that etcd does not start, cancel, and first put the old image into its manifest. --undo cannot start the newer data under that image.',
+  ];
+}

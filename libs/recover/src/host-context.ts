@@ -1,0 +1,20 @@
+import { type HostFiles } from '@etcd-kloset/hosts';
+
+/** The messages of code that runs on a host. With SSH they are sent to the operator's machine. */
+export interface HostReport {
+  readonly note: (sentence: string) => void;
+  readonly warn: (sentence: string) => void;
+  /** Names what the host is waiting for. It is printed only if the wait is long. */
+  readonly waitingFor: (subject: string) => void;
+}
+
+/** What code that runs on a host gets. It never includes the store or a key. */
+export interface HostContext {
+  readonly files: HostFiles;
+  readonly report: HostReport;
+  readonly signal: AbortSignal;
+  /** Prompts the operator. Only the local host can, and only in a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
+  /** A number that changes for as long as the operator's machine is connected. */
+  readonly readHeartbeat?: () => number;
+}

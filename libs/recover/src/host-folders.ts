@@ -1,0 +1,8 @@
+/** The folder on a host for the journal and the recovery plan. */
+export const STATE_FOLDER = '/var/lib/etcd-kloset';
+
+/** Where programs are copied to on a host: into the first of these folders that has space and is not mounted `noexec`. */
+export const PROGRAM_FOLDERS = [STATE_FOLDER, '/opt/etcd-kloset-recovery'] as const;
+
+/** The space that must remain free after a program is copied. The disk is often etcd's, which fails when it is full. */
+export const RESERVED_BYTES = 256_000_000;

@@ -1,0 +1,280 @@
+import { connectEtcd, type EtcdClient, EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
+import { pollUntil } from '@etcd-kloset/timing';
+import { RecoverError } from '../errors.ts';
+import { type HostContext } from '../host-context.ts';
+import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
+import { type Journal, parseJournalPlan } from './journal.ts';
+import { isSameMember, quorumSize } from './members.ts';
+import { fetchPeerCluster, isListening, resolveTlsPaths } from './probe-peer-ports.ts';
+
+/**
+ * How long etcd may take to start. The kubelet may need a second attempt, and etcd reads its whole database
+ * at startup.
+ */
+const START_MS = 300_000;
+/** Members find each other and elect a leader within seconds. */
+const ELECTION_MS = 60_000;
+const POLL_MS = 250;
+
+type Expected = NonNullable<Journal['expected']>;
+
+/** Errors which mean that etcd runs but rejects this client. Retrying does not help. */
+const REFUSALS = new Set<string>([
+  'etcd.tls',
+  'etcd.auth',
+  'etcd.permission-denied',
+  'etcd.file',
+  'etcd.bad-endpoint',
+]);
+
+/**
+ * Waits until etcd serves, if a quorum of members is recovered, and compares its data with the snapshot.
+ * Without a quorum a new member answers no client, so only its peer port shows that it runs.
+ *
+ * @throws RecoverError `recover.not-serving`, `recover.not-equal`
+ */
+export async function checkMember(context: HostContext, journal: Journal): Promise<Partial<Journal>> {
+  const { report, signal } = context;
+  const { host } = journal;
+  const { members, madeOn } = parseJournalPlan(journal);
+  const quorum = quorumSize(members.size);
+  report.waitingFor('etcd is starting');
+  await pollUntil(() => isListening(members.get(host.name)!), {
+    intervalMs: POLL_MS,
+    timeoutMs: START_MS,
+    onTimeout: () => Promise.reject(notServingError(`etcd did not start on ${host.name}`)),
+    signal,
+  });
+  const others = [...members].filter(([name]) => name !== host.name);
+  const { recovered, unknown } = await findRecoveredMembers(context, journal, others);
+  const left = others.map(([name]) => name).filter((name) => !recovered.includes(name));
+  // A member whose cluster is unknown may already be recovered, unless this host is the first.
+  const recoveredCount = recovered.length + (madeOn === host.name ? 0 : unknown.length);
+  if (recoveredCount + 1 < quorum) {
+    report.note(
+      `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${left.join(' and ')} next. ` +
+        'The host that completes the quorum compares the data with the snapshot',
+    );
+    return { before: [], isServing: false };
+  }
+  const client = await connectToMember(context, journal, {
+    retryTimeoutMs: others.length === 0 ? START_MS : ELECTION_MS,
+    others: true,
+  });
+  if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
+  if (isConnectionSettingsError(client)) {
+    // A retry would be refused too, so the API server must not be kept waiting.
+    report.warn(
+      `etcd is running, but it refused the connection, so check it yourself with etcdctl. ${client.message}`,
+    );
+    return { before: [] };
+  }
+  if (others.length === 0) throw notServingError(`etcd is running but not serving: ${client.message}`);
+  report.warn(
+    `etcd is running here but not serving yet. Of the other members, ${recovered.length} are recovered and ${unknown.length} did not report their cluster. If they are all recovered, read the log of etcd`,
+  );
+  return { before: [], isServing: false };
+}
+
+/**
+ * Like {@link checkMember}, for members that were all started together. Each is compared with the snapshot on
+ * its own host.
+ *
+ * @throws RecoverError `recover.not-serving`, `recover.not-equal`
+ */
+export async function checkRestoredMember(context: HostContext, journal: Journal): Promise<Partial<Journal>> {
+  const { host, expected, alarms = [] } = journal;
+  const names = [...parseJournalPlan(journal).members.keys()];
+  // The order is recorded for a later host-by-host undo, which goes through the members in reverse.
+  const before = names.slice(0, names.indexOf(host.name));
+  const client = await connectToMember(context, journal, { retryTimeoutMs: START_MS });
+  if (client instanceof EtcdError) {
+    if (!isConnectionSettingsError(client)) throw notServingError(`etcd is not serving: ${client.message}`);
+    context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${client.message}`);
+    return { before };
+  }
+  try {
+    const known = await client.members();
+    const own = known.find((member) => isSameMember(member, host));
+    if (own === undefined)
+      throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
+    if (expected !== undefined) await compareWithSnapshot(client, own, expected, context);
+    return {
+      before,
+      isServing: true,
+      alarms: await disarmRestoredAlarms(client, known, alarms, context.report),
+    };
+  } finally {
+    client.close();
+  }
+}
+
+/**
+ * Finds the other members that are already recovered, which report the same cluster id as this host's etcd.
+ */
+async function findRecoveredMembers(
+  { files }: HostContext,
+  { host, plan }: Journal,
+  others: readonly (readonly [name: string, peerUrls: readonly string[]])[],
+): Promise<{ readonly recovered: readonly string[]; readonly unknown: readonly string[] }> {
+  const tls = resolveTlsPaths(files, host.tls);
+  const own = await fetchPeerCluster(parseJournalPlan({ plan }).members.get(host.name)!, tls);
+  const answers = await Promise.all(
+    others.map(async ([name, urls]) => {
+      const found = await fetchPeerCluster(urls, tls);
+      if (own === undefined || found === undefined)
+        return { name, is: (await isListening(urls)) ? 'unknown' : 'off' };
+      return { name, is: found.clusterId === own.clusterId ? 'recovered' : 'old' };
+    }),
+  );
+  const namesWithState = (is: string): string[] =>
+    answers.flatMap((each) => (each.is === is ? [each.name] : []));
+  return { recovered: namesWithState('recovered'), unknown: namesWithState('unknown') };
+}
+
+async function verifyServingMember(
+  client: EtcdClient,
+  { host, expected, alarms = [] }: Journal,
+  context: HostContext,
+): Promise<Partial<Journal>> {
+  try {
+    const known = await client.members();
+    const own = known.find(({ name }) => name === host.name);
+    if (expected !== undefined && own !== undefined)
+      await compareWithSnapshot(client, own, expected, context);
+    // A member has client URLs only once it has started.
+    const started = known.filter(({ name, clientUrls }) => name !== host.name && clientUrls.length > 0);
+    if (own !== undefined && started.length > 0) await compareWithOtherMembers(client, own, started, context);
+    const left = await disarmRestoredAlarms(client, known, alarms, context.report);
+    return { before: started.map(({ name }) => name), isServing: true, alarms: left };
+  } finally {
+    client.close();
+  }
+}
+
+function notServingError(message: string): RecoverError {
+  return new RecoverError('recover.not-serving', message, {
+    advice: 'Read the log of etcd (`crictl logs` or `journalctl`).',
+  });
+}
+
+/**
+ * Connects to this host's member. Returns the error if it refuses, or does not answer within the retry
+ * timeout.
+ *
+ * @param options.others whether the client may also connect to the other members
+ */
+export async function connectToMember(
+  { files, report, signal }: HostContext,
+  { host }: Pick<Journal, 'host'>,
+  { retryTimeoutMs, others = false }: { readonly retryTimeoutMs: number; readonly others?: boolean },
+): Promise<EtcdClient | EtcdError> {
+  const tls = resolveTlsPaths(files, host.tls);
+  let failure: EtcdError | undefined;
+  const connect = async (): Promise<EtcdClient | EtcdError | undefined> => {
+    try {
+      return await connectEtcd({ endpoints: host.clientUrls, tls, onlyEndpoints: !others, signal });
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof EtcdError)) throw error;
+      failure = error;
+      report.waitingFor('etcd does not serve yet');
+      return isConnectionSettingsError(error) ? error : undefined;
+    }
+  };
+  return pollUntil(connect, {
+    intervalMs: POLL_MS,
+    timeoutMs: retryTimeoutMs,
+    onTimeout: () => failure!,
+    signal,
+  });
+}
+
+export function isConnectionSettingsError({ code, context, failures }: EtcdError): boolean {
+  // A failed handshake is not a refusal: a member that is starting or stopping drops connections.
+  return (
+    (REFUSALS.has(code) && context['reason'] !== 'handshake') || failures.some(isConnectionSettingsError)
+  );
+}
+
+async function compareWithSnapshot(
+  client: EtcdClient,
+  member: Member,
+  expected: Expected,
+  { report }: HostContext,
+): Promise<void> {
+  const answer = await fetchHashAtRevision(client, member, expected).catch((error: unknown) => {
+    if (error instanceof EtcdError) return error;
+    throw error;
+  });
+  if (answer === undefined || answer instanceof EtcdError) {
+    const why = answer?.message ?? 'clients have already written to it';
+    report.warn(`the data in etcd could not be compared with the snapshot: ${why}`);
+    return;
+  }
+  if (answer.hash !== expected.hash) {
+    throw new RecoverError(
+      'recover.not-equal',
+      `the data in etcd differs from the snapshot: its HashKV is ${answer.hash} instead of ${expected.hash}`,
+      {
+        advice:
+          'The API server stays stopped. Check the disk of this host, run `recover --undo`, and try another snapshot.',
+      },
+    );
+  }
+  report.note(
+    `the data in etcd matches the snapshot: HashKV ${answer.hash} at revision ${expected.revision}`,
+  );
+}
+
+/**
+ * Compares the other members with this one. Members that were recovered before there was a quorum have not
+ * been compared yet.
+ */
+async function compareWithOtherMembers(
+  client: EtcdClient,
+  own: Member,
+  others: readonly Member[],
+  { report }: HostContext,
+): Promise<void> {
+  const equal = [own.name];
+  try {
+    const { hash, revision, compactRevision } = await client.hashKV(own, 0n);
+    const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
+    for (const member of others) {
+      const answer = await fetchHashAtRevision(client, member, point);
+      if (answer === undefined) continue;
+      if (answer.hash !== hash) {
+        throw new RecoverError(
+          'recover.not-equal',
+          `${member.name} and ${own.name} have different data: their HashKV at revision ${revision} is ${answer.hash} and ${hash}`,
+          {
+            advice: `Check the disks of both hosts. Then recover ${member.name} again, or rejoin it with --rejoin.`,
+          },
+        );
+      }
+      equal.push(member.name);
+    }
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    report.warn(`the members could not all be compared with each other: ${error.message}`);
+  }
+  if (equal.length > 1) report.note(`${equal.join(' and ')} have the same data`);
+}
+
+/**
+ * Returns a member's hash at `revision`, even if clients have written since. Returns undefined if the hash is
+ * not comparable, as after a bump and a later write: for a compaction revision, etcd answers with the hash
+ * from before that compaction.
+ */
+export async function fetchHashAtRevision(
+  client: EtcdClient,
+  member: Member,
+  { revision, compactRevision }: Pick<Expected, 'revision' | 'compactRevision'>,
+): Promise<MemberHash | undefined> {
+  const now = await client.hashKV(member, 0n);
+  if (now.revision === BigInt(revision)) return now;
+  const then = await client.hashKV(member, BigInt(revision));
+  // etcd reports -1 if it has never compacted.
+  return Math.max(0, Number(then.compactRevision)) === compactRevision ? then : undefined;
+}

@@ -1,0 +1,205 @@
+import { access, constants, copyFile, mkdir, mkdtemp, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { formatBytes } from '@etcd-kloset/errors';
+import { type EtcdTool, detectEtcdMember, findTools, HostError, type HostFiles } from '@etcd-kloset/hosts';
+import { RecoverError } from '../errors.ts';
+import { PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
+import { type RecoverableMember } from './member-folders.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
+
+/**
+ * Finds the best program on this host for restoring a snapshot: one of the snapshot's minor version, or else
+ * the next newer one. On kubeadm hosts it is in etcd's container.
+ *
+ * Programs in other containers or in unused images are only suggested, never run. A recovery runs as root,
+ * and anyone who can start a pod could have put them there.
+ */
+export async function findRestoreToolOnHost(
+  files: HostFiles,
+  version: string | undefined,
+): Promise<RestoreTools> {
+  const { member } = await detectEtcdMember(files).catch((error: unknown) => {
+    // The host has several members or none, so no container is trusted.
+    if (error instanceof HostError) return { member: undefined };
+    throw error;
+  });
+  return selectRestoreTool(await findTools(files, member?.dataDir), version);
+}
+
+interface RestoreTools {
+  readonly tool: EtcdTool | undefined;
+  readonly inImage: EtcdTool | undefined;
+}
+
+function selectRestoreTool(all: readonly EtcdTool[], version: string | undefined): RestoreTools {
+  const tools = all.filter(canRestore);
+  return {
+    tool: selectBestTool(tools.filter(isNotFromImage), version),
+    inImage: selectBestTool(
+      tools.filter((tool) => !isNotFromImage(tool)),
+      version,
+    ),
+  };
+}
+
+interface HostTools {
+  /** The best program of the host for restoring the snapshot. */
+  readonly restore: string | undefined;
+  readonly etcd: string | undefined;
+  /** A program in some image on the host. It is only suggested. */
+  readonly inImage: EtcdTool | undefined;
+}
+
+type ToolMember = Pick<RecoverableMember, 'dataDir' | 'version' | 'image'>;
+
+/** @param snapshot the etcd version of the snapshot */
+export async function findHostTools(
+  files: HostFiles,
+  member: ToolMember,
+  snapshot: string | undefined,
+): Promise<HostTools> {
+  const version = snapshot ?? member.version;
+  const choose = (all: readonly EtcdTool[]) => ({
+    ...selectRestoreTool(all, version),
+    etcd: selectBestTool(
+      all.filter((tool) => tool.program === 'etcd' && isNotFromImage(tool)),
+      member.version,
+    ),
+  });
+  const all = await findTools(files, member.dataDir);
+  const first = choose(all);
+  const fits = isSameMinor(first.tool?.version, version) && isSameMinor(first.etcd?.version, member.version);
+  const { tool, etcd, inImage } = fits
+    ? first
+    : choose([...all, ...(await copyToolsOfImage(files, member.image))]);
+  return { restore: tool?.path, etcd: etcd?.path, inImage };
+}
+
+/**
+ * Copies the programs out of the image that etcd's manifest names, because a crashing etcd has no running
+ * container. That image is as trustworthy as the container.
+ */
+async function copyToolsOfImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
+  if (image === undefined || !runsOnHostItself(files)) return [];
+  const mount = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
+  const ctr = (...words: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...words]);
+  try {
+    if (!(await ctr('mount', image, mount)).ok) return [];
+    const copies: EtcdTool[] = [];
+    for (const tool of await findTools({ root: mount }, undefined)) {
+      copies.push({ ...tool, from: 'container', path: await copyTool(files, tool.path) });
+    }
+    return copies;
+  } finally {
+    await ctr('unmount', '--rm', mount);
+    await rmdir(mount).catch(() => undefined);
+  }
+}
+
+/** Copies a program that is inside a container to the host, because it disappears when the container stops. */
+export async function copyToolIfInContainer(files: HostFiles, program: string): Promise<string> {
+  return /\/proc\/\d+\/root\//.test(program) ? copyTool(files, program) : program;
+}
+
+async function copyTool(files: HostFiles, program: string): Promise<string> {
+  const copy = path.join(await makeToolFolder(files), path.basename(program));
+  try {
+    await copyFile(program, copy);
+  } catch (error) {
+    await rm(copy, { force: true });
+    throw error;
+  }
+  return copy;
+}
+
+/** An upper bound for one of etcd's programs. */
+const TOOL_BYTES = 50_000_000;
+
+/**
+ * Returns a folder from which programs can be run, and which has space for one more.
+ *
+ * @throws RecoverError `recover.host-failed`
+ */
+export async function makeToolFolder({ root }: HostFiles): Promise<string> {
+  for (const parent of PROGRAM_FOLDERS) {
+    const folder = path.join(root, parent, 'bin');
+    if (await canHoldTool(folder)) return folder;
+  }
+  throw new RecoverError(
+    'recover.host-failed',
+    `cannot copy etcd's programs to ${PROGRAM_FOLDERS.join(' or ')}`,
+    {
+      advice: `One of these folders needs ${formatBytes(TOOL_BYTES + RESERVED_BYTES)} of free space on a writable file system without noexec.`,
+    },
+  );
+}
+
+async function canHoldTool(folder: string): Promise<boolean> {
+  const probe = path.join(folder, '.probe');
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    await writeFile(probe, '', { mode: 0o700 });
+    // This fails on a file system that is mounted with noexec.
+    await access(probe, constants.X_OK);
+    const { bavail, bsize } = await statfs(folder);
+    return bavail * bsize >= TOOL_BYTES + RESERVED_BYTES;
+  } catch {
+    return false;
+  } finally {
+    await rm(probe, { force: true }).catch(() => undefined);
+  }
+}
+
+/** Whether a program fits the required version. Any program fits if that version is unknown. */
+export function isSameMinor(version: string | undefined, required: string | undefined): boolean {
+  return version !== undefined && (required === undefined || parseMinor(version) === parseMinor(required));
+}
+
+function isNotFromImage({ from }: EtcdTool): boolean {
+  return from !== 'image';
+}
+
+/** etcdctl can restore snapshots up to version 3.5. */
+function canRestore({ program, version }: EtcdTool): boolean {
+  if (program === 'etcd') return false;
+  return program === 'etcdutl' || parseMinor(version) <= 5;
+}
+
+/**
+ * Whether the program is installed on the host and can bump revisions. Such a program is preferred to one in
+ * a container.
+ */
+function isCapableHostTool({ from, version }: EtcdTool): boolean {
+  const [minor, patch] = [parseMinor(version), parsePatch(version)];
+  return from === 'host' && (minor > 5 || patch >= (minor === 5 ? 10 : 27));
+}
+
+export function selectBestTool(
+  tools: readonly EtcdTool[],
+  version: string | undefined,
+): EtcdTool | undefined {
+  const requiredMinor = parseMinor(version);
+  // Order: the nearest minor version, with older ones last; the host's own program; etcdutl before etcdctl;
+  // the newest patch.
+  const versionDistance = (tool: EtcdTool): number => {
+    const by = parseMinor(tool.version) - requiredMinor;
+    return by < 0 ? 1000 - by : by;
+  };
+  return [...tools].sort(
+    (a, b) =>
+      versionDistance(a) - versionDistance(b) ||
+      Number(isCapableHostTool(b)) - Number(isCapableHostTool(a)) ||
+      Number(b.program === 'etcdutl') - Number(a.program === 'etcdutl') ||
+      parsePatch(b.version) - parsePatch(a.version),
+  )[0];
+}
+
+/** Returns the x of 3.x. An unknown version counts as 3.4, the oldest supported one. */
+export function parseMinor(version: string | undefined): number {
+  return Number(/^3\.(\d+)/.exec(version ?? '')?.[1] ?? 4);
+}
+
+function parsePatch(version: string | undefined): number {
+  return Number(/^3\.\d+\.(\d+)/.exec(version ?? '')?.[1] ?? 0);
+}

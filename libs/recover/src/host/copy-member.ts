@@ -1,0 +1,96 @@
+import { constants } from 'node:fs';
+import { cp, mkdir, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import { readKnownMembers } from '@etcd-kloset/inspect';
+import { withOpenFolder, type KnownMember, removeTree } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { type HostContext } from '../host-context.ts';
+import { type Journal } from './journal.ts';
+import { recoveryFolderNames, type RecoverableMember } from './member-folders.ts';
+import { runEtcdUntilReady } from './run-etcd.ts';
+
+/** A copy of a member's database that includes the entries of its raft log. */
+export interface MemberCopy {
+  readonly file: string;
+  /** RFC 3339. */
+  readonly writtenAt: string;
+  /** The members of the original. Undefined if they cannot be read. */
+  readonly members: readonly KnownMember[] | undefined;
+}
+
+/**
+ * Copies the data of a stopped member, and starts etcd on the copy with `--force-new-cluster` so that it applies the raft log. The
+ * original is only read. The copy stays until {@link removeMemberCopy}.
+ *
+ * @param source the member of the journal, or its old data: see `withDataInSubfolder`
+ */
+export async function copyMember(
+  { files, report, signal }: HostContext,
+  journal: Journal,
+  source: RecoverableMember,
+): Promise<MemberCopy> {
+  const dataDir = resolveHostPath(files, source.dataDir).here;
+  const walDir = source.walDir && resolveHostPath(files, source.walDir).here;
+  const copy = memberCopyPath(files, journal);
+  report.waitingFor("copying etcd's data");
+  await removeTree(copy);
+  await mkdir(copy, { mode: 0o700 });
+  // `--force-new-cluster` removes the other members from the copy.
+  const members = await readKnownMembers(dataDir, walDir);
+  const { mtime } = await stat(path.join(dataDir, 'member', 'snap', 'db'));
+  await withOpenFolder(copy, async (place) => {
+    const member = path.join(place, 'member');
+    // Links are followed: etcd would write to the member's own files through a copied one.
+    const copying = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE };
+    await cp(path.join(dataDir, 'member'), member, copying);
+    if (walDir !== undefined) await cp(walDir, path.join(member, 'wal'), copying);
+    if (journal.tools.etcd === undefined) {
+      report.warn(
+        "this host has no etcd program to apply the write-ahead log, so the member's last writes may be missing",
+      );
+    } else {
+      await applyWriteAheadLog(journal.tools.etcd, place, source.name, signal);
+    }
+  });
+  return {
+    file: path.join(copy, 'member', 'snap', 'db'),
+    writtenAt: mtime.toISOString(),
+    members: typeof members === 'string' ? undefined : members,
+  };
+}
+
+export function removeMemberCopy({ files }: Pick<HostContext, 'files'>, journal: Journal): Promise<void> {
+  return removeTree(memberCopyPath(files, journal));
+}
+
+function memberCopyPath(files: HostFiles, { host, id }: Journal): string {
+  return path.join(resolveHostPath(files, host.dataDir).here, recoveryFolderNames(id).saved);
+}
+
+/**
+ * Starts etcd on a copy, with a random peer port that no member knows, and stops it when it has applied its
+ * write-ahead log.
+ */
+async function applyWriteAheadLog(
+  etcd: string,
+  dataDir: string,
+  name: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const unusedUrl = 'http://127.0.0.1:0';
+  const flags = [
+    `--name=${name}`,
+    `--data-dir=${dataDir}`,
+    '--force-new-cluster',
+    `--advertise-client-urls=${unusedUrl}`,
+    `--listen-peer-urls=${unusedUrl}`,
+    `--initial-advertise-peer-urls=${unusedUrl}`,
+    `--initial-cluster=${name}=${unusedUrl}`,
+  ];
+  const failure = await runEtcdUntilReady(etcd, flags, signal);
+  if (failure === undefined) return;
+  throw new RecoverError('recover.host-failed', `etcd cannot read this member's data: ${failure}`, {
+    advice: 'Undo this recovery, then recover from a snapshot.',
+  });
+}

@@ -1,0 +1,96 @@
+import { plural, suggestCommand, formatNameList } from '@etcd-kloset/errors';
+import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { type Check } from '../check-result.ts';
+import { type HostContext } from '../host-context.ts';
+import { connectToMember, fetchHashAtRevision, isConnectionSettingsError } from './check-member.ts';
+import { type RecoverableMember } from './member-folders.ts';
+import { formatMemberName } from './members.ts';
+import { fetchPeerCluster, resolveTlsPaths } from './probe-peer-ports.ts';
+
+export interface EtcdCheck {
+  readonly check: Check;
+  /** Hexadecimal. Undefined if etcd did not answer. */
+  readonly clusterId?: string;
+}
+
+const SEE_LOG = 'Read the log of etcd there (`crictl logs` or `journalctl`).';
+
+/**
+ * Checks from one host that all members answer and have equal hashes, and that no other known member runs a second cluster.
+ *
+ * @param known every member that was or should be in the cluster
+ */
+export async function checkEtcd(
+  context: HostContext,
+  host: RecoverableMember,
+  known: readonly KnownMember[],
+): Promise<EtcdCheck> {
+  const client = await connectToMember(context, { host }, { retryTimeoutMs: 0, others: true });
+  if (client instanceof EtcdError) return { check: describeFailure(client) };
+  try {
+    const { clusterId } = client;
+    const tls = resolveTlsPaths(context.files, host.tls);
+    const answers = await Promise.all(known.map(({ peerUrls }) => fetchPeerCluster(peerUrls, tls)));
+    const strangers = known
+      .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
+      .map(formatMemberName);
+    if (strangers.length === 0) return { clusterId, check: await compareMembers(client, host.name) };
+    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: strangers.join(',') })}`;
+    return {
+      clusterId,
+      check: failedCheck(`a second etcd cluster runs on ${formatNameList(strangers)}`, remedy),
+    };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    return { clusterId: client.clusterId, check: describeFailure(error) };
+  } finally {
+    client.close();
+  }
+}
+
+/** Checks that all voters answer, have no alarm, and have the same hash as the named one. */
+export async function compareMembers(client: EtcdClient, ownName: string): Promise<Check> {
+  const voters = (await client.members()).filter(({ isLearner }) => !isLearner);
+  const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
+  const silent = voters.filter((_, at) => statuses[at] === undefined);
+  if (silent.length > 0) {
+    const names = silent.map(({ name, peerUrls }) => name || peerUrls.join(','));
+    return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
+  }
+  const own = voters.find(({ name }) => name === ownName);
+  if (own === undefined)
+    return failedCheck(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
+  const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
+  if (alarms.length > 0) {
+    return failedCheck(
+      `etcd has the alarm ${formatNameList(alarms)}`,
+      'Remove the cause, then run `etcdctl alarm disarm`.',
+    );
+  }
+  const { hash, revision, compactRevision } = await client.hashKV(own, 0n);
+  const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
+  for (const member of voters.filter((each) => each !== own)) {
+    const answer = await fetchHashAtRevision(client, member, point);
+    if (answer === undefined)
+      return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
+    if (answer.hash !== hash) {
+      return failedCheck(
+        `${member.name} and ${own.name} have different hashes at revision ${revision}`,
+        'Check the disks of both hosts, then recover the cluster again.',
+      );
+    }
+  }
+  const detail = `${plural(voters.length, 'member')} in cluster ${client.clusterId}, with HashKV ${hash} at revision ${revision}`;
+  return { name: 'etcd', status: 'passed', detail };
+}
+
+function describeFailure(error: EtcdError): Check {
+  if (!isConnectionSettingsError(error)) return failedCheck(error.message, SEE_LOG);
+  const remedy = 'Run `etcdctl endpoint hashkv --cluster` with your own credentials.';
+  return { name: 'etcd', status: 'warning', detail: `etcd refused the check: ${error.message}`, remedy };
+}
+
+function failedCheck(detail: string, remedy: string): Check {
+  return { name: 'etcd', status: 'failed', detail, remedy };
+}

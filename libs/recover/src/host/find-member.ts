@@ -1,0 +1,85 @@
+import { detectEtcdMember, type HostFiles, type HostKind, existsOnHost } from '@etcd-kloset/hosts';
+import { RecoverError } from '../errors.ts';
+import { type HostContext } from '../host-context.ts';
+import { type RecoverableMember } from './member-folders.ts';
+
+/** The options that select a member, or override what was detected from the host's files. */
+export interface MemberOptions {
+  readonly distribution?: HostKind | 'talos' | undefined;
+  readonly member?: string | undefined;
+  readonly name?: string | undefined;
+  readonly initialAdvertisePeerUrls?: string | undefined;
+  readonly dataDir?: string | undefined;
+  readonly walDir?: string | undefined;
+}
+
+export const MICROK8S = '/var/snap/microk8s';
+
+/** Explains why no member was found, if there is a likelier reason than that this is the wrong host. */
+export async function explainMissingMember(
+  files: HostFiles,
+  { distribution, member }: MemberOptions,
+): Promise<string | undefined> {
+  const byHand =
+    'stop it, make a data directory with `restore --data-dir`, move that into place, and start it again.';
+  if (await existsOnHost(files, MICROK8S)) {
+    return `This host runs MicroK8s, whose snap starts its datastore from a script that \`recover\` cannot control. If that datastore is etcd and not dqlite, ${byHand}`;
+  }
+  if (distribution === undefined && member === undefined) return undefined;
+  return `No manifest or unit here starts etcd directly or with \`docker run\`. If a script or a container engine starts it, ${byHand}`;
+}
+
+/**
+ * For each setting that detection can miss: the option that supplies it, and the question that asks for it.
+ */
+const MISSING = {
+  name: { option: 'name', flag: '--name NAME', question: 'Name of the member on this host: ' },
+  peerUrls: {
+    option: 'initialAdvertisePeerUrls',
+    flag: '--initial-advertise-peer-urls URL',
+    question: 'Its peer URL, such as https://10.0.0.1:2380: ',
+  },
+  dataDir: { option: 'dataDir', flag: '--data-dir DIR', question: 'Its data directory: ' },
+} as const;
+
+/**
+ * Returns the host's member, or where it was searched for.
+ *
+ * @throws RecoverError `recover.no-member` if a setting is missing; HostError
+ */
+export async function findMember(
+  { files, report, ask }: HostContext,
+  options: MemberOptions,
+): Promise<RecoverableMember | { readonly searched: readonly string[] }> {
+  const kind = options.distribution === 'talos' ? undefined : options.distribution;
+  const { member, looked, missing, warnings } = await detectEtcdMember(files, {
+    kind,
+    member: options.member,
+  });
+  warnings.forEach(report.warn);
+  if (member === undefined) return { searched: looked };
+  // Command-line options override the detected values.
+  const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;
+  const settings = { name, initialAdvertisePeerUrls, dataDir };
+  const questions = missing
+    .map((each) => MISSING[each])
+    .filter(({ option }) => settings[option] === undefined);
+  for (const { option, question } of questions) {
+    settings[option] = (await ask?.(question))?.trim() || undefined;
+  }
+  const unspecified = questions.filter(({ option }) => settings[option] === undefined);
+  if (unspecified.length > 0) {
+    throw new RecoverError(
+      'recover.no-member',
+      `some settings of this host's member cannot be read from ${member.configuredIn}`,
+      { advice: `Add ${unspecified.map(({ flag }) => flag).join(' ')}.` },
+    );
+  }
+  return {
+    ...member,
+    name: settings.name ?? member.name!,
+    peerUrls: settings.initialAdvertisePeerUrls?.split(',').map((url) => url.trim()) ?? member.peerUrls,
+    dataDir: settings.dataDir ?? member.dataDir!,
+    walDir: walDir ?? member.walDir,
+  };
+}

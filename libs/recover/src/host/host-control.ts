@@ -1,0 +1,264 @@
+import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import {
+  findProcessesStartedFrom,
+  type HostFiles,
+  resolveHostPath,
+  describeProcessesStartedFrom,
+  describeProcessesUsing,
+} from '@etcd-kloset/hosts';
+import { OWN_PREFIX } from '@etcd-kloset/restore';
+import { pollUntil } from '@etcd-kloset/timing';
+import { RecoverError } from '../errors.ts';
+import { type HostReport } from '../host-context.ts';
+import { isFolder, type RecoverableMember } from './member-folders.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
+
+/** The kubelet scans its manifest folder every 20 seconds, and gives a pod another 30 to stop. */
+const STOP_MS = 180_000;
+const POLL_MS = 250;
+/**
+ * When etcd is killed. A leader would spend many seconds on transferring leadership to members that are
+ * stopping too, and its write-ahead log makes a kill safe.
+ */
+const ETCD_GRACE_MS = 2000;
+
+interface MemberContext {
+  readonly files: HostFiles;
+  readonly member: RecoverableMember;
+  readonly report?: Pick<HostReport, 'waitingFor'>;
+  readonly signal: AbortSignal;
+}
+
+/** Whether static pods on this host use its etcd. The last manifest is that of etcd, unless a unit runs it. */
+export function hasControlPlanePods({ manifests, unit }: RecoverableMember): boolean {
+  return manifests.length > (unit === undefined ? 1 : 0);
+}
+
+/**
+ * Stops the control plane and etcd, and keeps them stopped across a reboot. It is idempotent.
+ *
+ * The API server must stop before etcd's data is replaced, because its caches hold the old data.
+ *
+ * @throws RecoverError `recover.still-runs`, `recover.host-failed`
+ */
+export async function stopEtcdAndControlPlane({
+  files,
+  member,
+  report,
+  signal,
+}: MemberContext): Promise<void> {
+  for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
+  if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
+  const heldManifests = member.manifests.map((manifest) => heldManifestPath(files, member, manifest));
+  const start = Date.now();
+  let running: string[] = [];
+  const hasStopped = async (): Promise<boolean> => {
+    // The first round only looks. The pause after it lets the kubelet notice that the manifests are gone.
+    if (running.length > 0)
+      await terminateStaticPodProcesses(files, heldManifests, Date.now() > start + ETCD_GRACE_MS);
+    const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
+    running = [...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))])];
+    if (running.length > 0) report?.waitingFor(`${running.join(', ')} must stop`);
+    return running.length === 0;
+  };
+  await pollUntil(hasStopped, {
+    intervalMs: POLL_MS,
+    timeoutMs: STOP_MS,
+    onTimeout: () => {
+      throw new RecoverError('recover.still-runs', `${running.join(', ')} did not stop`, {
+        advice: 'Stop it.',
+      });
+    },
+    signal,
+  });
+}
+
+/** The kernel cuts process names to 15 characters. */
+const STATELESS = ['kube-apiserver', 'kube-controller', 'kube-scheduler'];
+
+/**
+ * Ends the processes of the held manifests without waiting for the kubelet. The kubelet gives an API server whose etcd is gone 30 s to
+ * end. And a kubelet that has not reached an API server since it started, as after a reboot without a quorum, stops no pod at all.
+ */
+async function terminateStaticPodProcesses(
+  files: HostFiles,
+  manifests: readonly string[],
+  isEtcdOverdue: boolean,
+): Promise<void> {
+  if (!runsOnHostItself(files)) return;
+  for (const { pid, name } of await findProcessesStartedFrom(files, manifests)) {
+    try {
+      if (STATELESS.includes(name)) process.kill(pid, 'SIGKILL');
+      else if (name === 'etcd') process.kill(pid, isEtcdOverdue ? 'SIGKILL' : 'SIGTERM');
+    } catch {
+      // The process has ended by itself, or the kubelet will end it.
+    }
+  }
+}
+
+/**
+ * Lists the member's database file and those that were moved aside. An etcd that started just before the move
+ * keeps its file open.
+ */
+async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMember): Promise<string[]> {
+  const { here } = resolveHostPath(files, dataDir);
+  const own = (await readdir(here).catch(() => [])).filter((name) => name.startsWith(OWN_PREFIX));
+  return ['', ...own].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
+}
+
+/**
+ * Starts etcd, but not the control plane. It is idempotent.
+ *
+ * @throws RecoverError `recover.host-failed`, also if there is no data, because etcd would then start an empty
+ * cluster
+ */
+export async function startEtcd({ files, member, signal }: MemberContext): Promise<void> {
+  if (!(await hasMemberFolder(files, member))) {
+    throw new RecoverError('recover.host-failed', `there is no etcd data in ${member.dataDir}`, {
+      advice: 'Check that its disk is mounted.',
+    });
+  }
+  // etcd's own manifest is the last in the list.
+  const own = member.unit === undefined ? member.manifests.at(-1) : undefined;
+  if (own !== undefined) await enableStaticPod(files, member, own);
+  // A kubelet remembers crashes of the old pods, and would delay their start by up to five minutes.
+  if (member.manifests.length > 0 && runsOnHostItself(files))
+    await runOnHost('systemctl', ['restart', 'kubelet'], signal);
+  if (member.unit !== undefined) await startUnit(files, member.unit, signal);
+}
+
+/**
+ * Starts the static pods that use etcd.
+ *
+ * @param waitForApiServer delays the controller manager. A controller manager that becomes the leader while its API
+ * server is still unhealthy exits after 10 s, and no controller runs until its lease has expired.
+ */
+export async function startControlPlanePods(
+  { files, member }: Pick<MemberContext, 'files' | 'member'>,
+  waitForApiServer?: () => Promise<void>,
+): Promise<void> {
+  const { first = [], last = [] } = Object.groupBy(member.manifests, (manifest) =>
+    path.basename(manifest).includes('controller-manager') ? 'last' : 'first',
+  );
+  for (const manifest of first) await enableStaticPod(files, member, manifest);
+  if (last.length > 0) await waitForApiServer?.();
+  for (const manifest of last) await enableStaticPod(files, member, manifest);
+}
+
+export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
+  return isFolder(resolveHostPath(files, path.join(dataDir, 'member')).here);
+}
+
+/** The folder that holds the manifests of stopped pods. It is beside the kubelet's manifest folder. */
+export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
+
+/** Stops a static pod by moving its manifest out of the kubelet's folder. */
+async function disableStaticPod(
+  files: HostFiles,
+  member: RecoverableMember,
+  manifest: string,
+): Promise<void> {
+  const { active, detected, held } = resolveManifestPaths(files, member, manifest);
+  // A manifest that the operator had already moved away is held too, and later started with the others.
+  const from = (await exists(active)) ? active : detected;
+  if (from === held || !(await exists(from))) return;
+  await withManifestMoveError(manifest, async () => {
+    await mkdir(path.dirname(held), { recursive: true, mode: 0o700 });
+    // Keep a manifest that an earlier recovery held and never released, because a new one had replaced it.
+    if (await exists(held)) await rename(held, `${held}.${new Date().toISOString()}`);
+    await rename(from, held);
+  });
+}
+
+/** Starts a static pod by moving its manifest back into the kubelet's folder. */
+async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
+  const { active, held } = resolveManifestPaths(files, member, manifest);
+  // Never overwrite a manifest that the operator has put there in the meantime.
+  if (!(await exists(held)) || (await exists(active))) return;
+  await withManifestMoveError(manifest, async () => {
+    await mkdir(path.dirname(active), { recursive: true });
+    await rename(held, active);
+  });
+}
+
+/** Returns the path of a manifest while its pod is stopped. */
+export function heldManifestPath(files: HostFiles, member: RecoverableMember, manifest: string): string {
+  return resolveManifestPaths(files, member, manifest).held;
+}
+
+/**
+ * Returns a manifest's path in the kubelet's folder (`active`), where it was detected (`detected`), and while it is
+ * stopped (`held`).
+ */
+function resolveManifestPaths(
+  files: HostFiles,
+  { manifestFolder }: RecoverableMember,
+  manifest: string,
+): Record<'active' | 'detected' | 'held', string> {
+  const folder = resolveHostPath(files, manifestFolder ?? path.dirname(manifest)).here;
+  const name = path.basename(manifest);
+  return {
+    active: path.join(folder, name),
+    detected: resolveHostPath(files, manifest).here,
+    held: path.join(path.dirname(folder), HELD_MANIFESTS_FOLDER, name),
+  };
+}
+
+async function withManifestMoveError(manifest: string, move: () => Promise<void>): Promise<void> {
+  try {
+    await move();
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    throw new RecoverError('recover.host-failed', `the manifest ${manifest} cannot be moved (${code})`, {
+      advice:
+        code === 'EXDEV'
+          ? 'Its folder is a separate file system. Move the manifests out of it by hand, then run this command again.'
+          : 'Run the recovery as root on the host.',
+      cause,
+    });
+  }
+}
+
+async function exists(file: string): Promise<boolean> {
+  return (await stat(file).catch(() => undefined)) !== undefined;
+}
+
+/**
+ * A systemd drop-in that keeps the unit from starting; `/` always exists, so its condition never holds.
+ * Without it, a reboot or a configuration manager could start etcd while its data directory is empty, and
+ * etcd would create a new cluster.
+ */
+const HOLD_DROP_IN = `# A recovery of etcd is under way. \`etcd-kloset recover\`, or \`recover --undo\`, takes this file away.
+[Unit]
+ConditionPathExists=!/
+`;
+
+function dropInPath({ root }: HostFiles, unit: string): string {
+  return path.join(root, 'etc/systemd/system', `${unit}.d`, 'etcd-kloset-recovery.conf');
+}
+
+/** Stops a unit, and keeps it stopped. */
+async function stopUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
+  const file = dropInPath(files, unit);
+  await mkdir(path.dirname(file), { recursive: true });
+  await writeFile(file, HOLD_DROP_IN);
+  await systemctl(['daemon-reload'], signal);
+  await systemctl(['stop', unit], signal);
+}
+
+async function startUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
+  await rm(dropInPath(files, unit), { force: true });
+  await systemctl(['daemon-reload'], signal);
+  // Without `--no-block`, systemctl would wait until etcd serves, which needs the other members.
+  await systemctl(['start', '--no-block', unit], signal);
+}
+
+async function systemctl(words: readonly string[], signal: AbortSignal): Promise<void> {
+  const { ok, stderr } = await runOnHost('systemctl', words, signal);
+  if (ok) return;
+  const unit = words.at(-1)!;
+  throw new RecoverError('recover.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`, {
+    advice: `See \`systemctl status ${unit}\` and \`journalctl -u ${unit}\`.`,
+  });
+}

@@ -1,0 +1,84 @@
+/*
+ * Keeps a second `recover` off a host, even while the first only waits for confirmation. The lock is an abstract Unix
+ * socket, which the kernel releases however the process ends. It tells everyone who connects who holds it.
+ */
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { realpathSync } from 'node:fs';
+import { connect, createServer, type Server } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { pollUntil } from '@etcd-kloset/timing';
+import { RecoverError } from '../errors.ts';
+import { type HostContext } from '../host-context.ts';
+import { MISSED_PINGS, PING_MS } from '../ssh/message-frames.ts';
+
+/** An agent that lost its connection without noticing holds the lock until it has missed its pings. */
+const WAIT_MS = (MISSED_PINGS + 4) * PING_MS;
+const ANSWER_MS = 1000;
+
+interface LockHolder {
+  /** Such as `root@workstation`. */
+  readonly operator: string;
+  /** RFC 3339. */
+  readonly since: string;
+  /** Changes for as long as the holder's operator is connected. */
+  readonly heartbeat: number;
+}
+
+/**
+ * Takes the lock. It waits only for a holder whose operator may have lost the connection.
+ *
+ * @returns the function that releases the lock
+ * @throws RecoverError `recover.under-way`
+ */
+export async function lockHost(
+  { files, report, signal, readHeartbeat = Date.now }: HostContext,
+  operator: string,
+): Promise<() => void> {
+  const address = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
+  let firstAnswer: LockHolder | undefined;
+  const tryLock = async (): Promise<Server | undefined> => {
+    const since = new Date().toISOString();
+    const server = await listen(address, () => ({ operator, since, heartbeat: readHeartbeat() }));
+    if (server !== undefined) return server;
+    const holder = await askHolder(address);
+    if (firstAnswer?.since !== holder?.since) firstAnswer = holder;
+    if (holder?.heartbeat !== firstAnswer?.heartbeat) throw lockedError(holder);
+    report.waitingFor(`${describeHolder(holder)} has the lock, and may have lost its connection`);
+    return undefined;
+  };
+  const onTimeout = (): Promise<never> => Promise.reject(lockedError(firstAnswer));
+  const server = await pollUntil(tryLock, { intervalMs: 250, timeoutMs: WAIT_MS, onTimeout, signal });
+  return () => void server.close();
+}
+
+/** @returns undefined if another process has the address */
+async function listen(address: string, describe: () => LockHolder): Promise<Server | undefined> {
+  const server = createServer((socket) =>
+    socket.on('error', () => undefined).end(JSON.stringify(describe())),
+  ).unref();
+  server.listen({ path: address });
+  try {
+    await once(server, 'listening');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return undefined;
+    // Only Linux has abstract sockets, and only Linux hosts are recovered in place.
+  }
+  return server;
+}
+
+/** @returns undefined if the holder does not answer, as an earlier release or a busy process does not */
+function askHolder(address: string): Promise<LockHolder | undefined> {
+  const answer = json(connect({ path: address, signal: AbortSignal.timeout(ANSWER_MS) }));
+  return (answer as Promise<LockHolder>).catch(() => undefined);
+}
+
+function describeHolder(holder: LockHolder | undefined): string {
+  return `another \`recover\`${holder === undefined ? '' : `, started by ${holder.operator} at ${holder.since},`}`;
+}
+
+function lockedError(holder: LockHolder | undefined): RecoverError {
+  return new RecoverError('recover.under-way', `${describeHolder(holder)} is running on this host`, {
+    advice: 'Nothing was changed. Wait until it has finished, or ask its operator to cancel it.',
+  });
+}

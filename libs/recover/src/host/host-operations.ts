@@ -1,0 +1,227 @@
+/* Everything that the engine can ask of a host. It calls the local host directly, and the others through their agents. */
+import { hash } from 'node:crypto';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { existsOnHost, resolveHostPath } from '@etcd-kloset/hosts';
+import { readKnownMembers } from '@etcd-kloset/inspect';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  type AttachedFile,
+  compareAttachmentsWithHost,
+  type DatabaseFile,
+  findRestoreTool,
+  type KnownMember,
+  OWN_PREFIX,
+  removeTree,
+} from '@etcd-kloset/restore';
+import { type HostContext } from '../host-context.ts';
+import { createFileOperations } from '../ssh/transfer.ts';
+import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
+import { copyMember, removeMemberCopy } from './copy-member.ts';
+import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
+import { startControlPlanePods, startEtcd } from './host-control.ts';
+import { lockHost } from './host-lock.ts';
+import { createHostProbes } from './host-probes.ts';
+import { chooseAddress, identifyHost, inspectHost, inspectMember } from './inspect-host.ts';
+import { inspectKubernetes } from './inspect-kubernetes.ts';
+import * as joining from './join-member.ts';
+import {
+  type Journal,
+  type NewClusterOptions,
+  removeJournal,
+  writeJournal,
+  writePlanFile,
+} from './journal.ts';
+import {
+  listMemberFolders,
+  type RecoverableMember,
+  recoveryFolderNames,
+  withDataInSubfolder,
+} from './member-folders.ts';
+import { findRunningMembers } from './members.ts';
+import { readPreRecoveryData } from './pre-recovery-data.ts';
+import { requireNoNestedMounts, requireSpace } from './preconditions.ts';
+import { resolveTlsPaths, waitForPeerPort } from './probe-peer-ports.ts';
+import { stageReplacements } from './replace-files.ts';
+import { listRestoredFiles, removeRestoredFiles, restoreAttachedFiles } from './restore-attachments.ts';
+import { finishNewNode, issueHostCertificates } from './set-up-new-kubeadm-host.ts';
+import { makeFolder, restoreFileIntoSubfolder } from './stage-restored-data.ts';
+import { type RecoveryStep, runRecoveryStep, runUndoStep, type StepRequest, type UndoStep } from './steps.ts';
+
+export type HostOperations = ReturnType<typeof createHostOperations>;
+
+/** Each operation takes at most one argument. Arguments and results must be plain data: see `encodeFrame`. */
+export function createHostOperations(context: HostContext) {
+  return {
+    ...createHostProbes(context),
+    ...createFileOperations(),
+    ...createInspectOperations(context),
+    ...createRecoveryOperations(context),
+    ...createJoinOperations(context),
+  };
+}
+
+function createInspectOperations(context: HostContext) {
+  const { files, signal } = context;
+  let unlock: (() => void) | undefined;
+  return {
+    /** Takes the host's lock, which is held until `unlock` or the end of the process. */
+    async lock(operator: string): Promise<void> {
+      unlock = await lockHost(context, operator);
+    },
+    unlock: () => Promise.resolve(unlock?.()),
+    identify: () => identifyHost(context),
+    inspectHost: (options: Parameters<typeof inspectHost>[1]) => inspectHost(context, options),
+    /** Only the local host can be given a snapshot, because the key stays on the operator's machine. */
+    inspectMember: ({
+      member,
+      snapshot,
+    }: {
+      member: RecoverableMember;
+      snapshot?: OpenedSnapshot | undefined;
+    }) => inspectMember(context, member, snapshot),
+    inspectKubernetes: (member: RecoverableMember) => inspectKubernetes(context, member),
+    chooseAddress,
+    hasFile: (file: string) => existsOnHost(files, file),
+    async requireSpace({ member, bytes }: { member: RecoverableMember; bytes: number }) {
+      await requireNoNestedMounts(files, member);
+      await requireSpace(listMemberFolders(files, member)[0]!, bytes);
+    },
+    findRunningMembers: ({ member, others }: { member: RecoverableMember; others: readonly KnownMember[] }) =>
+      findRunningMembers(files, member, others),
+    findTools: ({ member, version }: { member: RecoverableMember; version: string | undefined }) =>
+      findHostTools(files, member, version),
+    /** @returns a path of the program that remains valid after etcd's container has stopped */
+    keepTool: (file: string) => copyToolIfInContainer(files, file),
+    /** @returns where a program of this name should be uploaded */
+    placeTool: async (name: string) => path.join(await makeToolFolder(files), name),
+    identifyTool: (file: string) => findRestoreTool(file, signal),
+    /** Attached files can contain private keys, so the caller may leave their content out. */
+    async compareFiles(attached: readonly AttachedFile[]) {
+      const { missing, different, present, elsewhere } = await compareAttachmentsWithHost(
+        attached,
+        files.root,
+      );
+      const sha256s: Record<string, string> = {};
+      for (const name of [...different, ...present])
+        sha256s[name] = hash('sha256', await readFile(resolveHostPath(files, name).here).catch(() => ''));
+      return { missing: missing.map(({ name }) => name), sha256s, elsewhere };
+    },
+    /** Reads the members from the data that a recovery has moved aside, or is about to. */
+    async readOldMembers({ host, id }: Journal): Promise<readonly KnownMember[]> {
+      const { here } = resolveHostPath(files, host.dataDir);
+      const movedAside = await readKnownMembers(path.join(here, recoveryFolderNames(id).before));
+      const members = typeof movedAside === 'string' ? await readKnownMembers(here) : movedAside;
+      return typeof members === 'string' ? [] : members;
+    },
+  };
+}
+
+function createRecoveryOperations(context: HostContext) {
+  const { files } = context;
+  const incomingFolder = ({ host }: Journal): string =>
+    path.join(listMemberFolders(files, host)[0]!, `${OWN_PREFIX}incoming`);
+  return {
+    async writeJournal(journal: Journal): Promise<Journal> {
+      await writeJournal(files, journal);
+      // A recovery replaces an interrupted --rejoin.
+      await joining.removeJoinState(files);
+      return journal;
+    },
+    writePlanFile: (journal: Journal) => writePlanFile(files, journal),
+    /** @returns where a database should be written: on etcd's own disk, which was checked for space */
+    async placeDatabase(journal: Journal): Promise<string> {
+      await makeFolder(listMemberFolders(files, journal.host)[0]!, journal.host);
+      await removeTree(incomingFolder(journal));
+      await mkdir(incomingFolder(journal), { mode: 0o700 });
+      return path.join(incomingFolder(journal), 'db');
+    },
+    async restoreDatabase(request: {
+      journal: Journal;
+      source: DatabaseFile;
+      into: 'ready' | 'bumped';
+      options: NewClusterOptions;
+    }) {
+      const { journal, source, into, options } = request;
+      try {
+        await restoreFileIntoSubfolder(
+          context,
+          journal,
+          source,
+          recoveryFolderNames(journal.id)[into],
+          options,
+        );
+      } finally {
+        await removeTree(incomingFolder(journal));
+      }
+    },
+    /** Removes data that was prepared but never used, including that of earlier attempts. */
+    async discardPrepared({ journal, kind }: { journal: Journal; kind: 'ready' | 'bumped' }): Promise<void> {
+      await removeTree(incomingFolder(journal));
+      for (const folder of listMemberFolders(files, journal.host)) {
+        for (const name of await readdir(folder).catch(() => []))
+          if (name.startsWith(recoveryFolderNames('')[kind])) await removeTree(path.join(folder, name));
+      }
+    },
+    /** The step `files`. @param replacements the content of the journal's `replacedFiles` */
+    async putFiles(request: {
+      journal: Journal;
+      attached: readonly AttachedFile[];
+      replacements: readonly Uint8Array[];
+    }): Promise<Journal> {
+      const { journal, attached, replacements } = request;
+      await restoreAttachedFiles(context, attached, journal.id);
+      if (journal.newHost !== undefined) await issueHostCertificates(context, journal.newHost);
+      if (journal.replacedFiles !== undefined) await stageReplacements(files, journal, replacements);
+      return writeJournal(files, { ...journal, done: [...journal.done, 'files'] });
+    },
+    /** Restores files on a host that has no journal, or none yet. */
+    restoreFiles: (attached: readonly AttachedFile[]) => restoreAttachedFiles(context, attached, undefined),
+    listRestoredFiles: (recovery: string | undefined) => Promise.resolve(listRestoredFiles(files, recovery)),
+    removeRestoredFiles: () => removeRestoredFiles(context, undefined),
+    runRecoveryStep: (request: StepRequest<RecoveryStep>) => runRecoveryStep(context, request),
+    runUndoStep: (request: StepRequest<UndoStep>) => runUndoStep(context, request),
+    waitForPeerPort: ({ host, timeoutMs }: { host: RecoverableMember; timeoutMs: number }) =>
+      waitForPeerPort(host.peerUrls, resolveTlsPaths(files, host.tls), timeoutMs, context.signal),
+    deleteStaleLeases: ({ host, revision }: { host: RecoverableMember; revision: number }) =>
+      deleteStaleLeases(context, host, revision),
+    async finishNewNode({ newHost }: Journal): Promise<void> {
+      if (newHost !== undefined) await finishNewNode(context, newHost);
+    },
+    copyMember({ journal, data }: { journal: Journal; data: 'current' | 'old' }) {
+      const { host, id } = journal;
+      return copyMember(
+        context,
+        journal,
+        data === 'old' ? withDataInSubfolder(host, recoveryFolderNames(id).before) : host,
+      );
+    },
+    removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
+    readOldData: (journal: Journal) => readPreRecoveryData(files, journal),
+  };
+}
+
+function createJoinOperations(context: HostContext) {
+  const { files, signal } = context;
+  type Change = Record<'via' | 'member', RecoverableMember>;
+  return {
+    async retireOldMember(state: joining.JoinState): Promise<joining.JoinState> {
+      const retired = await joining.retireOldMember(context, state);
+      // The journal is removed, because undoing or resuming an earlier recovery would restart an old cluster.
+      await removeJournal(files);
+      return retired;
+    },
+    addLearner: ({ via, member }: Change) => joining.addLearner(context, via, member),
+    promoteLearner: ({ via, member }: Change) => joining.promoteLearner(context, via, member),
+    fetchAsLearner: ({ state, members }: { state: joining.JoinState; members: string }) =>
+      joining.syncDataAsLearner(context, state, members),
+    async startJoinedEtcd(state: joining.JoinState): Promise<void> {
+      await joining.moveSyncedDataIntoPlace(context, state);
+      await startEtcd({ files, member: state.host, signal });
+    },
+    async finishJoin({ host }: joining.JoinState): Promise<void> {
+      await startControlPlanePods({ files, member: host });
+      await joining.removeJoinState(files);
+    },
+  };
+}

@@ -1,0 +1,100 @@
+import https from 'node:https';
+import { text } from 'node:stream/consumers';
+import { describeError } from '@etcd-kloset/errors';
+import { findApiServer, readKubeconfig } from '@etcd-kloset/hosts';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { type HostContext } from '../host-context.ts';
+import { checkEtcd, type EtcdCheck } from './etcd-check.ts';
+import { type RecoverableMember } from './member-folders.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
+
+export const ADMIN_KUBECONFIG = '/etc/kubernetes/admin.conf';
+const REQUEST_MS = 10_000;
+
+/** What the checks ask of one host, whether it is this machine or is reached over SSH. */
+export interface HostProbes {
+  checkEtcd(request: { host: RecoverableMember; known: readonly KnownMember[] }): Promise<EtcdCheck>;
+  /** Undefined if the host has no API server or no admin kubeconfig. */
+  findKubernetes(): Promise<KubernetesAddresses | undefined>;
+  /** Sends a GET request to an API server, with the credentials of the admin kubeconfig. */
+  getFromApiServer(request: { server: string; path: string }): Promise<ApiAnswer>;
+  /** Names of the active backup timers and `follow` services of this program. */
+  listBackupUnits(): Promise<string[]>;
+  /** Starts the service of each active backup timer, without waiting for it. */
+  startBackups(): Promise<void>;
+}
+
+export interface KubernetesAddresses {
+  /** The API server of this host. */
+  readonly local: string;
+  /** The address that kubectl and the kubelets use, normally a load balancer. */
+  readonly endpoint: string;
+}
+
+/** `text` is the body, or the reason for a failure. */
+export interface ApiAnswer {
+  readonly ok: boolean;
+  readonly text: string;
+}
+
+export function createHostProbes(context: HostContext): HostProbes {
+  const { files, signal } = context;
+  const listBackupUnits = async (): Promise<string[]> => {
+    if (!runsOnHostItself(files)) return [];
+    const words = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
+    const { stdout } = await runOnHost(
+      'systemctl',
+      [...words, 'etcd-backup*.timer', 'etcd-follow*.service'],
+      signal,
+    );
+    return stdout.match(/^etcd-\S+/gm) ?? [];
+  };
+  return {
+    checkEtcd: ({ host, known }) => checkEtcd(context, host, known),
+    async findKubernetes() {
+      const credentials = await readKubeconfig(files, ADMIN_KUBECONFIG).catch((error: unknown) => {
+        context.report.warn(describeError(error));
+        return undefined;
+      });
+      const local = credentials && (await findApiServer(files))?.url;
+      return credentials === undefined || local === undefined
+        ? undefined
+        : { local, endpoint: credentials.server };
+    },
+    async getFromApiServer({ server, path }) {
+      try {
+        const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
+        // An API server's certificate always has the name `kubernetes`, but not its loopback address.
+        const name = server === endpoint ? {} : { servername: 'kubernetes' };
+        return await httpsGet(`${server}${path}`, { ca, cert, key, ...name, signal });
+      } catch (error) {
+        signal.throwIfAborted();
+        return { ok: false, text: describeError(error) };
+      }
+    },
+    listBackupUnits,
+    async startBackups() {
+      for (const timer of (await listBackupUnits()).filter((unit) => unit.endsWith('.timer'))) {
+        await runOnHost('systemctl', ['start', '--no-block', timer.replace(/timer$/, 'service')], signal);
+      }
+    },
+  };
+}
+
+/** Only the names of nodes are needed, and a whole Node object is large. */
+const ONLY_METADATA = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
+
+function httpsGet(url: string, options: https.RequestOptions): Promise<ApiAnswer> {
+  const headers = { accept: url.endsWith('/nodes') ? ONLY_METADATA : 'application/json' };
+  return new Promise((resolve, reject) => {
+    const request = https.get(url, { ...options, headers, agent: false, timeout: REQUEST_MS }, (response) => {
+      text(response).then((body) => {
+        const ok = response.statusCode === 200;
+        // A failing /readyz lists every check, with [-] before those that fail.
+        const reason = body.match(/^\[-\]\S+/gm)?.join(' ') ?? body.slice(0, 200).trim();
+        resolve({ ok, text: ok ? body : `HTTP ${response.statusCode!} ${reason}` });
+      }, reject);
+    });
+    request.on('error', reject).on('timeout', () => request.destroy(new Error('the request timed out')));
+  });
+}

@@ -1,0 +1,139 @@
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { readFile, realpath } from 'node:fs/promises';
+import { isIPv6 } from 'node:net';
+import { hostname } from 'node:os';
+import { type ClusterProbe, probeCluster } from '@etcd-kloset/backup';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { EtcdError } from '@etcd-kloset/etcd';
+import { existsOnHost, findApiServer } from '@etcd-kloset/hosts';
+import { type MemberData } from '@etcd-kloset/inspect';
+import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type HostContext } from '../host-context.ts';
+import { explainMissingMember, findMember, type MemberOptions } from './find-member.ts';
+import { type JoinState, readJoinState } from './join-member.ts';
+import { type Journal, readJournal } from './journal.ts';
+import { readHostMemberData, type RecoverableMember } from './member-folders.ts';
+import { fetchPeerCluster, listOwnAddresses, resolveTlsPaths } from './probe-peer-ports.ts';
+import { runsOnHostItself, runOnHost } from './run-on-host.ts';
+
+/** What is set up on a host. */
+export interface HostFacts {
+  readonly hostname: string;
+  readonly journal: Journal | undefined;
+  readonly joinState: JoinState | undefined;
+  readonly member: RecoverableMember | undefined;
+  /** The host's role. A `blank` host has kubeadm but no cluster. */
+  readonly role: 'member' | 'api-server' | 'worker' | 'blank' | 'unknown';
+  /** The files and folders in which no member was found. */
+  readonly searched: readonly string[];
+  /** Why no member was found, if that is known. */
+  readonly cause: string | undefined;
+}
+
+/** The state of a host's member. */
+export interface MemberState {
+  /** The member's data, or the reason why it cannot be read. */
+  readonly data: Omit<MemberData, 'compare'> | string;
+  /** The answers of the cluster's members. Undefined if none answers. */
+  readonly cluster: ClusterProbe | undefined;
+  /** How the member's keys differ from the snapshot's. Undefined if they were not compared. */
+  readonly differences: KeyDifferences | undefined;
+  /** The cluster that the running member belongs to. A member reports it even without a quorum. */
+  readonly runningIn: string | undefined;
+}
+
+/** Returns the same text for two ssh destinations that lead to the same host. */
+export async function identifyHost({ files }: HostContext): Promise<string> {
+  const bootId = await readFile('/proc/sys/kernel/random/boot_id', 'utf8');
+  return [bootId.trim(), hostname(), await realpath(files.root)].join(' ');
+}
+
+/** @param options.isUndo takes the member from the journal of a finished recovery too, instead of detecting it */
+export async function inspectHost(
+  context: HostContext,
+  options: MemberOptions & { readonly isUndo: boolean },
+): Promise<HostFacts> {
+  const { files } = context;
+  const journal = await readJournal(files);
+  const joinState = readJoinState(files);
+  const isBusy = journal?.state === 'under way' || journal?.state === 'undoing';
+  const journalMember = isBusy || (options.isUndo && journal?.state === 'done') ? journal.host : undefined;
+  const found = joinState?.host ?? journalMember ?? (await findMember(context, options));
+  const facts = { hostname: hostname().toLowerCase(), journal, joinState };
+  if (!('searched' in found))
+    return { ...facts, member: found, role: 'member', searched: [], cause: undefined };
+  const cause = await explainMissingMember(files, options);
+  return { ...facts, member: undefined, role: await findRole(context), searched: found.searched, cause };
+}
+
+async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
+  if ((await findApiServer(files)) !== undefined) return 'api-server';
+  if (await existsOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
+  return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok
+    ? 'blank'
+    : 'unknown';
+}
+
+/** Reads the member's data and probes its cluster. @param snapshot if given, it is compared with the data */
+export async function inspectMember(
+  context: HostContext,
+  member: RecoverableMember,
+  snapshot?: OpenedSnapshot,
+): Promise<MemberState> {
+  const { files, report, signal } = context;
+  report.waitingFor("reading etcd's data");
+  const peerAnswer = await fetchPeerCluster(member.peerUrls, resolveTlsPaths(files, member.tls));
+  const isOwn = peerAnswer?.members.some(({ peerUrls }) =>
+    peerUrls.some((url) => member.peerUrls.includes(url)),
+  );
+  const state = {
+    runningIn: isOwn === true ? peerAnswer?.clusterId : undefined,
+    cluster: await tryProbeCluster(context, member),
+  };
+  const memberData = await readHostMemberData(files, member);
+  if (typeof memberData === 'string') return { ...state, data: memberData, differences: undefined };
+  // The function is dropped so that the result can be sent over ssh.
+  const { compare, ...data } = memberData;
+  const differences =
+    snapshot &&
+    (await compare(snapshot, signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      // A snapshot that is corrupt or in cold storage must not block a recovery from the member.
+      if (!isKlosetError(error)) throw error;
+      return undefined;
+    }));
+  return { ...state, data, differences };
+}
+
+async function tryProbeCluster(
+  { files, signal }: HostContext,
+  { tls, clientUrls }: RecoverableMember,
+): Promise<ClusterProbe | undefined> {
+  if (clientUrls.length === 0) return undefined;
+  try {
+    const connection = { endpoints: clientUrls, tls: resolveTlsPaths(files, tls), commandTimeoutMs: 3000 };
+    return await probeCluster(connection, signal);
+  } catch (error) {
+    if (error instanceof EtcdError) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Chooses the address of a blank host: an old member's address if the host has one, or else its own address in the network that leads
+ * to the first of them. No packet is sent.
+ */
+export async function chooseAddress(oldAddresses: readonly string[]): Promise<string> {
+  const own = listOwnAddresses();
+  const kept = oldAddresses.find((address) => own.includes(address));
+  if (kept !== undefined) return kept;
+  const socket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
+  try {
+    socket.connect(2380, oldAddresses[0]);
+    await once(socket, 'connect');
+    return socket.address().address;
+  } finally {
+    socket.close();
+  }
+}

@@ -1,0 +1,55 @@
+import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { resolveHostPath } from '@etcd-kloset/hosts';
+import { type HostContext } from '../host-context.ts';
+import { type RecoverableMember } from './member-folders.ts';
+import { runOnHost } from './run-on-host.ts';
+
+/** The certificates of kubeadm's authorities for Kubernetes and etcd, by their attachment names. */
+const AUTHORITIES = ['etc/kubernetes/pki/ca.crt', 'etc/kubernetes/pki/etcd/ca.crt'];
+
+/** The Kubernetes installation on a host. A version, such as `1.34.2`, is undefined if it is unknown. */
+export interface KubernetesFacts {
+  /** The newest version in the manifests of the control plane. */
+  readonly controlPlaneVersion: string | undefined;
+  readonly kubeletVersion: string | undefined;
+  /** The SHA-256 of each certificate authority that the host has, by attachment name. */
+  readonly authorities: Readonly<Record<string, string>>;
+}
+
+export async function inspectKubernetes(
+  { files, signal }: HostContext,
+  member: RecoverableMember,
+): Promise<KubernetesFacts> {
+  const read = (file: string): Promise<Buffer | undefined> =>
+    readFile(resolveHostPath(files, file).here).catch(() => undefined);
+  const authorities: Record<string, string> = {};
+  for (const name of AUTHORITIES) {
+    const certificate = await read(`/${name}`);
+    if (certificate !== undefined) authorities[name] = hash('sha256', certificate);
+  }
+  const manifests = await Promise.all(member.manifests.map(read));
+  const kubelet = member.kind === 'kubeadm' ? await runOnHost('kubelet', ['--version'], signal) : undefined;
+  return {
+    controlPlaneVersion: findControlPlaneVersion(manifests.flatMap((manifest) => manifest ?? [])),
+    kubeletVersion: /v(\d+\.\d+\.\d+)/.exec(kubelet?.stdout ?? '')?.[1],
+    authorities,
+  };
+}
+
+const IMAGE_VERSION = /kube-(?:apiserver|controller-manager|scheduler)[\w-]*:v(\d+\.\d+\.\d+)/g;
+
+/** Returns the newest version of the control plane's images in manifests, or in pods as etcd stores them. */
+export function findControlPlaneVersion(pods: readonly Uint8Array[]): string | undefined {
+  const versions = pods.flatMap((pod) => {
+    const text = Buffer.from(pod)
+      .toString('latin1')
+      .replaceAll(/^ *#.*/gm, '');
+    return Array.from(text.matchAll(IMAGE_VERSION), ([, version]) => version!);
+  });
+  return versions.sort(compareVersions).at(-1);
+}
+
+export function compareVersions(a: string, b: string): number {
+  return a.localeCompare(b, 'en', { numeric: true });
+}

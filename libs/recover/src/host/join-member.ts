@@ -1,0 +1,184 @@
+/* The steps of `recover --rejoin` that run on a host: on a member of the cluster, and on the host that returns. */
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { type EtcdClient, EtcdError, type Member } from '@etcd-kloset/etcd';
+import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import { chownContents, formatInitialCluster, removeTree } from '@etcd-kloset/restore';
+import { pollUntil } from '@etcd-kloset/timing';
+import { RecoverError } from '../errors.ts';
+import { type HostContext } from '../host-context.ts';
+import { STATE_FOLDER } from '../host-folders.ts';
+import { connectToMember, isConnectionSettingsError } from './check-member.ts';
+import { stopEtcdAndControlPlane } from './host-control.ts';
+import { writeStateFile } from './journal.ts';
+import {
+  listMemberFolders,
+  withDataInSubfolder,
+  moveIntoSubfolder,
+  moveOutOfSubfolder,
+  recoveryFolderNames,
+  type RecoverableMember,
+} from './member-folders.ts';
+import { isSameMember } from './members.ts';
+import { runEtcdUntilReady } from './run-etcd.ts';
+
+/** The progress of a returning host. Its file exists only while the host is joining. */
+export interface JoinState {
+  /** The suffix of the folder that keeps the old data. */
+  readonly id: string;
+  readonly host: RecoverableMember;
+  /** The etcd program that fetches the data. */
+  readonly etcd: string;
+  /** The id of the cluster that the host joins. */
+  readonly clusterId: string;
+  readonly stage: 'stopping' | 'emptied' | 'fetched';
+}
+
+const STATE_FILE = 'rejoin.json';
+
+export function readJoinState({ root }: HostFiles): JoinState | undefined {
+  const file = path.join(root, STATE_FOLDER, STATE_FILE);
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as JoinState) : undefined;
+}
+
+export async function writeJoinState(files: HostFiles, state: JoinState): Promise<JoinState> {
+  await writeStateFile(files, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
+  return state;
+}
+
+export function removeJoinState({ root }: HostFiles): Promise<void> {
+  return rm(path.join(root, STATE_FOLDER, STATE_FILE), { force: true });
+}
+
+/** Stops the old control plane and moves its data aside, so that not even a reboot can start the old cluster. */
+export async function retireOldMember(
+  { files, report, signal }: HostContext,
+  state: JoinState,
+): Promise<JoinState> {
+  if (state.stage !== 'stopping') return state;
+  await writeJoinState(files, state);
+  await stopEtcdAndControlPlane({ files, member: state.host, report, signal });
+  for (const folder of listMemberFolders(files, state.host))
+    await moveIntoSubfolder(folder, recoveryFolderNames(state.id).before);
+  return writeJoinState(files, { ...state, stage: 'emptied' });
+}
+
+/**
+ * Runs etcd once as the new learner, until it has the cluster's data. A member with data ignores `--initial-cluster`, so the host's own
+ * manifest or unit can then start it unchanged.
+ */
+export async function syncDataAsLearner(
+  { files, report, signal }: HostContext,
+  state: JoinState,
+  members: string,
+): Promise<JoinState> {
+  const { host, id, etcd } = state;
+  const { ready } = recoveryFolderNames(id);
+  const staged = withDataInSubfolder(host, ready);
+  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
+  const folders = listMemberFolders(files, host);
+  for (const folder of folders) {
+    await removeTree(path.join(folder, ready));
+    await mkdir(path.join(folder, ready), { recursive: true, mode: 0o700 });
+  }
+  const flags = [
+    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(staged.dataDir)}`],
+    ...(staged.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(staged.walDir)}`]),
+    ...[`--initial-cluster=${members}`, '--initial-cluster-state=existing'],
+    `--initial-advertise-peer-urls=${host.peerUrls.join(',')}`,
+    `--advertise-client-urls=${host.clientUrls.at(-1)!}`,
+    ...(host.peerFlags ?? []).map((flag) => flag.replace(/(?<=-file=).*/, toLocalPath)),
+  ];
+  report.waitingFor('the learner is fetching the data');
+  const failure = await runEtcdUntilReady(etcd, flags, signal);
+  if (failure !== undefined) {
+    throw new RecoverError('recover.host-failed', `etcd could not join the cluster: ${failure}`, {
+      advice: 'Check that the hosts reach each other on their peer URLs, then run the same command again.',
+    });
+  }
+  for (const folder of folders)
+    if (host.owner !== undefined) await chownContents(path.join(folder, ready), host.owner);
+  return writeJoinState(files, { ...state, stage: 'fetched' });
+}
+
+export async function moveSyncedDataIntoPlace(
+  { files }: HostContext,
+  { host, id }: JoinState,
+): Promise<void> {
+  for (const folder of listMemberFolders(files, host).reverse())
+    await moveOutOfSubfolder(folder, recoveryFolderNames(id).ready);
+}
+
+/** etcd refuses membership changes for some seconds after a member has connected, and a promotion until the learner is in sync. */
+const CHANGE_MS = 120_000;
+
+/**
+ * Adds the returning host as a learner. An existing entry for it is removed first: Raft cannot readmit a member that lost its log.
+ *
+ * @param via a healthy member on this host
+ * @returns the members in the form of `--initial-cluster`
+ */
+export function addLearner(
+  context: HostContext,
+  via: RecoverableMember,
+  joining: RecoverableMember,
+): Promise<string> {
+  return runMembershipChange(context, via, async (client) => {
+    for (const stale of (await client.members()).filter((each) => isSameMember(each, joining)))
+      await client.removeMember(stale);
+    await client.addLearner(joining.peerUrls);
+    const members = await client.members();
+    const memberName = (member: Member): string =>
+      isSameMember(member, joining) ? joining.name : member.name || member.id;
+    return formatInitialCluster(new Map(members.map((member) => [memberName(member), member.peerUrls])));
+  });
+}
+
+export function promoteLearner(
+  context: HostContext,
+  via: RecoverableMember,
+  joining: RecoverableMember,
+): Promise<void> {
+  return runMembershipChange(context, via, async (client) => {
+    const learner = (await client.members()).find((each) => isSameMember(each, joining));
+    if (learner === undefined) {
+      throw new RecoverError(
+        'recover.no-member',
+        `${joining.name} was removed from the cluster while it was joining`,
+        {
+          advice: `Delete ${STATE_FOLDER}/${STATE_FILE} on ${joining.name}, then run the same command again.`,
+        },
+      );
+    }
+    if (learner.isLearner) await client.promoteLearner(learner);
+  });
+}
+
+async function runMembershipChange<T>(
+  context: HostContext,
+  via: RecoverableMember,
+  change: (client: EtcdClient) => Promise<T>,
+): Promise<T> {
+  const client = await connectToMember(context, { host: via }, { retryTimeoutMs: CHANGE_MS });
+  if (client instanceof EtcdError) throw client;
+  try {
+    let refusal: EtcdError | undefined;
+    const tryChange = async (): Promise<{ result: T } | undefined> => {
+      try {
+        return { result: await change(client) };
+      } catch (error) {
+        if (!(error instanceof EtcdError) || isConnectionSettingsError(error)) throw error;
+        refusal = error;
+        context.report.waitingFor(`etcd refuses the membership change: ${error.message}`);
+        return undefined;
+      }
+    };
+    const onTimeout = (): Promise<never> => Promise.reject(refusal!);
+    return (
+      await pollUntil(tryChange, { intervalMs: 500, timeoutMs: CHANGE_MS, onTimeout, signal: context.signal })
+    ).result;
+  } finally {
+    client.close();
+  }
+}

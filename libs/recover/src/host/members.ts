@@ -1,0 +1,32 @@
+import { type HostFiles } from '@etcd-kloset/hosts';
+import { type KnownMember } from '@etcd-kloset/restore';
+import { type RecoverableMember } from './member-folders.ts';
+import { fetchPeerCluster, resolveTlsPaths } from './probe-peer-ports.ts';
+
+/** Returns those of the members that answer on their peer URLs. */
+export async function findRunningMembers(
+  files: HostFiles,
+  { tls }: Pick<RecoverableMember, 'tls'>,
+  members: readonly KnownMember[],
+): Promise<KnownMember[]> {
+  const answers = await Promise.all(
+    members.map(({ peerUrls }) => fetchPeerCluster(peerUrls, resolveTlsPaths(files, tls))),
+  );
+  return members.filter((member, at) => answers[at]?.members.some((each) => isSameMember(each, member)));
+}
+
+export function formatMemberName({ name, peerUrls, id }: KnownMember): string {
+  return name || `${peerUrls[0] ?? id} (never started)`;
+}
+
+/** Members match by name or by peer URL, because a host may have changed one of the two. */
+export function isSameMember(
+  a: Pick<KnownMember, 'name' | 'peerUrls'>,
+  b: Pick<KnownMember, 'name' | 'peerUrls'>,
+): boolean {
+  return (a.name !== '' && a.name === b.name) || a.peerUrls.some((url) => b.peerUrls.includes(url));
+}
+
+export function quorumSize(members: number): number {
+  return Math.floor(members / 2) + 1;
+}

@@ -1,0 +1,40 @@
+import path from 'node:path';
+import { type HostFiles } from '@etcd-kloset/hosts';
+import { type MemberData } from '@etcd-kloset/inspect';
+import { RecoverError } from '../errors.ts';
+import { type Journal } from './journal.ts';
+import {
+  isFolder,
+  listMemberFolders,
+  readHostMemberData,
+  recoveryFolderNames,
+  withDataInSubfolder,
+} from './member-folders.ts';
+
+export type OldData = Pick<MemberData, 'revision' | 'members'>;
+
+/** Reads the data that the recovery moved aside. Undefined if there is none or it is corrupt. */
+export async function readPreRecoveryData(files: HostFiles, journal: Journal): Promise<OldData | undefined> {
+  await requirePreRecoveryData(files, journal);
+  const { host, id } = journal;
+  const data = await readHostMemberData(files, withDataInSubfolder(host, recoveryFolderNames(id).before));
+  return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
+}
+
+/**
+ * The operator may have deleted the old data. An etcd that finds none would start an empty cluster.
+ *
+ * @throws RecoverError `recover.nothing-there`
+ */
+async function requirePreRecoveryData(files: HostFiles, journal: Journal): Promise<void> {
+  if (journal.state !== 'done' || journal.hadData === false) return;
+  for (const folder of listMemberFolders(files, journal.host)) {
+    const before = path.join(folder, recoveryFolderNames(journal.id).before);
+    if (await isFolder(before)) continue;
+    throw new RecoverError(
+      'recover.nothing-there',
+      `the data from before the recovery no longer exists: ${before} is missing`,
+      { advice: 'Nothing was changed. To return to an earlier state, recover from a snapshot of that time.' },
+    );
+  }
+}

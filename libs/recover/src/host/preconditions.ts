@@ -1,0 +1,70 @@
+/* What a host's disks must provide before a recovery changes anything. */
+import { readFile, statfs } from 'node:fs/promises';
+import path from 'node:path';
+import { formatBytes } from '@etcd-kloset/errors';
+import { type HostFiles } from '@etcd-kloset/hosts';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { RecoverError } from '../errors.ts';
+import { listMemberFolders, isFolder, type RecoverableMember } from './member-folders.ts';
+
+/**
+ * Rejects a mount point inside the data directory. It would be moved aside with the old data, and mounted
+ * over the new data at the next boot, which could pair an old write-ahead log with the new database.
+ *
+ * @throws RecoverError `recover.host-failed`
+ */
+export async function requireNoNestedMounts(files: HostFiles, member: RecoverableMember): Promise<void> {
+  const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
+  const within = listMemberFolders(files, member).flatMap((folder) =>
+    mounts.filter((mount) => mount.startsWith(`${folder}${path.sep}`)),
+  );
+  if (within.length === 0) return;
+  throw new RecoverError(
+    'recover.host-failed',
+    `a disk is mounted inside etcd's data directory, at ${within.join(', ')}`,
+    {
+      advice:
+        'It cannot be moved aside. Mount it elsewhere (and set --wal-dir for etcd if it holds the write-ahead log), or restore by hand with `restore --data-dir`.',
+    },
+  );
+}
+
+/** Parses /proc/self/mountinfo. The mount point is the fifth field, with white space escaped in octal. */
+export function parseMountPoints(mountInfo: string): string[] {
+  return mountInfo
+    .split('\n')
+    .flatMap((line) => line.split(' ')[4] ?? [])
+    .map((mount) =>
+      mount.replaceAll(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(parseInt(code, 8))),
+    );
+}
+
+/** etcd preallocates two write-ahead log files of 64 MB each. */
+const LOG_BYTES = 128_000_000;
+
+export function countRestoredBytes({ buckets }: Pick<SnapshotSummary, 'buckets'>): number {
+  return buckets.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+/**
+ * Requires disk space for the snapshot file and the restored database beside the old data. A full disk would
+ * harm an etcd that still serves.
+ *
+ * @throws RecoverError `recover.host-failed`
+ */
+export async function requireSpace(dataDir: string, databaseBytes: number): Promise<void> {
+  const needed = 2 * databaseBytes + LOG_BYTES;
+  let folder = dataDir;
+  while (!(await isFolder(folder))) folder = path.dirname(folder);
+  const { bavail, bsize } = await statfs(folder);
+  const free = bavail * bsize;
+  if (free >= needed) return;
+  throw new RecoverError(
+    'recover.host-failed',
+    `the disk of ${dataDir} has ${formatBytes(free)} free, but the recovery needs ${formatBytes(needed)}`,
+    {
+      advice:
+        "Nothing was changed. Free some space on that disk, but do not delete etcd's data: --undo needs it.",
+    },
+  );
+}

@@ -1,0 +1,106 @@
+import { readFile } from 'node:fs/promises';
+import http from 'node:http';
+import https from 'node:https';
+import { connect } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
+import { type HostFiles, resolveHostPath, type HostTls } from '@etcd-kloset/hosts';
+import { pollUntil } from '@etcd-kloset/timing';
+
+const ANSWER_MS = 3000;
+/** The size limit for a member list. */
+const MAX_BYTES = 1024 * 1024;
+
+/** What etcd reports on its peer port, even without a quorum. */
+interface PeerAnswer {
+  readonly clusterId: string;
+  readonly members: readonly { readonly name: string; readonly peerUrls: readonly string[] }[];
+}
+
+/**
+ * Asks a member on its peer URLs which cluster it belongs to (etcd: server/etcdserver/api/etcdhttp/peer.go).
+ *
+ * @returns undefined if it does not answer, or rejects the certificate
+ */
+export async function fetchPeerCluster(
+  peerUrls: readonly string[],
+  tls: EtcdTls | undefined,
+): Promise<PeerAnswer | undefined> {
+  for (const url of peerUrls) {
+    const answer = await requestMembers(`${url}/members`, tls).catch(() => undefined);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
+}
+
+/** @returns whether the member answered on its peer port in time */
+export async function waitForPeerPort(
+  peerUrls: readonly string[],
+  tls: EtcdTls | undefined,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const isAnswering = async (): Promise<boolean> => (await fetchPeerCluster(peerUrls, tls)) !== undefined;
+  return pollUntil(isAnswering, { timeoutMs, onTimeout: () => false, signal });
+}
+
+async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<PeerAnswer | undefined> {
+  const read = async (file: string | undefined): Promise<Buffer | undefined> =>
+    file === undefined ? undefined : readFile(file);
+  const options = {
+    timeout: ANSWER_MS,
+    signal: AbortSignal.timeout(2 * ANSWER_MS),
+    agent: false,
+    ca: await read(tls?.caFile),
+    cert: await read(tls?.certFile),
+    key: await read(tls?.keyFile),
+  } as const;
+  const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+    const request = (url.startsWith('https:') ? https : http).get(url, options, resolve);
+    request.on('error', reject).on('timeout', () => request.destroy(new Error('the request timed out')));
+  });
+  const clusterId = response.headers['x-etcd-cluster-id'];
+  let text = '';
+  for await (const part of response.setEncoding('utf8')) {
+    text += part as string;
+    if (text.length > MAX_BYTES) return undefined;
+  }
+  if (response.statusCode !== 200 || typeof clusterId !== 'string') return undefined;
+  const members = JSON.parse(text) as { name?: string; peerURLs?: string[] | null }[];
+  return {
+    clusterId,
+    members: members.map(({ name = '', peerURLs }) => ({ name, peerUrls: peerURLs ?? [] })),
+  };
+}
+
+export async function isListening(peerUrls: readonly string[]): Promise<boolean> {
+  const { host, port } = parseEndpoint(peerUrls[0]!);
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, timeout: ANSWER_MS });
+    const end = (answer: boolean) => (): void => {
+      socket.destroy();
+      resolve(answer);
+    };
+    socket.on('connect', end(true)).on('timeout', end(false)).on('error', end(false));
+  });
+}
+
+/** Translates the host's paths of a client certificate to paths of this process. */
+export function resolveTlsPaths(files: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
+  if (tls === undefined) return undefined;
+  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
+  return {
+    caFile: toLocalPath(tls.caFile),
+    certFile: toLocalPath(tls.certFile),
+    keyFile: toLocalPath(tls.keyFile),
+  };
+}
+
+/** Returns the host part of a member's first peer URL. */
+export function parsePeerAddress(peerUrls: readonly string[]): string {
+  return new URL(peerUrls[0]!).hostname.replaceAll(/[[\]]/g, '');
+}
+
+export function listOwnAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
+}

@@ -1,0 +1,89 @@
+/*
+ * `--restore-manifests` replaces files of a host with those of the backup. The backup's files and the host's own are
+ * both kept in the state folder, so that resuming and undoing need no store.
+ */
+import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import { removeTree, syncFolder } from '@etcd-kloset/restore';
+import { STATE_FOLDER } from '../host-folders.ts';
+import { heldManifestPath } from './host-control.ts';
+import { type Journal } from './journal.ts';
+import { isFolder } from './member-folders.ts';
+
+/** The content of the files in a journal's `replacedFiles`, in the same order. A file that does not exist is undefined. */
+type Contents = readonly (Uint8Array | undefined)[];
+type Version = 'backup' | 'original';
+
+/** Stores the backup's files on the host. They take effect with {@link replaceFiles}. */
+export function stageReplacements(files: HostFiles, journal: Journal, contents: Contents): Promise<void> {
+  return saveVersion(files, journal, 'backup', contents);
+}
+
+/** Saves the host's files and installs the backup's. The manifests must be held. It is idempotent. */
+export async function replaceFiles(files: HostFiles, journal: Journal): Promise<void> {
+  if (journal.replacedFiles === undefined) return;
+  if (!(await isFolder(versionFolder(files, journal, 'original')))) {
+    const contents = await Promise.all(listTargets(files, journal).map(readIfExists));
+    await saveVersion(files, journal, 'original', contents);
+  }
+  await installVersion(files, journal, 'backup');
+}
+
+/** Undoes {@link replaceFiles}, even if that was interrupted. The manifests must be held. */
+export async function restoreReplacedFiles(files: HostFiles, journal: Journal): Promise<void> {
+  if (await isFolder(versionFolder(files, journal, 'original')))
+    await installVersion(files, journal, 'original');
+}
+
+function versionFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
+  return path.join(root, STATE_FOLDER, `manifests-${id}`, version);
+}
+
+function listTargets(files: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
+  return replacedFiles.map((file) =>
+    host.manifests.includes(file) ? heldManifestPath(files, host, file) : resolveHostPath(files, file).here,
+  );
+}
+
+/** The folder appears complete or not at all. */
+async function saveVersion(
+  files: HostFiles,
+  journal: Journal,
+  version: Version,
+  contents: Contents,
+): Promise<void> {
+  const folder = versionFolder(files, journal, version);
+  const draft = `${folder}.new`;
+  for (const each of [draft, folder]) await removeTree(each);
+  await mkdir(draft, { recursive: true, mode: 0o700 });
+  for (const [at, file] of journal.replacedFiles!.entries())
+    await writeOrRemove(path.join(draft, path.basename(file)), contents[at]);
+  await rename(draft, folder);
+  await syncFolder(path.dirname(folder));
+}
+
+async function installVersion(files: HostFiles, journal: Journal, version: Version): Promise<void> {
+  const folder = versionFolder(files, journal, version);
+  for (const target of listTargets(files, journal)) {
+    const content = await readIfExists(path.join(folder, path.basename(target)));
+    if (content === undefined && version === 'backup')
+      throw new Error(`${folder} lacks ${path.basename(target)}`);
+    await writeOrRemove(target, content);
+  }
+}
+
+async function writeOrRemove(file: string, content: Uint8Array | undefined): Promise<void> {
+  if (content === undefined) return rm(file, { force: true });
+  await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+  await writeFile(`${file}.new`, content, { mode: 0o600, flush: true });
+  await rename(`${file}.new`, file);
+  await syncFolder(path.dirname(file));
+}
+
+function readIfExists(file: string): Promise<Buffer | undefined> {
+  return readFile(file).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return undefined;
+  });
+}

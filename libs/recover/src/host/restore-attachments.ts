@@ -1,0 +1,140 @@
+import { hash } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { plural } from '@etcd-kloset/errors';
+import { type HostFiles } from '@etcd-kloset/hosts';
+import {
+  type AttachedFile,
+  selectSharedHostFiles,
+  restoreHostFiles,
+  type RestoredHostFile,
+  removeRestoredHostFiles,
+} from '@etcd-kloset/restore';
+import { type HostContext } from '../host-context.ts';
+import { STATE_FOLDER } from '../host-folders.ts';
+import { HELD_MANIFESTS_FOLDER } from './host-control.ts';
+import { writeStateFile } from './journal.ts';
+import { isFolder } from './member-folders.ts';
+
+/**
+ * The kubelet starts a pod as soon as its manifest is in this folder, so manifests are held back until etcd
+ * has its data.
+ */
+const MANIFESTS = /^etc\/kubernetes\/manifests\//;
+
+/**
+ * Returns the attached files that a host should have. A host other than the one that was backed up gets only the
+ * files that all hosts share.
+ *
+ * @param member the name of the host's member. Undefined for a blank host that replaces a lost one: it gets all
+ * files, and its manifests go to the folder of held manifests
+ */
+export function selectAttachments(
+  attached: readonly AttachedFile[],
+  member: string | undefined,
+): AttachedFile[] {
+  if (member === undefined) {
+    return attached.map((file) => ({
+      ...file,
+      name: file.name.replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`),
+    }));
+  }
+  return (areFromMemberHost(attached, member) ? attached : selectSharedHostFiles(attached)).filter(
+    ({ name }) => !MANIFESTS.test(name),
+  );
+}
+
+/**
+ * Writes the files and records them for `--undo`. @param recovery its id, or undefined if there is no journal
+ */
+export async function restoreAttachedFiles(
+  context: Pick<HostContext, 'files' | 'report'>,
+  missing: readonly AttachedFile[],
+  recovery: string | undefined,
+): Promise<void> {
+  const { root } = context.files;
+  const before = readRestoredFilesRecord(context.files);
+  const isSame = before !== undefined && [undefined, recovery].includes(before.recovery);
+  if (missing.length === 0 && !isSame) return;
+  const folders = new Set(isSame ? before.folders : []);
+  for (const { name } of missing) {
+    for (let folder = path.dirname(name); folder !== '.'; folder = path.dirname(folder)) {
+      if (!(await isFolder(path.join(root, folder)))) folders.add(folder);
+    }
+  }
+  const added = missing.map(({ name, bytes, linkTo }) => ({
+    name,
+    linkTo,
+    sha256: hash('sha256', bytes, 'hex'),
+  }));
+  // The list is written first, so that `--undo` finds the files even if this process is killed.
+  const record: RestoredFilesRecord = {
+    recovery,
+    files: [...(isSame ? before.files : []), ...added],
+    folders: [...folders],
+  };
+  await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
+  const written = await restoreHostFiles(missing, root);
+  if (written.length > 0) context.report.note(`restored ${plural(written.length, 'attached file')}`);
+}
+
+/**
+ * The record of restored files. It is separate from the journal, because a blank host gets its files before
+ * it has one.
+ */
+interface RestoredFilesRecord {
+  readonly recovery?: string | undefined;
+  readonly files: readonly RestoredHostFile[];
+  readonly folders: readonly string[];
+}
+
+const RESTORED_FILES_RECORD = 'put-back.json';
+
+function readRestoredFilesRecord({ root }: HostFiles): RestoredFilesRecord | undefined {
+  const file = path.join(root, STATE_FOLDER, RESTORED_FILES_RECORD);
+  return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as RestoredFilesRecord) : undefined;
+}
+
+/**
+ * Returns the names of the files that a recovery has restored.
+ *
+ * @param recovery its id, or undefined for files that were restored without a journal
+ */
+export function listRestoredFiles(files: HostFiles, recovery: string | undefined): string[] {
+  const record = readRestoredFilesRecord(files);
+  return record !== undefined && [undefined, recovery].includes(record.recovery)
+    ? record.files.map(({ name }) => name)
+    : [];
+}
+
+/** Removes the files of {@link listRestoredFiles}, except those that have changed since. */
+export async function removeRestoredFiles(
+  { files, report }: Pick<HostContext, 'files' | 'report'>,
+  recovery: string | undefined,
+): Promise<void> {
+  if (listRestoredFiles(files, recovery).length === 0) return;
+  const record = readRestoredFilesRecord(files)!;
+  const changed = await removeRestoredHostFiles(record.files, record.folders, files.root);
+  if (changed.length > 0) report.note(`kept because they have changed: ${changed.join(', ')}`);
+  await rm(path.join(files.root, STATE_FOLDER, RESTORED_FILES_RECORD), { force: true });
+}
+
+/**
+ * Whether the files come from the host of this member, according to etcd's manifest or configuration among
+ * them.
+ */
+function areFromMemberHost(files: readonly AttachedFile[], member: string): boolean {
+  return files.some(
+    ({ name, bytes }) =>
+      /etcd/.test(name) &&
+      /\.(ya?ml|env|service)$|default\/etcd$/.test(name) &&
+      new RegExp(`(--name[= ]|\\bname: *|ETCD_NAME=)["']?${escapeRegExp(member)}["']?\\s`).test(
+        Buffer.from(bytes).toString('utf8'),
+      ),
+  );
+}
+
+export function escapeRegExp(text: string): string {
+  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
+}

@@ -1,0 +1,66 @@
+import { spawn } from 'node:child_process';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { surviveHangup } from '@etcd-kloset/pipeline';
+import { removeTree } from '@etcd-kloset/restore';
+
+/** etcd logs this when it has applied its whole log. */
+const READY = /ready to serve client requests/;
+
+export const COMMON_FLAGS = [
+  '--logger=zap',
+  // Clients could read everything without authentication, so they get only a socket in the private working directory.
+  '--listen-client-urls=unix://localhost:0',
+  // The member's own quota may be above the default, and exceeding the default would raise an alarm that stays in the data.
+  '--quota-backend-bytes=-1',
+];
+
+/** Enough to fetch a database of 8 GB over a slow link. */
+const TIMEOUT_MS = 1_800_000;
+
+/**
+ * Starts etcd, waits until it is ready, and stops it again.
+ *
+ * @returns the last line of its log if it ended before it was ready
+ * @throws the signal's reason
+ */
+export async function runEtcdUntilReady(
+  etcd: string,
+  flags: readonly string[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  signal.throwIfAborted();
+  const cwd = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-'));
+  // etcd also takes its flags from ETCD_* variables.
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ETCD_')));
+  const child = spawn(etcd, [...flags, ...COMMON_FLAGS], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+    env,
+    cwd,
+    timeout: TIMEOUT_MS,
+    ...surviveHangup(),
+  });
+  const stop = (): void => void child.kill('SIGTERM');
+  signal.addEventListener('abort', stop, { once: true });
+  let log = '';
+  try {
+    const isReady = await new Promise<boolean>((resolve, reject) => {
+      let wasReady = false;
+      child.stderr.setEncoding('utf8').on('data', (text: string) => {
+        if (!wasReady && READY.test(log + text)) {
+          wasReady = true;
+          stop();
+        }
+        log = (log + text).slice(-10_000);
+      });
+      child.on('error', reject);
+      child.on('close', () => resolve(wasReady));
+    });
+    signal.throwIfAborted();
+    return isReady ? undefined : (log.trim().split('\n').at(-1) ?? '');
+  } finally {
+    signal.removeEventListener('abort', stop);
+    await removeTree(cwd);
+  }
+}

@@ -1,0 +1,80 @@
+import { lchown, mkdir, readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import {
+  type DatabaseFile,
+  type FileRestorePlan,
+  OWN_PREFIX,
+  planFileRestore,
+  removeTree,
+  restoreFileToDataDir,
+} from '@etcd-kloset/restore';
+import { type HostContext } from '../host-context.ts';
+import { type Journal, type NewClusterOptions } from './journal.ts';
+import { listMemberFolders, isFolder, type RecoverableMember } from './member-folders.ts';
+
+/**
+ * Restores a database file into the subfolder `name` of etcd's data directory and of its WAL directory, replacing what
+ * an earlier attempt left there. The slow and fallible work is thus done before the old data is touched, and the later
+ * swap is a rename within one file system.
+ */
+export async function restoreFileIntoSubfolder(
+  { files, report, signal }: HostContext,
+  { host, tools }: Journal,
+  source: DatabaseFile,
+  name: string,
+  { token, members, bumpRevision }: NewClusterOptions,
+): Promise<void> {
+  report.waitingFor('etcdutl is creating the data directory');
+  const planned = await planFileRestore({
+    ...(await prepareRestoreFolders(files, host, name)),
+    initialCluster: members,
+    initialClusterToken: token,
+    bumpRevision,
+    etcdutl: tools.restore,
+    signal,
+  });
+  await restoreFileToDataDir(source, withFolderOwner(planned, host), { signal });
+}
+
+/** Returns where `etcdutl` should write. */
+async function prepareRestoreFolders(
+  files: HostFiles,
+  member: RecoverableMember,
+  name: string,
+): Promise<{ dataDir: string; walDir: string | undefined; name: string }> {
+  const folders = listMemberFolders(files, member);
+  for (const folder of folders) await makeFolder(folder, member);
+  const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
+  for (const folder of folders) await removePartialRestore(folder, name);
+  const within = findNestedWalDir(files, member);
+  return { dataDir: dataDir!, walDir: walDir ?? (within && path.join(dataDir!, within)), name: member.name };
+}
+
+/**
+ * Returns the WAL directory relative to the data directory, if it is inside that but not at the default
+ * place.
+ */
+function findNestedWalDir(files: HostFiles, { dataDir, walDir }: RecoverableMember): string | undefined {
+  if (walDir === undefined) return undefined;
+  const within = path.relative(resolveHostPath(files, dataDir).here, resolveHostPath(files, walDir).here);
+  return within.startsWith('..') || within === path.join('member', 'wal') ? undefined : within;
+}
+
+function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {
+  return { ...plan, dataDir: { ...plan.dataDir, owner }, walDir: plan.walDir && { ...plan.walDir, owner } };
+}
+
+export async function makeFolder(folder: string, { owner }: RecoverableMember): Promise<void> {
+  if (await isFolder(folder)) return;
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  if (owner !== undefined) await lchown(folder, owner.uid, owner.gid);
+}
+
+/** Deletes the incomplete output of an interrupted restore. */
+async function removePartialRestore(folder: string, ready: string): Promise<void> {
+  for (const entry of await readdir(folder).catch(() => [])) {
+    if (entry !== ready && !entry.startsWith(`${OWN_PREFIX}restore-`)) continue;
+    await removeTree(path.join(folder, entry));
+  }
+}

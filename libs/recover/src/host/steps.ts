@@ -1,0 +1,137 @@
+/* The steps that change a host's etcd. Each is idempotent, and the journal records its name after it has finished. */
+import path from 'node:path';
+import { type HostContext } from '../host-context.ts';
+import { checkMember, checkRestoredMember } from './check-member.ts';
+import {
+  hasMemberFolder,
+  startControlPlanePods,
+  startEtcd,
+  stopEtcdAndControlPlane,
+} from './host-control.ts';
+import { createHostProbes } from './host-probes.ts';
+import { type Journal, writeJournal, writePlanFile } from './journal.ts';
+import {
+  isFolder,
+  listMemberFolders,
+  moveIntoSubfolder,
+  moveOutOfSubfolder,
+  recoveryFolderNames,
+} from './member-folders.ts';
+import { replaceFiles, restoreReplacedFiles } from './replace-files.ts';
+import { removeRestoredFiles } from './restore-attachments.ts';
+import { runsOnHostItself } from './run-on-host.ts';
+import { waitForApiServer } from './wait-for-api-server.ts';
+
+export interface StepRequest<Name> {
+  readonly journal: Journal;
+  readonly step: Name;
+  /** Whether the other members are recovered later, by commands on their own hosts. */
+  readonly isHostByHost?: boolean;
+}
+
+/** @returns the fields to update in the journal, if there are any */
+type Step = (context: HostContext, request: StepRequest<string>) => Promise<Partial<Journal> | undefined>;
+
+/** A resumed recovery may run a step long after `stop`, so each step that moves data stops etcd again. */
+async function stop(context: HostContext, { journal }: StepRequest<string>): Promise<undefined> {
+  await stopEtcdAndControlPlane({ ...context, member: journal.host });
+}
+
+/** The WAL directory is moved first: an etcd that finds a database without a log would create a new log. */
+async function moveIntoPlace({ files }: HostContext, { host }: Journal, subfolder: string): Promise<void> {
+  for (const folder of listMemberFolders(files, host).reverse()) await moveOutOfSubfolder(folder, subfolder);
+}
+
+const RECOVERY_STEPS = {
+  'stop for saving': stop,
+  stop,
+  aside: async (context, request) => {
+    await stop(context, request);
+    const { before } = recoveryFolderNames(request.journal.id);
+    let hadData = false;
+    for (const folder of listMemberFolders(context.files, request.journal.host)) {
+      await moveIntoSubfolder(folder, before);
+      hadData ||= await isFolder(path.join(folder, before));
+    }
+    return { hadData };
+  },
+  place: async (context, request): Promise<undefined> => {
+    await stop(context, request);
+    await moveIntoPlace(context, request.journal, recoveryFolderNames(request.journal.id).ready);
+    await replaceFiles(context.files, request.journal);
+  },
+  start: async (context, { journal }): Promise<undefined> => {
+    // The plan file is written first, so that the operator can start on the next host while this one waits.
+    await writePlanFile(context.files, journal);
+    await startEtcd({ ...context, member: journal.host });
+  },
+  check: (context, { journal, isHostByHost }) =>
+    (isHostByHost === true ? checkMember : checkRestoredMember)(context, journal),
+  clients: async (context, { journal }): Promise<undefined> => {
+    await startControlPlanePods({ files: context.files, member: journal.host }, async () => {
+      // Without a quorum, the API server stays unhealthy until more hosts are recovered.
+      if (journal.isServing === true && runsOnHostItself(context.files))
+        await waitForApiServer(createHostProbes(context), context);
+    });
+  },
+} as const satisfies Record<string, Step>;
+
+/** A recovery moves no data before its step `stop` is done, so the undo of such a recovery only starts etcd again. */
+const UNDO_STEPS = {
+  stop: async (context, request): Promise<undefined> => {
+    if (request.journal.done.includes('stop')) await stop(context, request);
+  },
+  aside: async (context, request): Promise<undefined> => {
+    const { done, host, id } = request.journal;
+    // An interrupted recovery may not have moved the old data yet.
+    if (!done.includes('aside')) return;
+    await stop(context, request);
+    for (const folder of listMemberFolders(context.files, host))
+      await moveIntoSubfolder(folder, recoveryFolderNames(id).undone);
+  },
+  place: async (context, request): Promise<undefined> => {
+    const { journal } = request;
+    if (!journal.done.includes('stop')) return;
+    await stop(context, request);
+    const { before, bumped } = recoveryFolderNames(journal.id);
+    await moveIntoPlace(context, journal, journal.undoPlan === undefined ? before : bumped);
+    await restoreReplacedFiles(context.files, journal);
+  },
+  files: async (context, { journal }): Promise<undefined> => {
+    await removeRestoredFiles(context, journal.id);
+  },
+  start: async (context, { journal: { host } }): Promise<undefined> => {
+    // etcd would start an empty cluster, and the kubelets would then stop all their pods.
+    if (!(await hasMemberFolder(context.files, host))) {
+      context.report.warn(`etcd stays stopped: there was no data in ${host.dataDir} before the recovery`);
+      return;
+    }
+    await startEtcd({ ...context, member: host });
+    await startControlPlanePods({ files: context.files, member: host });
+  },
+} as const satisfies Record<string, Step>;
+
+export type RecoveryStep = keyof typeof RECOVERY_STEPS;
+export type UndoStep = keyof typeof UNDO_STEPS;
+
+export function runRecoveryStep(context: HostContext, request: StepRequest<RecoveryStep>): Promise<Journal> {
+  return runOnce(context, request, RECOVERY_STEPS[request.step], 'done');
+}
+
+export function runUndoStep(context: HostContext, request: StepRequest<UndoStep>): Promise<Journal> {
+  return runOnce(context, request, UNDO_STEPS[request.step], 'undone');
+}
+
+async function runOnce(
+  context: HostContext,
+  request: StepRequest<string>,
+  act: Step,
+  list: 'done' | 'undone',
+): Promise<Journal> {
+  const { journal, step } = request;
+  const finishedSteps = journal[list] ?? [];
+  if (finishedSteps.includes(step)) return journal;
+  context.signal.throwIfAborted();
+  const changes = await act(context, request);
+  return writeJournal(context.files, { ...journal, ...changes, [list]: [...finishedSteps, step] });
+}

@@ -1,0 +1,185 @@
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { detectEncoding, PROGRAM } from '@etcd-kloset/errors';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type InitialCluster,
+  formatInitialCluster,
+  newClusterToken,
+  parseInitialCluster,
+} from '@etcd-kloset/restore';
+import { RecoverError } from './errors.ts';
+
+/** The values that all hosts of one recovery must share. The plan contains no secret. */
+export interface RecoveryPlan {
+  /** The store's id. */
+  readonly store: string;
+  readonly cluster: string;
+  /** The snapshot's id. */
+  readonly snapshot: string;
+  readonly revision: number;
+  /** Whether `revision` was chosen with `--revision` or `--time`, instead of being the snapshot's own. */
+  readonly isEarlier: boolean;
+  readonly bumpRevision: number;
+  /** The new cluster's token, which also identifies the recovery. */
+  readonly token: string;
+  readonly members: InitialCluster;
+  /** RFC 3339. */
+  readonly madeAt: string;
+  /** The member whose host created the plan. */
+  readonly madeOn: string;
+}
+
+/** The choices from which the first host creates the plan. Journals store them, so the field names are a stored format. */
+export interface PlanChoices {
+  /** The store's id. */
+  readonly store: string;
+  readonly cluster: string;
+  /** The value of `--initial-cluster`. */
+  readonly initialCluster: string | undefined;
+  /** The value of `--drop-other-members`. */
+  readonly alone: boolean;
+  /** The revision to restore. Default: the snapshot's last revision. */
+  readonly revision?: number | undefined;
+  readonly bumpRevision: number | undefined;
+  /** The highest revision that clients may have seen. The default bump exceeds it. Journals of earlier releases lack it. */
+  readonly highestRevision?: number | undefined;
+  /** The SHA-256 of the store's address, which itself can contain credentials. Journals of earlier releases lack it. */
+  readonly storeAddressSha256?: string | undefined;
+  /** Whether the backup appears to be that of another cluster, which the operator has confirmed. */
+  readonly isOtherCluster?: boolean | undefined;
+  /** The value of `--restore-manifests`. */
+  readonly restoresManifests?: boolean | undefined;
+  /** The restore point as the operator wrote it. Journals of earlier releases lack it. */
+  readonly request?: RequestedPoint | undefined;
+}
+
+export interface RequestedPoint {
+  /** `latest`, a snapshot id, or a prefix of one. */
+  readonly reference: string;
+  readonly revision?: number | undefined;
+  /** The text of `--time`. A text such as `10m ago` means another time on each run. */
+  readonly time?: string | undefined;
+}
+
+/** @param madeOn the name of the member whose host creates the plan */
+export function newPlan(
+  { summary, bumpRevision }: { readonly summary: SnapshotSummary; readonly bumpRevision: number },
+  madeOn: string,
+  choices: PlanChoices,
+  members: InitialCluster,
+): RecoveryPlan {
+  return {
+    store: choices.store,
+    cluster: summary.cluster,
+    snapshot: summary.id,
+    revision: summary.revision,
+    isEarlier: choices.revision !== undefined,
+    bumpRevision,
+    token: newClusterToken(summary.id),
+    members,
+    madeAt: new Date().toISOString(),
+    madeOn,
+  };
+}
+
+const FORMAT = '1';
+/**
+ * A separate format, because releases that know only format 1 would restore the snapshot's last revision
+ * instead.
+ */
+const EARLIER_REVISION = '2';
+
+/** Formats the plan as a text file with a checksum, because operators copy, mail or retype it. */
+export function serializePlan(plan: RecoveryPlan): string {
+  const fields = {
+    format: plan.isEarlier ? EARLIER_REVISION : FORMAT,
+    'made-at': plan.madeAt,
+    'made-on': plan.madeOn,
+    store: plan.store,
+    cluster: plan.cluster,
+    snapshot: plan.snapshot,
+    revision: String(plan.revision),
+    'bump-revision': String(plan.bumpRevision),
+    token: plan.token,
+    members: formatInitialCluster(plan.members),
+  };
+  const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
+  return [
+    `# How etcd is recovered, the same on every host: ${PROGRAM} recover --recovery-plan THIS-FILE --store STORE --key-file FILE`,
+    '# There is no secret in this file.',
+    ...lines,
+    `check: ${computeChecksum(lines)}`,
+    '',
+  ].join('\n');
+}
+
+/**
+ * @param store if given, the id of the store that the plan must be for
+ * @throws RecoverError `recover.bad-plan`, `recover.other-plan`
+ */
+export async function readPlan(file: string, store?: string): Promise<RecoveryPlan> {
+  const bytes = await readFile(file);
+  const plan = parsePlan(new TextDecoder(detectEncoding(bytes)).decode(bytes), file);
+  if (store !== undefined && plan.store !== store) {
+    throw new RecoverError(
+      'recover.other-plan',
+      `${file} is for the store ${plan.store}, but the given store is ${store}`,
+      {
+        advice: 'Use the same store as on the first host.',
+      },
+    );
+  }
+  return plan;
+}
+
+/** @throws RecoverError `recover.bad-plan` */
+export function parsePlan(text: string, file: string): RecoveryPlan {
+  const lines = text
+    .split(/[\r\n]/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '' && !line.startsWith('#'));
+  const fields = new Map(
+    lines.map((line) => {
+      const at = line.indexOf(':');
+      return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
+    }),
+  );
+  const get = (name: string): string => {
+    const value = fields.get(name);
+    if (value === undefined || value === '') throw badPlanError(file, `the line "${name}: …" is missing`);
+    return value;
+  };
+  const format = get('format');
+  if (format !== FORMAT && format !== EARLIER_REVISION) {
+    throw badPlanError(file, `it has the format ${format}, which this version of ${PROGRAM} does not know`);
+  }
+  const body = lines
+    .filter((line) => !line.startsWith('check:'))
+    .map((line) => line.replace(/\s*:\s*/, ': '));
+  if (get('check') !== computeChecksum(body)) {
+    throw badPlanError(file, 'its checksum does not match, so a line was changed or is missing');
+  }
+  return {
+    store: get('store'),
+    cluster: get('cluster'),
+    snapshot: get('snapshot'),
+    revision: Number(get('revision')),
+    isEarlier: format === EARLIER_REVISION,
+    bumpRevision: Number(get('bump-revision')),
+    token: get('token'),
+    members: parseInitialCluster(get('members')),
+    madeAt: get('made-at'),
+    madeOn: get('made-on'),
+  };
+}
+
+function computeChecksum(lines: readonly string[]): string {
+  return createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 12);
+}
+
+function badPlanError(file: string, why: string): RecoverError {
+  return new RecoverError('recover.bad-plan', `${file} is not a valid recovery plan: ${why}`, {
+    advice: `Copy the file again from the host on which \`${PROGRAM} recover\` ran first.`,
+  });
+}

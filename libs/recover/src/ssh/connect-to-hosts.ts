@@ -1,0 +1,69 @@
+import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { RecoverError } from '../errors.ts';
+import { runOnAll } from '../run-on-all.ts';
+import { type ConnectOptions, SshConnection } from './connection.ts';
+import { createProgramFinder } from './program-archive.ts';
+
+export interface UnreachableHost {
+  readonly name: string;
+  /** The error message of ssh. */
+  readonly reason: string;
+}
+
+export interface ConnectedHosts<Operations> {
+  /** At least one, in the order given. `name` is the ssh destination. */
+  readonly hosts: readonly { readonly name: string; readonly run: Operations }[];
+  readonly unreachable: readonly UnreachableHost[];
+}
+
+export interface SshOptions extends Omit<ConnectOptions, 'findProgram'> {
+  /** The release archive for the hosts. Default: a copy of the running program. */
+  readonly programArchive: string | undefined;
+}
+
+/** Failures of a login without prompts that a person at the terminal can resolve. */
+const NEEDS_PROMPT = /Permission denied|Host key verification failed|Connection closed by UNKNOWN/;
+
+/**
+ * Copies the program to the hosts, starts its agent on each as root, runs `work`, and disconnects.
+ *
+ * @throws RecoverError `recover.unreachable` if no host can be reached
+ */
+export async function withSshHosts<Operations extends object, Result>(
+  names: readonly string[],
+  { programArchive, ...options }: SshOptions,
+  work: (connected: ConnectedHosts<Operations>) => Promise<Result>,
+): Promise<Result> {
+  const connections = new Map<string, SshConnection<Operations>>();
+  const failures = new Map<string, string>();
+  const findProgram = createProgramFinder(programArchive);
+  const connect = async (name: string, mayPrompt: boolean): Promise<void> => {
+    try {
+      connections.set(name, await SshConnection.open(name, { ...options, findProgram, mayPrompt }));
+    } catch (error) {
+      if (!isKlosetError(error) || error.code !== 'recover.unreachable') throw error;
+      failures.set(name, error.message);
+    }
+  };
+  try {
+    // Prompts of several ssh processes would mix on the terminal, so logins that need one follow one by one.
+    await runOnAll(options, names, (name) => connect(name, false));
+    for (const name of options.mayPrompt ? names : []) {
+      if (NEEDS_PROMPT.test(failures.get(name) ?? '')) await connect(name, true);
+    }
+    const unreachable = names
+      .filter((name) => !connections.has(name))
+      .map((name) => ({ name, reason: failures.get(name)! }));
+    if (connections.size === 0) throw unreachableError(unreachable);
+    return await work({ hosts: names.flatMap((name) => connections.get(name) ?? []), unreachable });
+  } finally {
+    await Promise.all([...connections.values()].map((connection) => connection.close()));
+  }
+}
+
+export function unreachableError(hosts: readonly UnreachableHost[]): RecoverError {
+  const reasons = hosts.map(({ name, reason }) => `${name} (${reason})`);
+  return new RecoverError('recover.unreachable', `cannot reach ${formatNameList(reasons)}`, {
+    advice: `Nothing was changed. Check the host's name and the user, and that \`ssh ${hosts[0]!.name}\` works.`,
+  });
+}

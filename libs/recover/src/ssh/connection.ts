@@ -1,0 +1,209 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { KlosetError, shellCommand } from '@etcd-kloset/errors';
+import { surviveHangup } from '@etcd-kloset/pipeline';
+import { RecoverError } from '../errors.ts';
+import { type HostReport } from '../host-context.ts';
+import { type WaitNotices } from '../wait-notices.ts';
+import { installProgram } from './install-program.ts';
+import {
+  AGENT_GREETING,
+  encodeFrame,
+  FrameReader,
+  MARKER,
+  PING_MS,
+  PROTOCOL,
+  type Reply,
+  type Request,
+} from './message-frames.ts';
+import { type FindProgram, USE_RELEASE_ARCHIVE } from './program-archive.ts';
+
+export interface ConnectOptions {
+  /** The hidden command that serves the operations on a host: see `serveAgent`. */
+  readonly agentCommand: string;
+  readonly findProgram: FindProgram;
+  /** The value of `--host-root`, which applies on every host. */
+  readonly hostRoot: string;
+  /** Whether ssh may ask for a password or about a host key. */
+  readonly mayPrompt: boolean;
+  readonly report: Pick<HostReport, 'note' | 'warn'>;
+  readonly waits: WaitNotices;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Everything else comes from the operator's ssh configuration. A terminal would corrupt the binary protocol, and ssh
+ * refuses a command if the configuration names one too.
+ */
+const SSH_OPTIONS = [
+  '-T',
+  ...['RemoteCommand=none', 'ConnectTimeout=20', 'ServerAliveInterval=10', 'ServerAliveCountMax=6'].flatMap(
+    (each) => ['-o', each],
+  ),
+];
+
+/** One line with simple quoting, which every login shell passes on. */
+const ROOT_SHELL = `sh -c 'if [ "$(id -u)" = 0 ]; then exec sh; else exec sudo -n sh; fi'`;
+
+/** The exit code of ssh for its own failures. */
+const SSH_FAILED = 255;
+const CLOSE_MS = 15_000;
+
+/** One ssh session, in which this program's agent runs as root. One session does everything, so ssh authenticates only once. */
+export class SshConnection<Operations extends object> {
+  /** The destination as the operator wrote it. */
+  readonly name: string;
+  /** Each call runs on the host. It rejects with `recover.connection-lost` if the session ends. */
+  readonly run: Operations;
+  readonly #options: ConnectOptions;
+  readonly #ssh: ChildProcessWithoutNullStreams;
+  readonly #reader: FrameReader;
+  readonly #ended: Promise<number | null>;
+  readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
+  #stderr = '';
+  #lastId = 0;
+  #lost: Error | undefined;
+
+  private constructor(name: string, options: ConnectOptions) {
+    this.name = name;
+    this.#options = options;
+    const batch = options.mayPrompt ? [] : ['-o', 'BatchMode=yes'];
+    this.#ssh = spawn('ssh', [...SSH_OPTIONS, ...batch, '--', name, ROOT_SHELL], {
+      signal: options.signal,
+      ...surviveHangup(),
+    });
+    this.#ssh.stderr
+      .setEncoding('utf8')
+      .on('data', (text: string) => (this.#stderr = (this.#stderr + text).slice(-2000)));
+    // Write errors are ignored, because the reader detects the end of the session.
+    this.#ssh.stdin.on('error', () => undefined);
+    this.#ssh.on('error', (error) => (this.#stderr += `\ncannot run ssh: ${error.message}`));
+    this.#ended = new Promise((resolve) => this.#ssh.on('close', resolve));
+    this.#reader = new FrameReader(this.#ssh.stdout);
+    this.run = new Proxy({} as Operations, {
+      get: (_, operation: string) => (argument: unknown) =>
+        options.waits.waitFor(name, this.#call(operation, argument)),
+    });
+  }
+
+  /** @throws RecoverError `recover.unreachable` if ssh cannot log in; `recover.host-failed`, `recover.no-tool` */
+  static async open<Operations extends object>(
+    name: string,
+    options: ConnectOptions,
+  ): Promise<SshConnection<Operations>> {
+    const connection = new SshConnection<Operations>(name, options);
+    try {
+      await connection.#startAgent();
+    } catch (error) {
+      connection.#ssh.kill();
+      throw error;
+    }
+    void connection.#receive();
+    return connection;
+  }
+
+  async close(): Promise<void> {
+    this.#ssh.stdin.end();
+    const timer = setTimeout(() => this.#ssh.kill(), CLOSE_MS);
+    await this.#ended;
+    clearTimeout(timer);
+  }
+
+  async #startAgent(): Promise<void> {
+    const { name } = this;
+    const { agentCommand, findProgram, hostRoot, mayPrompt, report, waits } = this.#options;
+    const send = (input: string | Uint8Array, advice: string): Promise<string> => {
+      this.#ssh.stdin.write(typeof input === 'string' ? `${input}\n` : input);
+      return this.#readAnswer(advice);
+    };
+    const login = send(
+      `echo "${MARKER}$(uname -sm)"`,
+      'Log in as root, or as a user who may use sudo without a password.',
+    );
+    const platform = await (mayPrompt
+      ? waits.pauseFor(login)
+      : waits.waitFor(name, login, 'no answer to ssh yet'));
+    const installing = installProgram(
+      { name, send, note: report.note },
+      await findProgram(platform),
+      hostRoot,
+    );
+    const folder = await waits.waitFor(name, installing, 'copying the program');
+    const agent = shellCommand([
+      `${folder}/lib/node`,
+      `${folder}/lib/etcd-kloset.js`,
+      agentCommand,
+      '--host-root',
+      hostRoot,
+    ]);
+    // The PATH of sudo or of a shell without a login can lack kubeadm and ctr.
+    const start = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agent}`;
+    if ((await waits.waitFor(name, send(start, USE_RELEASE_ARCHIVE))) !== `${AGENT_GREETING} ${PROTOCOL}`) {
+      throw new RecoverError(
+        'recover.no-tool',
+        `${name}: the archive of --ssh-program is from a different release`,
+        {
+          advice: 'Give the archive of the release that you are running.',
+        },
+      );
+    }
+  }
+
+  async #readAnswer(advice: string): Promise<string> {
+    for (let line; (line = await this.#reader.readLine()) !== undefined;) {
+      if (line.includes(MARKER)) return line.slice(line.indexOf(MARKER) + MARKER.length);
+    }
+    const code = await this.#ended;
+    this.#options.signal.throwIfAborted();
+    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#lastError());
+    throw new RecoverError('recover.host-failed', `${this.name}: ${this.#lastError()}`, { advice });
+  }
+
+  #lastError(): string {
+    return this.#stderr.trim().split(/\r?\n/).slice(-2).join(' ') || 'the session ended';
+  }
+
+  #call(operation: string, argument: unknown): Promise<unknown> {
+    if (this.#lost !== undefined) return Promise.reject(this.#lost);
+    const call = Promise.withResolvers<unknown>();
+    this.#calls.set(++this.#lastId, call);
+    this.#send({ id: this.#lastId, operation, argument });
+    return call.promise;
+  }
+
+  #send(request: Request): void {
+    for (const part of encodeFrame(request)) this.#ssh.stdin.write(part);
+  }
+
+  async #receive(): Promise<void> {
+    const pings = setInterval(() => this.#send({ ping: true }), PING_MS);
+    try {
+      for (let reply; (reply = await this.#reader.readFrame()) !== undefined;) this.#handle(reply as Reply);
+    } catch (error) {
+      this.#stderr += `\n${String(error)}`;
+      this.#ssh.kill();
+    }
+    clearInterval(pings);
+    await this.#ended;
+    this.#lost = new RecoverError(
+      'recover.connection-lost',
+      `lost the connection to ${this.name}: ${this.#lastError()}`,
+    );
+    for (const call of this.#calls.values()) call.reject(this.#lost);
+  }
+
+  #handle(reply: Reply): void {
+    if ('report' in reply) {
+      const { report, waits } = this.#options;
+      if (reply.report === 'waitingFor') waits.describeWait(this.name, reply.text);
+      else report[reply.report](`${this.name}: ${reply.text}`);
+      return;
+    }
+    const call = this.#calls.get(reply.id);
+    this.#calls.delete(reply.id);
+    if (!('error' in reply)) call?.resolve(reply.result);
+    else {
+      const { code, message, advice } = reply.error;
+      call?.reject(new KlosetError(code, `${this.name}: ${message}`, { advice: advice ?? undefined }));
+    }
+  }
+}

@@ -1,0 +1,89 @@
+import path from 'node:path';
+import { formatBytes, shellCommand } from '@etcd-kloset/errors';
+import { RecoverError } from '../errors.ts';
+import { PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
+import { MARKER } from './message-frames.ts';
+import { type ProgramArchive } from './program-archive.ts';
+
+/** An upper bound for the unpacked program. */
+const PROGRAM_BYTES = 200_000_000;
+
+/** A root shell on a host. The shell reads ahead, so nothing may be sent before it has answered the previous line. */
+export interface RootShell {
+  readonly name: string;
+  /** Sends a line or bytes, and returns the next answer that has the marker. @param advice for a session that ends instead */
+  readonly send: (input: string | Uint8Array, advice: string) => Promise<string>;
+  readonly note: (sentence: string) => void;
+}
+
+/**
+ * Copies the program to a host, unless the host has this build already. It checks the free space first, and a failed
+ * copy leaves nothing behind.
+ *
+ * @returns the program's folder on the host
+ * @throws RecoverError `recover.host-failed`
+ */
+export async function installProgram(
+  shell: RootShell,
+  program: ProgramArchive,
+  hostRoot: string,
+): Promise<string> {
+  const neededBytes = PROGRAM_BYTES + RESERVED_BYTES;
+  const obstacles: string[] = [];
+  for (const parent of PROGRAM_FOLDERS.map((folder) => path.posix.join(hostRoot, folder))) {
+    const folder = path.posix.join(parent, 'program', program.digest);
+    const answer = await shell.send(
+      formatProbe(parent, folder),
+      'Make sure that sh, df and awk are installed.',
+    );
+    if (answer === 'installed') return folder;
+    const freeBytes = Number(answer) * 1024;
+    if (freeBytes >= neededBytes) {
+      await copyProgram(shell, program, folder);
+      return folder;
+    }
+    obstacles.push(
+      `${parent} ${Number.isNaN(freeBytes) ? answer : `has only ${formatBytes(freeBytes)} free`}`,
+    );
+  }
+  throw new RecoverError(
+    'recover.host-failed',
+    `${shell.name}: cannot copy the program: ${obstacles.join(', and ')}`,
+    {
+      advice: `One of these folders needs ${formatBytes(neededBytes)} of free space on a writable file system without noexec. Do not delete etcd's data to make space.`,
+    },
+  );
+}
+
+/** The answer is `installed`, the free space in kB, or why the folder cannot be used. */
+function formatProbe(parentPath: string, folderPath: string): string {
+  const [parent, folder] = [shellCommand([parentPath]), shellCommand([folderPath])];
+  const probe = `${parent}/probe-$$`;
+  return [
+    `if ! { mkdir -p -m 700 ${parent} && touch ${probe} && chmod 700 ${probe}; } 2>/dev/null; then answer='is not writable'`,
+    `elif ! ${probe} 2>/dev/null; then answer='is mounted with noexec'`,
+    `elif [ -d ${folder} ]; then answer=installed`,
+    `else answer=$(df -Pk ${parent} | awk 'NR == 2 { print $4 }'); fi`,
+    `rm -f ${probe}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
+  ].join('; ');
+}
+
+async function copyProgram(
+  { name, send, note }: RootShell,
+  program: ProgramArchive,
+  folderPath: string,
+): Promise<void> {
+  const programsPath = path.posix.dirname(folderPath);
+  const [programs, folder] = [shellCommand([programsPath]), shellCommand([folderPath])];
+  const draft = `${programs}/new`;
+  const advice = 'Make sure that tar and gzip are installed.';
+  note(`${name}: copying the program to ${programsPath}`);
+  const bytes = await program.read();
+  const unpack = `head -c ${bytes.length} | tar -xzf - -C ${draft} --no-same-owner --strip-components=1`;
+  const install = `rm -rf ${programs} && mkdir -p ${draft} && echo ${MARKER}send && ${unpack} && sync -f ${draft} && mv ${draft} ${folder}`;
+  await send(
+    `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || { rm -rf ${programs}; exit 1; }`,
+    advice,
+  );
+  await send(bytes, advice);
+}

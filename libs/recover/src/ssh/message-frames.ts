@@ -1,0 +1,109 @@
+/*
+ * The protocol between the operator's machine and the agent that it starts on each host, over the standard streams of ssh.
+ * A frame is two lengths (32 bits each), a JSON document, and the binary values that the document refers to.
+ */
+
+import { type HostReport } from '../host-context.ts';
+
+/** Raise this when a message changes. The agent may come from another build: see `--ssh-program`. */
+export const PROTOCOL = 3;
+
+/** The agent writes this line before its first frame. */
+export const AGENT_GREETING = 'agent';
+
+/** The prefix of every handshake line, which distinguishes it from the output of a login script. */
+export const MARKER = 'etcd-kloset:';
+
+/** The operator's side sends a ping this often. The agent ends after {@link MISSED_PINGS} silent intervals, which frees the host. */
+export const PING_MS = 5000;
+export const MISSED_PINGS = 6;
+
+export type Request =
+  { readonly id: number; readonly operation: string; readonly argument: unknown } | { readonly ping: true };
+
+export type Reply =
+  | { readonly id: number; readonly result?: unknown }
+  | { readonly id: number; readonly error: { code: string; message: string; advice: string | null } }
+  | { readonly report: keyof HostReport; readonly text: string };
+
+const HEADER_BYTES = 8;
+/** Attached files are the largest messages, with at most 64 MiB. */
+const MAX_FRAME_BYTES = 128 * 1024 * 1024;
+
+/** Encodes JSON values, dates and byte arrays. */
+export function encodeFrame(message: Request | Reply): Uint8Array[] {
+  const binaries: Uint8Array[] = [];
+  let binaryBytes = 0;
+  // A replacer of JSON.stringify would be too late: a Buffer's toJSON has copied it into an array by then.
+  const replace = (value: unknown): unknown => {
+    if (value instanceof Date) return { $date: value.getTime() };
+    if (value instanceof Uint8Array) {
+      binaries.push(value);
+      return { $bytes: [binaryBytes, (binaryBytes += value.length)] };
+    }
+    if (Array.isArray(value)) return value.map(replace);
+    if (typeof value !== 'object' || value === null) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, replace(each)]));
+  };
+  const json = Buffer.from(JSON.stringify(replace(message)));
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.writeUInt32BE(json.length, 0);
+  header.writeUInt32BE(binaryBytes, 4);
+  return [Buffer.concat([header, json]), ...binaries];
+}
+
+/** Reads lines and frames from a stream. Both return undefined at its end. */
+export class FrameReader {
+  readonly #source: AsyncIterator<Buffer>;
+  #parts: Buffer[] = [];
+  #buffered = 0;
+  /** Bytes received so far. */
+  received = 0;
+
+  constructor(source: AsyncIterable<Buffer>) {
+    this.#source = source[Symbol.asyncIterator]();
+  }
+
+  async readLine(): Promise<string | undefined> {
+    for (;;) {
+      const end = Buffer.concat(this.#parts).indexOf('\n');
+      if (end >= 0) return (await this.#take(end + 1))!.toString().trimEnd();
+      if (!(await this.#fill())) return undefined;
+    }
+  }
+
+  async readFrame(): Promise<unknown> {
+    const header = await this.#take(HEADER_BYTES);
+    if (header === undefined) return undefined;
+    const [jsonBytes, binaryBytes] = [header.readUInt32BE(0), header.readUInt32BE(4)];
+    if (jsonBytes + binaryBytes > MAX_FRAME_BYTES)
+      throw new Error('received invalid data: another program may be writing to the ssh session');
+    const body = await this.#take(jsonBytes + binaryBytes);
+    if (body === undefined) return undefined;
+    const binary = body.subarray(jsonBytes);
+    return JSON.parse(
+      body.toString('utf8', 0, jsonBytes),
+      (_, value: { $date?: number; $bytes?: number[] } | null) => {
+        if (value?.$date !== undefined) return new Date(value.$date);
+        return value?.$bytes === undefined ? value : binary.subarray(...value.$bytes);
+      },
+    );
+  }
+
+  async #take(length: number): Promise<Buffer | undefined> {
+    while (this.#buffered < length) if (!(await this.#fill())) return undefined;
+    const all = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
+    this.#parts = [all.subarray(length)];
+    this.#buffered -= length;
+    return all.subarray(0, length);
+  }
+
+  async #fill(): Promise<boolean> {
+    const next = await this.#source.next();
+    if (next.done === true) return false;
+    this.#parts.push(next.value);
+    this.#buffered += next.value.length;
+    this.received += next.value.length;
+    return true;
+  }
+}

@@ -1,0 +1,102 @@
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { removeTree } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+
+/** A copy of this program for a host, laid out like the release archive: `NAME/lib/node` and `NAME/lib/etcd-kloset.js`. */
+export interface ProgramArchive {
+  /** Identifies the content, so that a host gets each build only once. */
+  readonly digest: string;
+  /** The gzipped tar file. It is made when the first host needs it. */
+  readonly read: () => Promise<Buffer>;
+}
+
+/** Returns the archive for a host, whose platform is the output of `uname -sm`. */
+export type FindProgram = (platform: string) => Promise<ProgramArchive>;
+
+const PLATFORMS: Readonly<Record<string, string>> = {
+  'Linux x86_64': 'linux-x64',
+  'Linux aarch64': 'linux-arm64',
+};
+const MAX_ARCHIVE_BYTES = 512 * 1024 * 1024;
+
+export const USE_RELEASE_ARCHIVE =
+  "Give the release archive for the hosts' platform with --ssh-program FILE (`npm run bundle` makes it).";
+
+/** @param given the value of `--ssh-program` */
+export function createProgramFinder(given: string | undefined): FindProgram {
+  let archive: Promise<ProgramArchive> | undefined;
+  return (platform) => {
+    if (given !== undefined) return (archive ??= readArchive(given));
+    const own = `${process.platform}-${process.arch}`;
+    if (PLATFORMS[platform] === own) return (archive ??= describeOwnProgram());
+    const message = `this program is built for ${own}, but the host is ${platform}`;
+    return Promise.reject(new RecoverError('recover.no-tool', message, { advice: USE_RELEASE_ARCHIVE }));
+  };
+}
+
+async function readArchive(file: string): Promise<ProgramArchive> {
+  const bytes = await readFile(file);
+  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) {
+    throw new RecoverError('recover.no-tool', `${file} is not a .tar.gz file`, {
+      advice: USE_RELEASE_ARCHIVE,
+    });
+  }
+  return { digest: computeDigest([bytes]), read: () => Promise.resolve(bytes) };
+}
+
+/** All parts of the bundled program are in one folder, and this code is one of them. */
+async function describeOwnProgram(): Promise<ProgramArchive> {
+  const folder = import.meta.dirname;
+  if (!existsSync(path.join(folder, 'etcd-kloset.js'))) {
+    throw new RecoverError(
+      'recover.no-tool',
+      'a program that runs from its sources cannot be copied to a host',
+      {
+        advice: 'Run `npm run build` and use apps/cli/bin/etcd-kloset.js.',
+      },
+    );
+  }
+  const names = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
+  const scripts = await Promise.all(names.map((name) => readFile(path.join(folder, name))));
+  let packed: Promise<Buffer> | undefined;
+  return {
+    digest: computeDigest([process.version, ...scripts]),
+    read: () => (packed ??= packProgramArchive(folder, names)),
+  };
+}
+
+async function packProgramArchive(folder: string, scripts: readonly string[]): Promise<Buffer> {
+  const staging = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
+  try {
+    const lib = path.join(staging, 'program', 'lib');
+    await mkdir(path.join(lib, 'node_modules', '@node-rs'), { recursive: true });
+    await writeFile(path.join(lib, 'package.json'), '{ "type": "module" }\n');
+    await symlink(process.execPath, path.join(lib, 'node'));
+    for (const name of scripts) await symlink(path.join(folder, name), path.join(lib, name));
+    let from = import.meta.filename;
+    for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
+      from = createRequire(from).resolve(`${name}/package.json`);
+      await symlink(path.dirname(from), path.join(lib, 'node_modules', name));
+    }
+    const options = { encoding: 'buffer', maxBuffer: MAX_ARCHIVE_BYTES } as const;
+    const { stdout } = await promisify(execFile)('tar', ['-C', staging, '-chf', '-', 'program'], options);
+    return await promisify(gzip)(stdout, { level: 1 });
+  } finally {
+    await removeTree(staging);
+  }
+}
+
+function computeDigest(parts: readonly (string | Buffer)[]): string {
+  return parts
+    .reduce((hash, part) => hash.update(part), createHash('sha256'))
+    .digest('hex')
+    .slice(0, 16);
+}

@@ -1,0 +1,80 @@
+import { type Readable, type Writable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type HostContext } from '../host-context.ts';
+import {
+  AGENT_GREETING,
+  encodeFrame,
+  FrameReader,
+  MARKER,
+  MISSED_PINGS,
+  PING_MS,
+  PROTOCOL,
+  type Reply,
+  type Request,
+} from './message-frames.ts';
+
+/** How long running operations get to finish after the connection has ended. Any of them can be resumed later. */
+const GRACE_MS = 10_000;
+
+/** The operations of an agent. Each takes at most one argument, and both that and the result are plain data. */
+export type AgentOperations = Record<string, (argument: never) => Promise<unknown>>;
+
+export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {
+  readonly input: Readable;
+  readonly output: Writable;
+  readonly describeFailure: (error: unknown) => Extract<Reply, { error: unknown }>['error'];
+}
+
+/** Serves the requests of the operator's machine until the connection ends or its pings stop. */
+export async function serveAgent(
+  createOperations: (context: HostContext) => AgentOperations,
+  { files, input, output, describeFailure, signal: interrupt }: AgentOptions,
+): Promise<void> {
+  const send = (reply: Reply): void => {
+    for (const part of encodeFrame(reply)) output.write(part);
+  };
+  const ending = new AbortController();
+  const signal = AbortSignal.any([interrupt, ending.signal]);
+  const reader = new FrameReader(input);
+  const operations = createOperations({
+    files,
+    signal,
+    report: {
+      note: (text) => send({ report: 'note', text }),
+      warn: (text) => send({ report: 'warn', text }),
+      waitingFor: (text) => send({ report: 'waitingFor', text }),
+    },
+    readHeartbeat: () => reader.received,
+  });
+  const running = new Set<Promise<void>>();
+  const serve = async (): Promise<void> => {
+    for (let frame; (frame = await reader.readFrame()) !== undefined && !signal.aborted;) {
+      const request = frame as Request;
+      if ('ping' in request) continue;
+      const { id, operation, argument } = request;
+      const call = operations[operation]!(argument as never)
+        .then(
+          (result) => send({ id, result }),
+          (error: unknown) => send({ id, error: describeFailure(error) }),
+        )
+        .finally(() => running.delete(call));
+      running.add(call);
+    }
+  };
+  output.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
+  await Promise.race([serve(), waitForHeartbeatTimeout(reader, signal)]);
+  ending.abort();
+  await Promise.race([Promise.all(running), sleep(GRACE_MS)]);
+}
+
+/**
+ * Resolves when the pings stop. It counts intervals instead of time, because reading a large database blocks
+ * this process.
+ */
+async function waitForHeartbeatTimeout(reader: FrameReader, signal: AbortSignal): Promise<void> {
+  for (let missed = 0; missed < MISSED_PINGS && !signal.aborted;) {
+    const before = reader.received;
+    await sleep(PING_MS, undefined, { signal }).catch(() => undefined);
+    missed = reader.received === before ? missed + 1 : 0;
+  }
+}

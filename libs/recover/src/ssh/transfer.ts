@@ -1,0 +1,119 @@
+/* Copies files between the operator's machine and the hosts, in compressed blocks. */
+import { type FileHandle, open, rename } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { tuneGcForStreaming } from '@etcd-kloset/pipeline';
+import { removeTree } from '@etcd-kloset/restore';
+
+const BLOCK_BYTES = 4 * 1024 * 1024;
+/** Keeps a link with a long round trip busy. */
+const BLOCKS_IN_FLIGHT = 3;
+
+function compress(bytes: Uint8Array): Promise<Buffer> {
+  // The default chunk size of 16 kB doubles the processor time.
+  const options = { chunkSize: BLOCK_BYTES, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+  return promisify(zstdCompress)(bytes, options);
+}
+
+function decompress(bytes: Uint8Array): Promise<Buffer> {
+  return promisify(zstdDecompress)(bytes, { chunkSize: BLOCK_BYTES, maxOutputLength: BLOCK_BYTES });
+}
+
+/** The host's side of a transfer. One file is received at a time, and it gets its name when it is complete. */
+export interface FileOperations {
+  beginFile(request: { file: string; mode: number }): Promise<void>;
+  writeBlock(request: { offset: number; block: Uint8Array }): Promise<void>;
+  endFile(): Promise<void>;
+  /** Undefined at the end of the file. */
+  readBlock(request: { file: string; offset: number }): Promise<Uint8Array | undefined>;
+}
+
+export function createFileOperations(): FileOperations {
+  let incoming: { readonly file: string; readonly handle: FileHandle } | undefined;
+  return {
+    async beginFile({ file, mode }) {
+      tuneGcForStreaming();
+      await removeTree(`${file}.new`);
+      incoming = { file, handle: await open(`${file}.new`, 'wx', mode) };
+    },
+    async writeBlock({ offset, block }) {
+      const bytes = await decompress(block);
+      for (let done = 0; done < bytes.length;) {
+        done += (await incoming!.handle.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
+      }
+    },
+    async endFile() {
+      const { file, handle } = incoming!;
+      await handle.close();
+      await rename(`${file}.new`, file);
+    },
+    async readBlock({ file, offset }) {
+      const handle = await open(file, 'r');
+      const { buffer, bytesRead } = await handle
+        .read(Buffer.allocUnsafe(BLOCK_BYTES), 0, BLOCK_BYTES, offset)
+        .finally(() => handle.close());
+      return bytesRead === 0 ? undefined : compress(buffer.subarray(0, bytesRead));
+    },
+  };
+}
+
+export interface Destination {
+  readonly host: FileOperations;
+  readonly file: string;
+}
+
+/** Sends the same bytes to several hosts. They are read and compressed once. */
+export async function sendFile(
+  parts: AsyncIterable<Uint8Array>,
+  destinations: readonly Destination[],
+  {
+    mode = 0o600,
+    onProgress,
+  }: { readonly mode?: number; readonly onProgress?: (bytes: number) => void } = {},
+): Promise<void> {
+  tuneGcForStreaming();
+  await Promise.all(destinations.map(({ host, file }) => host.beginFile({ file, mode })));
+  const send = async ({ offset, bytes }: Block): Promise<void> => {
+    const block = await compress(bytes);
+    await Promise.all(destinations.map(({ host }) => host.writeBlock({ offset, block })));
+  };
+  const inFlight: Promise<void>[] = [];
+  for await (const block of cutIntoBlocks(parts)) {
+    const sending = send(block).then(() => onProgress?.(block.offset + block.bytes.length));
+    // Its failure is thrown when its turn comes.
+    sending.catch(() => undefined);
+    if (inFlight.push(sending) >= BLOCKS_IN_FLIGHT) await inFlight.shift();
+  }
+  await Promise.all(inFlight);
+  await Promise.all(destinations.map(({ host }) => host.endFile()));
+}
+
+export async function* receiveFile(host: FileOperations, file: string): AsyncGenerator<Uint8Array> {
+  for (let offset = 0, block; (block = await host.readBlock({ file, offset })) !== undefined;) {
+    const bytes = await decompress(block);
+    offset += bytes.length;
+    yield bytes;
+  }
+}
+
+interface Block {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+async function* cutIntoBlocks(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Block> {
+  let [offset, filled] = [0, 0];
+  let bytes = Buffer.allocUnsafe(BLOCK_BYTES);
+  for await (const part of parts) {
+    for (let at = 0; at < part.length;) {
+      const piece = part.subarray(at, at + BLOCK_BYTES - filled);
+      bytes.set(piece, filled);
+      at += piece.length;
+      filled += piece.length;
+      if (filled < BLOCK_BYTES) continue;
+      yield { offset, bytes };
+      [offset, filled, bytes] = [offset + filled, 0, Buffer.allocUnsafe(BLOCK_BYTES)];
+    }
+  }
+  if (filled > 0) yield { offset, bytes: bytes.subarray(0, filled) };
+}

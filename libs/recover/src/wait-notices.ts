@@ -1,0 +1,73 @@
+import { formatNameList } from '@etcd-kloset/errors';
+
+/** With one check each second, no wait is silent for ten seconds, even on a busy machine. */
+const MAX_SILENCE_MS = 8000;
+const CHECK_MS = 1000;
+
+interface Wait {
+  readonly host: string;
+  subject: string | undefined;
+}
+
+/** Prints what a command is waiting for whenever it has been silent for some seconds. Call {@link stop} at the end. */
+export class WaitNotices {
+  readonly #print: (sentence: string) => void;
+  readonly #waits = new Set<Wait>();
+  readonly #timer = setInterval(() => this.#printIfSilent(), CHECK_MS).unref();
+  #silentMs = 0;
+  #prompts = 0;
+
+  constructor(print: (sentence: string) => void) {
+    this.#print = print;
+  }
+
+  /** Records that the command has printed something. */
+  noteOutput(): void {
+    this.#silentMs = 0;
+  }
+
+  /** Names the host in the notices while `work` runs. */
+  async waitFor<Result>(host: string, work: Promise<Result>, subject?: string): Promise<Result> {
+    const wait = { host, subject };
+    this.#waits.add(wait);
+    try {
+      return await work;
+    } finally {
+      this.#waits.delete(wait);
+    }
+  }
+
+  /** Says what the running work on a host is waiting for. */
+  describeWait(host: string, subject: string): void {
+    for (const wait of this.#waits) if (wait.host === host) wait.subject = subject;
+  }
+
+  /** Prints nothing while the operator is being asked a question. */
+  async pauseFor<Result>(prompt: Promise<Result>): Promise<Result> {
+    this.#prompts++;
+    try {
+      return await prompt;
+    } finally {
+      this.#prompts--;
+      this.noteOutput();
+    }
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  #printIfSilent(): void {
+    this.#silentMs += CHECK_MS;
+    if (this.#prompts > 0 || this.#silentMs < MAX_SILENCE_MS) return;
+    this.noteOutput();
+    const parts = Array.from(
+      Map.groupBy(this.#waits, ({ subject }) => subject),
+      ([subject, waits]) => {
+        const hosts = formatNameList([...new Set(waits.map(({ host }) => host))]);
+        return subject === undefined ? hosts : `${hosts} (${subject})`;
+      },
+    );
+    this.#print(parts.length === 0 ? 'still working' : `still waiting for ${parts.join('; ')}`);
+  }
+}
