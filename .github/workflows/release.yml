@@ -1,5 +1,5 @@
-# Publishes a release when a tag such as v1.2.3 is pushed: the image for amd64 and arm64 and the chart go to the GitHub
-# container registry, and the packages, the chart and their checksums are attached to a GitHub release.
+# Publishes a release when a tag such as v1.2.3 is pushed and all tests and campaigns pass. The image and the chart go to
+# the GitHub container registry. The packages, the chart, the SBOM and their signed checksums go to a GitHub release.
 name: Release
 
 on:
@@ -28,30 +28,35 @@ jobs:
       - name: Check that the tag matches the version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm ci
-      - name: Build the packages and the chart
-        run: |
-          mkdir "$RUNNER_TEMP/release"
-          npm run bundle -- --output "$RUNNER_TEMP/release" x64 arm64
-          npm pack --pack-destination "$RUNNER_TEMP/release"
-          npm run pack:libs -- "$RUNNER_TEMP/release"
-          # The chart's archive has the same name as the npm package.
-          helm package charts/etcd-kloset --destination "$RUNNER_TEMP"
-          mv "$RUNNER_TEMP"/etcd-kloset-*.tgz "$RUNNER_TEMP/release/etcd-kloset-chart-${GITHUB_REF_NAME#v}.tgz"
-      - name: Compute the checksums
-        working-directory: ${{ runner.temp }}/release
-        run: sha256sum etcd-kloset* > SHA256SUMS
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq rpm
+      - run: .ci/build-release "$RUNNER_TEMP/release"
       - uses: actions/upload-artifact@v4
         with:
           name: release
           path: ${{ runner.temp }}/release
           if-no-files-found: error
 
+  # No other test runs the program on macOS.
+  macos:
+    needs: packages
+    runs-on: macos-15
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v4
+        with: { name: release }
+      - run: |
+          tar -xzf etcd-kloset-*-macos-arm64.tar.gz --strip-components=1
+          ./etcd-kloset init store --generate-identity owner.key
+          ./etcd-kloset check --store store --key-file owner.key --read-data
+
   publish:
-    needs: [ci, campaigns, packages]
+    needs: [ci, campaigns, packages, macos]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
       packages: write
+      # Sigstore signs with the identity of this workflow, so there is no key to keep.
+      id-token: write
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
@@ -61,6 +66,10 @@ jobs:
           path: ${{ runner.temp }}/release
       - uses: azure/setup-helm@v4
         with: { version: v3.19.0 }
+      - uses: sigstore/cosign-installer@v3
+      - name: Sign the checksums
+        working-directory: ${{ runner.temp }}/release
+        run: cosign sign-blob --yes --bundle SHA256SUMS.sigstore.json SHA256SUMS
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: docker/login-action@v3
@@ -71,7 +80,7 @@ jobs:
       # Registry paths must be in lower case.
       - name: Build and push the image
         run: |
-          docker buildx build --platform linux/amd64,linux/arm64 --provenance=true --push \
+          docker buildx build --platform linux/amd64,linux/arm64 --provenance=true --sbom=true --push \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --tag "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/etcd-kloset:${GITHUB_REF_NAME#v}" .
       - name: Push the chart

@@ -8,6 +8,8 @@ interface PackageJson {
   readonly license?: string;
 }
 
+export const NODE = 'Node.js';
+
 /** Returns the folders of the npm packages that the bundles contain. */
 export function findBundledPackages(bundles: readonly Metafile[], root: string): string[] {
   const folders = new Set<string>();
@@ -40,9 +42,22 @@ function formatLicence(folder: string): string {
   return `${'='.repeat(78)}\n${title}\n${'='.repeat(78)}\n${text.trim()}\n`;
 }
 
+/** Reads the packages back from the titles of a licence file, each once. */
+export function listLicensedPackages(licenceFile: string): PackageJson[] {
+  const titles = licenceFile.matchAll(/^={78}\n(\S+) (\S+)(?: \((.*)\))?\n={78}$/gm);
+  return [
+    ...new Map(
+      Array.from(titles, ([title, name, version, license]) => [
+        title,
+        { name: name!, version: version!, license },
+      ]),
+    ).values(),
+  ];
+}
+
 /** Returns Node's licence file, which also covers Node's own dependencies. */
 export function nodeLicence(folder: string, version: string): string {
   const file = path.join(folder, 'LICENSE');
   if (!existsSync(file)) throw new Error(`there is no LICENSE in the package of Node ${version}`);
-  return `${'='.repeat(78)}\nNode.js ${version}\n${'='.repeat(78)}\n${readFileSync(file, 'utf8').trim()}\n`;
+  return `${'='.repeat(78)}\n${NODE} ${version}\n${'='.repeat(78)}\n${readFileSync(file, 'utf8').trim()}\n`;
 }

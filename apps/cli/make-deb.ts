@@ -1,25 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import {
-  chmodSync,
-  cpSync,
-  globSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, cpSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { LICENCES } from './build.ts';
-
-const COMPLETIONS = {
-  bash: 'usr/share/bash-completion/completions/etcd-kloset',
-  zsh: 'usr/share/zsh/vendor-completions/_etcd-kloset',
-  fish: 'usr/share/fish/vendor_completions.d/etcd-kloset.fish',
-};
+import { type Contents, DESCRIPTION, SUMMARY, writePackageFile, writeSystemFiles } from './system-files.ts';
 
 const COPYRIGHT = `Copyright: the authors of etcd-kloset
 License: Apache-2.0, which is in /usr/share/common-licenses/Apache-2.0
@@ -28,50 +13,18 @@ The third-party software in this program is listed with its licences in
 /usr/lib/etcd-kloset/${LICENCES}.
 `;
 
-export interface Contents {
-  /** The folder with the release archive's content. */
-  readonly archive: string;
-  /** A build that runs on this machine, used to generate the completions and the manual page. */
-  readonly program: string;
-  /** The version in Debian's format. */
-  readonly version: string;
-  readonly architecture: 'amd64' | 'arm64';
-}
-
 /**
  * Builds a Debian package from the archive's content. It needs neither dpkg nor root.
  *
  * @param work an empty folder for intermediate files
  */
-export function makeDeb(
-  { archive, program, version, architecture }: Contents,
-  work: string,
-  file: string,
-): void {
+export function makeDeb(contents: Contents, work: string, file: string): void {
+  const { version, architecture } = contents;
   const [root, control] = [path.join(work, 'root'), path.join(work, 'control')];
-  const writePackageFile = (name: string, content: string | Buffer): void => {
-    mkdirSync(path.dirname(path.join(root, name)), { recursive: true });
-    writeFileSync(path.join(root, name), content);
-  };
-
-  for (const each of ['etcd-kloset', 'lib', LICENCES])
-    cpSync(path.join(archive, each), path.join(root, 'usr/lib/etcd-kloset', each), { recursive: true });
-  mkdirSync(path.join(root, 'usr/bin'));
-  symlinkSync('../lib/etcd-kloset/etcd-kloset', path.join(root, 'usr/bin/etcd-kloset'));
-  for (const unit of readdirSync(path.join(archive, 'systemd'))) {
-    const text = readFileSync(path.join(archive, 'systemd', unit), 'utf8');
-    writePackageFile(`usr/lib/systemd/system/${unit}`, text.replace('/opt/etcd-kloset/', '/usr/bin/'));
-  }
-  const runProgram = (...words: string[]): string =>
-    execFileSync(process.execPath, [path.join(program, 'etcd-kloset.js'), ...words], { encoding: 'utf8' });
-  for (const [shell, name] of Object.entries(COMPLETIONS))
-    writePackageFile(name, runProgram('completion', shell));
+  writeSystemFiles(contents, root, 'vendor-completions');
+  writePackageFile(root, 'usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
   writePackageFile(
-    'usr/share/man/man1/etcd-kloset.1.gz',
-    gzipSync(formatManualPage(runProgram('--help')), { level: 9 }),
-  );
-  writePackageFile('usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
-  writePackageFile(
+    root,
     'usr/share/doc/etcd-kloset/changelog.gz',
     gzipSync(formatChangelog(version), { level: 9 }),
   );
@@ -103,13 +56,8 @@ Installed-Size: ${kilobytes}
 Depends: libc6 (>= 2.28), libstdc++6 (>= 5.2)
 Section: admin
 Priority: optional
-Description: backup and disaster recovery for etcd
- Takes snapshots of a running etcd cluster, verifies them against the hashes of
- its members, and stores them encrypted and deduplicated on disk, S3,
- Azure Blob Storage or SFTP. Supports point-in-time recovery.
- .
- The package includes its own Node.js, and a systemd service and timer that
- back up the host's etcd every hour once they are configured and enabled.
+Description: ${SUMMARY}
+${DESCRIPTION.replace(/^$/gm, '.').replace(/^/gm, ' ')}
 `;
 }
 
@@ -117,21 +65,6 @@ Description: backup and disaster recovery for etcd
 function readMaintainer(): string {
   const { DEBFULLNAME = 'etcd-kloset', DEBEMAIL = 'etcd-kloset@localhost' } = process.env;
   return `${DEBFULLNAME} <${DEBEMAIL}>`;
-}
-
-/** Wraps the help text as a manual page, escaping what roff would interpret. */
-function formatManualPage(help: string): string {
-  const lines = help
-    .replaceAll('\\', '\\e')
-    .replaceAll('-', '\\-')
-    .replaceAll(/^(?=[.'])/gm, '\\&');
-  return `.TH ETCD\\-KLOSET 1
-.SH NAME
-etcd\\-kloset \\- backup and disaster recovery for etcd
-.SH DESCRIPTION
-.nf
-${lines}.fi
-`;
 }
 
 function formatChangelog(version: string): string {

@@ -24,7 +24,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     'store-properties': /^libs\/kloset\//,
     properties: /\.spec\.ts$/,
   },
-  image: { image: /./ },
+  image: { image: /\/(image|install)\.image/ },
   cluster: {},
 };
 

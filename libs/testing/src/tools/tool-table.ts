@@ -261,6 +261,12 @@ export const TOOLS = {
     sources: [{ kind: 'npm', folder: pinnedFolder('azurite') }],
     howToGetIt: 'It is downloaded once from the npm registry, which must be reachable.',
   },
+  // Checks the GitHub workflows.
+  actionlint: {
+    programs: ['actionlint'],
+    sources: [{ kind: 'path' }, { kind: 'conda', package: 'actionlint=1.7.12' }],
+    howToGetIt: 'Put actionlint on PATH, or install micromamba.',
+  },
   // An OpenID Connect provider.
   keycloak: {
     programs: ['kc.sh'],

@@ -1,0 +1,19 @@
+import { listLicensedPackages, NODE } from './licences.ts';
+
+/**
+ * Formats a CycloneDX software bill of materials. `npm sbom` cannot tell which packages the bundler included, so
+ * this lists those of the archive's licence file.
+ */
+export function formatSbom(version: string, licenceFile: string): string {
+  const components = listLicensedPackages(licenceFile).map((component) => ({
+    type: component.name === NODE ? 'platform' : 'library',
+    name: component.name,
+    version: component.version,
+    ...(component.name === NODE
+      ? { cpe: `cpe:2.3:a:nodejs:node.js:${component.version}:*:*:*:*:*:*:*` }
+      : { purl: `pkg:npm/${component.name.replace('@', '%40')}@${component.version}` }),
+    ...(component.license !== undefined && { licenses: [{ expression: component.license }] }),
+  }));
+  const metadata = { component: { type: 'application', name: 'etcd-kloset', version } };
+  return `${JSON.stringify({ bomFormat: 'CycloneDX', specVersion: '1.5', version: 1, metadata, components }, null, 2)}\n`;
+}
