@@ -1,18 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
 import { describeWith, provideTool, run, temporaryFolder } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
+import { expectAlerts, findAlertOf, rules } from './support/alert-rules.ts';
 import { inRepository, text } from './support/repository.ts';
 import { parseExpression, findUnknownNames } from './support/promql.ts';
 
 const folder = temporaryFolder();
 
-interface Rule {
-  readonly alert: string;
-  readonly expr: string;
-  readonly labels: { readonly severity: string };
-  readonly annotations: Readonly<Record<string, string>>;
-}
 interface RuleTest {
   readonly alert_rule_test: readonly {
     readonly alertname: string;
@@ -20,9 +16,10 @@ interface RuleTest {
   }[];
 }
 
-const { groups } = parse(text('observability/alerts.yaml')) as { groups: { name: string; rules: Rule[] }[] };
-const rules = groups.flatMap((group) => group.rules);
 const { tests } = parse(text('observability/alerts.test.yaml')) as { tests: RuleTest[] };
+
+/** A paused schedule is a decision of the operator, and raises no alert. */
+const NOTIFIED_CODES = PROBLEM_CODES.filter((code) => code !== 'schedule.paused');
 
 describe('the alerts', () => {
   it.each(rules)('$alert uses only metrics and labels that the services export', ({ expr }) => {
@@ -33,7 +30,7 @@ describe('the alerts', () => {
   it.each(rules)(
     '$alert has a severity, a summary, a description and a runbook link',
     ({ labels, annotations }) => {
-      expect(['critical', 'warning']).toContain(labels.severity);
+      expect(labels.severity).toMatch(/^(critical|warning|\{\{.*\}\})$/);
       expect(Object.keys(annotations).sort()).toEqual(['description', 'runbook', 'summary']);
     },
   );
@@ -55,7 +52,8 @@ describe('the alerts', () => {
     const firing = new Set(
       asked.filter(({ exp_alerts }) => exp_alerts.length > 0).map(({ alertname }) => alertname),
     );
-    expect(firing).toEqual(new Set(rules.map(({ alert }) => alert)));
+    const forProblems = NOTIFIED_CODES.map(findAlertOf);
+    expect(new Set([...firing, ...forProblems])).toEqual(new Set(rules.map(({ alert }) => alert)));
   });
 
   it('match the generated PrometheusRule (run npx node tools/render-manifests.ts)', () => {
@@ -81,6 +79,19 @@ await describeWith(provideTool('promtool'), 'promtool', ({ programs }) => {
       ([, job]) => job,
     );
     expect([...config.matchAll(/job_name: ([\w-]+)/g)].map(([, job]) => job)).toEqual(required);
+  });
+
+  it('raises one alert for each kind of problem, which is critical if the problem is', async () => {
+    const cases = NOTIFIED_CODES.map((code) => {
+      // An interruption takes the severity of its consequences.
+      const severity = PROBLEM_KINDS[code].severity === 'info' ? 'critical' : PROBLEM_KINDS[code].severity;
+      const isCritical = severity === 'critical' || code === 'channel.failing';
+      return {
+        metrics: `kloset_status_timestamp_seconds ${Date.now() / 1000}\nkloset_problem{code="${code}",severity="${severity}"} 1`,
+        alerts: [{ name: findAlertOf(code), severity: isCritical ? 'critical' : 'warning' }],
+      };
+    });
+    await expectAlerts(promtool, folder, cases);
   });
 
   it('fires each alert exactly when its tests expect it', async () => {

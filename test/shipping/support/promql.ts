@@ -57,6 +57,8 @@ export function findUnknownNames(text: string): string[] {
 
 function findMetricLabels(metric: string): readonly string[] | undefined {
   if (metric === 'up') return TARGET_LABELS;
+  // Only `status --textfile` writes this metric.
+  if (metric === 'kloset_status_timestamp_seconds') return ['store'];
   for (const { name, kind, labels } of Object.values(METRICS)) {
     if (kind !== 'histogram' && metric === name) return labels;
     if (kind === 'histogram' && metric === `${name}_bucket`) return [...labels, 'le'];
