@@ -109,7 +109,8 @@ await describeWith(
         clicks++;
         await target.click();
       };
-      await page.getByText(/keys deleted around .*secrets: 13/).waitFor();
+      await goTo(page, 'clusters/prod');
+      await page.getByText(/objects were deleted .*secrets: 13/).waitFor();
       await click(page.getByRole('link', { name: 'Review deleted objects' }));
       await page.getByRole('row', { name: /late secrets shop \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC/ }).waitFor();
       expect(await findAccessibilityProblems(page)).toEqual([]);

@@ -163,11 +163,11 @@ await describeConsole('every page of the console', (fixture) => {
     const goodIcon = (name: string) => page.getByRole('cell', { name }).locator('svg[color*=good]');
     await goTo(page, 'stores');
     await goodIcon('second-site local').waitFor();
-    await page.getByText('Missing copies').waitFor({ timeout: 120_000 });
+    await page.getByText('Replication behind').waitFor({ timeout: 120_000 });
     expect(await goodIcon('archive local').count()).toBe(0);
     await page.route('**/stores/second-site/maintenance', (route) => route.abort());
     await page.reload();
-    await page.getByText('Missing copies').waitFor();
+    await page.getByText('Replication behind').waitFor();
     expect(await goodIcon('second-site local').count()).toBe(0);
   });
 });

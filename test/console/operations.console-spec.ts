@@ -18,15 +18,18 @@ await describeConsole('daily operations in the console', (fixture) => {
     const cluster = page
       .getByRole('row')
       .filter({ has: page.getByRole('link', { name: 'payments', exact: true }) });
-    await page.getByText('RPO missed').waitFor();
+    await cluster.getByRole('button', { name: 'RPO missed' }).click();
     const response = page.waitForResponse('**/clusters/payments/backups');
     await page.getByRole('button', { name: 'Back up now: payments', exact: true }).click();
     // Chromium does not always keep response bodies for Playwright, so the job id comes from a header.
     await committed(api(), path.basename((await response).headers()['location']!));
     // Trigger the page's next poll.
     await page.clock.fastForward(15_000);
-    await page.getByText('RPO missed').waitFor({ state: 'detached' });
-    expect(await cluster.innerText()).toMatch(/\d+ s ago/);
+    await cluster
+      .getByText(/\d+ s ago/)
+      .first()
+      .waitFor();
+    expect(await cluster.innerText()).not.toContain('RPO missed');
   });
 
   describe('with a cluster behind a slow connection', () => {
@@ -83,6 +86,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       await setAlarm('ACTIVATE');
       await backupThroughApi(api(), 'far').finally(() => setAlarm('DEACTIVATE'));
       const page = await fixture.open('viewerKey');
+      await page.getByRole('button', { name: 'etcd alarm' }).click();
       await page.getByText(/NOSPACE/).waitFor();
       await goTo(page, 'snapshots?cluster=far');
       await page.getByText('alarm NOSPACE').first().waitFor();
@@ -91,6 +95,7 @@ await describeConsole('daily operations in the console', (fixture) => {
 
   it('show why a drill failed, with its stages, and its output only to a user who may reveal Secrets', async () => {
     const page = await fixture.open('adminKey');
+    await page.getByRole('button', { name: 'Drill failed' }).click();
     await page.getByRole('link', { name: 'View drill' }).click();
     const report = page.getByRole('region', { name: 'Drill report' });
     expect(await report.getByLabel('Output').innerText()).toBe('no ledger in the namespace payments');

@@ -31,7 +31,7 @@ const PICTURES: readonly Picture[] = [
     height: 1100,
     act: async (page) => {
       // Wait for the demo's first backups. The rows are sorted again only after a reload.
-      await page.getByText('Last backup failed').first().waitFor({ timeout: 120_000 });
+      await page.getByText('Backup failed').first().waitFor({ timeout: 120_000 });
       await page.reload();
       await goTo(page, '');
     },
@@ -82,7 +82,7 @@ const PICTURES: readonly Picture[] = [
     as: 'adminKey',
     schemes: ['light'],
     height: 840,
-    act: (page) => page.getByText('Replication lagging').first().waitFor({ timeout: 120_000 }),
+    act: (page) => page.getByRole('heading', { name: 'Replication' }).waitFor(),
   },
   {
     name: 'recovery',

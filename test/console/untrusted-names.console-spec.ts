@@ -119,9 +119,12 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     await goTo(page, `clusters/${encodeURIComponent(NAME)}`);
     await page.getByRole('button', { name: 'Pause schedule' }).click();
     await page.getByText('Schedule paused').waitFor();
-    await page.getByRole('button', { name: 'Resume', exact: true }).click();
+    await page.getByRole('button', { name: 'Resume:' }).click();
     await page.getByText('Schedule paused').waitFor({ state: 'detached' });
-    const accept = page.getByRole('button', { name: 'Accept snapshots and resume' });
+    const prune = { params: { path: { store: 'main', task: 'prune' as const } } };
+    const api = clientOf({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey });
+    await bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', prune));
+    const accept = page.getByRole('button', { name: 'Accept snapshots' });
     await accept.click();
     await accept.waitFor({ state: 'detached' });
   });

@@ -258,7 +258,7 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
     expect((await call(api, 'putCluster', 201, { params, body: sound })).body).not.toHaveProperty('warnings');
     const body = { ...sound, objectiveSeconds: 7200, auth: { user: 'root', passwordFile: 'absent' } };
     expect((await call(api, 'putCluster', 200, { params, body })).body.warnings).toEqual([
-      expect.stringContaining('up to 2940 minutes between backups'),
+      expect.stringContaining('up to 2d 01h between backups'),
       expect.stringMatching(/absent, which cannot be read/),
     ]);
   });

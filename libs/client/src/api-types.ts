@@ -1412,6 +1412,8 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
+      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. */
+      newCluster?: boolean;
     };
     CheckRun: {
       clusters: number;
@@ -5383,14 +5385,14 @@ export interface components {
       /** @description The same while the problem is open. With `since`, it identifies one occurrence. */
       id: string;
       remedy: string;
-      /** @description The last state before a loss of data. */
+      /** @description The last state before a loss of data: a revision, or the last write that continues a snapshot. */
       restorePoint?: {
         revision?: number;
         /**
-         * Format: date-time
-         * @example 2026-11-24T19:31:45.123Z
+         * @description The id of a snapshot.
+         * @example 20261124t193145123z-9f86d081
          */
-        time?: string;
+        snapshot?: string;
       };
       /**
        * @description A critical problem makes its clusters unhealthy.
@@ -7974,7 +7976,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -1,5 +1,6 @@
 import {
   type ClusterEvidence,
+  type MaintenanceEvidence,
   massDeletionToken,
   type ProblemCode,
   type ProblemList,
@@ -74,8 +75,8 @@ export class ClusterEvidenceService {
     const indexed = state && findIndexedCluster(state.contents, name);
     const rpoSeconds = effectiveRpoSeconds(cluster);
     const failure = runs?.failedBackups.get(name);
-    const drill = [...(runs?.drills.values() ?? [])].find((each) => each.cluster === name);
-    const check = runs?.check?.clusters.find((each) => each.cluster === name);
+    const maintenance = toMaintenanceEvidence(runs, name);
+    const { drill } = maintenance;
     const deletion = runs?.massDeletions.get(name);
     const acknowledged = await this.#readAcknowledged(
       cluster,
@@ -123,9 +124,7 @@ export class ClusterEvidenceService {
             },
       massDeletions: deletion && acknowledged && [deletion],
       acknowledged,
-      drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
-      damageFoundAt: check !== undefined && check.problems > 0 ? check.at : undefined,
-      retentionStop: runs?.prune?.stopped.find((each) => each.cluster === name)?.error,
+      ...maintenance,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       undecided: [
         // Redis has only the last deletion.
@@ -221,4 +220,15 @@ export class ClusterEvidenceService {
     this.#scheduleWarnings.set(key, found);
     return found.warning;
   }
+}
+
+export function toMaintenanceEvidence(runs: LastRuns | undefined, name: string): MaintenanceEvidence {
+  const isOfCluster = ({ cluster }: { readonly cluster: string }): boolean => cluster === name;
+  const drill = [...(runs?.drills.values() ?? [])].find(isOfCluster);
+  const check = runs?.check?.clusters.find(isOfCluster);
+  return {
+    drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
+    damageFoundAt: check !== undefined && check.problems > 0 ? check.at : undefined,
+    retentionStop: runs?.prune?.stopped.find(isOfCluster)?.error,
+  };
 }

@@ -21,6 +21,7 @@ import { listReplications } from '../copies/replication-targets.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { toMaintenanceEvidence } from './cluster-evidence.service.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { readReports } from './reported-problems.ts';
 
@@ -58,10 +59,13 @@ export class InstallationEvidenceService {
     return stores.names.filter((name) => !targets.includes(name) && !registry.isRead(name));
   }
 
-  /** @param maxWaitMs how long a backup may wait for a worker */
+  /**
+   * @param registered the store of each registered cluster, if they are known
+   * @param maxWaitMs how long a backup may wait for a worker
+   */
   async readStore(
     name: string,
-    registered: ReadonlySet<string>,
+    registered: ReadonlyMap<string, string> | undefined,
     maxWaitMs: number,
     now: Date,
   ): Promise<StoreEvidence> {
@@ -71,7 +75,8 @@ export class InstallationEvidenceService {
       this.#unlessRedisFails(() => this.#readStoreQueues(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
-    const { error, endangeredBy, measures, contents } = this.storeIndex.get(name)!;
+    const { error, endangeredBy, measures, contents, scannedAt } = this.storeIndex.get(name)!;
+    const areOthersKnown = registered !== undefined && scannedAt !== undefined && runs !== undefined;
     const sources = listReplications(this.boot.config).filter(({ to }) => to === name);
     const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
     return {
@@ -90,10 +95,18 @@ export class InstallationEvidenceService {
       leftOut: registry
         .problems()
         .flatMap(({ kind, store, cluster, message }) =>
-          kind === 'unreadable' && store === name && cluster !== undefined && !registered.has(cluster)
+          kind === 'unreadable' &&
+          store === name &&
+          cluster !== undefined &&
+          registered?.has(cluster) === false
             ? [{ cluster, message }]
             : [],
         ),
+      otherClusters:
+        registered &&
+        [...contents.values()]
+          .filter(({ cluster }) => registered.get(cluster) !== name)
+          .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(runs, cluster) })),
       failedTasks: [...this.#listFailedTasks(name, runs, now), ...(inRedis?.waitingTasks ?? [])],
       copies: comparisons.map(({ from, late, failed }) => ({
         from,
@@ -103,6 +116,10 @@ export class InstallationEvidenceService {
       undecided: [
         ...(inRedis === undefined ? IN_REDIS : []),
         ...(runs?.prune === undefined && runs?.check === undefined ? (['maintenance.failed'] as const) : []),
+        ...(registered === undefined ? (['cluster.left-out'] as const) : []),
+        ...(!areOthersKnown || runs.check === undefined ? (['store.damaged'] as const) : []),
+        ...(!areOthersKnown || runs.prune === undefined ? (['retention.stopped'] as const) : []),
+        ...(!areOthersKnown || runs.drills.size === 0 ? (['drill.failed'] as const) : []),
         ...(endangeredBy === undefined ? (['store.endangered'] as const) : []),
         ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
         ...(comparisons.length < sources.length ? (['copy.lagging', 'copy.failed'] as const) : []),

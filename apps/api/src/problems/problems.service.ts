@@ -83,14 +83,19 @@ export class ProblemsService extends BackgroundService {
     const unreadStores = this.installationEvidence.listUnreadStores();
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registered = clusters ?? [];
-    const names = new Set(registered.map(({ name }) => name));
+    const listStoresByCluster = (store: string) =>
+      unreadStores.includes(store)
+        ? undefined
+        : clusters && new Map(clusters.map((each) => [each.name, each.store]));
     const maxWaitMs = Math.max(computeSettleMs(config), MIN_WORKER_WAIT_MS);
     if (redis.redisError === undefined)
       await recordFirstSightings(this.redis, registered, new Date()).catch(ignoreRedisError);
     const [services, , ...probed] = await Promise.all([
       this.installationEvidence.readServices(maxWaitMs, new Date()),
       this.indexRefresh.indexReportedSnapshots({}),
-      ...stores.names.map((name) => this.installationEvidence.readStore(name, names, maxWaitMs, new Date())),
+      ...stores.names.map((name) =>
+        this.installationEvidence.readStore(name, listStoresByCluster(name), maxWaitMs, new Date()),
+      ),
     ]);
     const storeEvidence = probed.map((store) => ({
       ...store,

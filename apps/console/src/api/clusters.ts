@@ -19,3 +19,8 @@ export function getDefinitionSource({ origin, labels }: Cluster): 'configuration
   if (origin === 'configuration') return origin;
   return labels['etcd-kloset.io/declared-by'] === 'controller' ? 'kubernetes' : 'api';
 }
+
+/** Redis holds the schedules, so no backup starts at `nextRun` without it. */
+export function isWaitingForRedis({ status }: Cluster): boolean {
+  return status.health.problems.some(({ code }) => code.startsWith('redis.'));
+}

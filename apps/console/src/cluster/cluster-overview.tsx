@@ -1,23 +1,20 @@
-import { bodyOf, type components } from '@etcd-kloset/client';
-import { Button, Stack, Text } from '@mantine/core';
-import { useQuery } from '@tanstack/react-query';
+import { Stack, Text } from '@mantine/core';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
-import { api } from '../api/client.ts';
-import { type Cluster } from '../api/clusters.ts';
-import { useHasRole } from '../api/session.ts';
+import { type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { listClusterProblems, problemsQuery } from '../api/problems.ts';
 import { RunningJob } from '../jobs/running-job.tsx';
-import { HealthFindings, BackupAge, LastDrill } from '../overview/cluster-health.tsx';
+import { BackupAge, LastDrill } from '../overview/cluster-health.tsx';
+import { ClusterProblems } from '../problems/problem-finding.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { TimelineSection } from '../timeline/timeline-section.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Fact } from '../ui/fact.tsx';
-import { Finding } from '../ui/finding.tsx';
 import { pluralize, formatDuration } from '../ui/format.ts';
 import { Loading } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTimeList } from '../ui/time.ts';
-import { useAction } from '../ui/use-action.ts';
 import {
   snapshotsQuery,
   retentionQuery,
@@ -37,6 +34,13 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const failed = useQuery(failedJobsQuery(name));
   const events = useClusterEvents(name);
   const { drill, running, health } = status;
+  const { queryKey, ...options } = problemsQuery(name);
+  const problems = useQuery({
+    ...options,
+    // The cluster is polled more often while a backup runs, and its problems must keep up.
+    queryKey: [...queryKey, ...[...health.problems, ...health.warnings].map(({ code }) => code)],
+    placeholderData: keepPreviousData,
+  });
   const entries = useMemo(
     () =>
       buildHistory({
@@ -53,14 +57,8 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
     <Stack gap="lg">
       <Stack gap="xs" className="hidden-if-empty">
         {health.status === 'unscheduled' && <Text size="sm">{health.summary}</Text>}
-        <HealthFindings cluster={cluster} />
-        {retention.data?.stopped !== undefined && (
-          <SuspendedRetention
-            cluster={name}
-            stopped={retention.data.stopped}
-            newest={retention.data.newest}
-          />
-        )}
+        <ClusterProblems cluster={cluster} problems={listClusterProblems(cluster, problems.data ?? [])} />
+        {problems.error !== null && <ErrorAlert error={problems.error} onRetry={problems.refetch} />}
         {running !== undefined && <RunningJob key={running.id} job={running} withLink />}
       </Stack>
       <ClusterFacts
@@ -94,24 +92,26 @@ function ClusterFacts({
         {followSeconds === undefined
           ? 'off'
           : followed === undefined
-            ? 'starting'
+            ? status.health.status === 'starting'
+              ? 'starting'
+              : 'unknown'
             : `${formatDuration(followed.behindSeconds)} behind`}
       </Fact>
       <Fact name="Last drill (test restore)">
         <LastDrill cluster={cluster} />
       </Fact>
       <Fact name="Schedule">
-        {schedule === undefined ? (
-          '…'
-        ) : schedule === null ? (
+        {cluster.schedule === undefined ? (
           'none'
         ) : (
           <>
-            <code>{schedule.cron}</code> {schedule.timeZone}
+            <code>{cluster.schedule.cron}</code> {cluster.schedule.timeZone}
             <div className="dim small">
-              {schedule.paused ? (
+              {cluster.schedule.paused ? (
                 <Status tone="warning">paused</Status>
               ) : (
+                schedule &&
+                !isWaitingForRedis(cluster) &&
                 `Next: ${formatTimeList(schedule.nextRuns.slice(0, 3))}`
               )}
             </div>
@@ -126,43 +126,5 @@ function ClusterFacts({
         <div className="dim small">{retention}</div>
       </Fact>
     </dl>
-  );
-}
-
-interface SuspendedRetentionProps {
-  readonly cluster: string;
-  readonly stopped: components['schemas']['RetentionStop'];
-  readonly newest: string | undefined;
-}
-
-/** Retention stops when the snapshots look suspicious, and resumes only after an administrator has accepted them. */
-function SuspendedRetention({ cluster, stopped: { message, advice }, newest }: SuspendedRetentionProps) {
-  const canAccept = useHasRole('admin');
-  const accept = useAction(
-    (snapshot: string) =>
-      bodyOf(
-        api.POST('/v1/clusters/{cluster}/retention/accept', {
-          params: { path: { cluster } },
-          body: { snapshot },
-        }),
-      ),
-    ({ state }) =>
-      state === 'done'
-        ? 'Retention is resumed.'
-        : 'The request is queued. The maintenance worker will resume retention.',
-  );
-  return (
-    <Finding tone="warning" title="Retention suspended" message={message} advice={advice}>
-      {canAccept && newest !== undefined && (
-        <Button
-          size="compact-sm"
-          variant="default"
-          loading={accept.isPending}
-          onClick={() => accept.mutate(newest)}
-        >
-          Accept snapshots and resume
-        </Button>
-      )}
-    </Finding>
   );
 }

@@ -45,8 +45,6 @@ export const retentionQuery = (cluster: string) =>
     queryKey: clusterQueryKey(cluster, 'retention'),
     queryFn: async () => {
       const decisions: Decision[] = [];
-      let stopped: components['schemas']['RetentionStop'] | undefined;
-      let newest: string | undefined;
       let rules: components['schemas']['RetentionRules'] | undefined;
       let cursor: string | undefined;
       do {
@@ -56,9 +54,9 @@ export const retentionQuery = (cluster: string) =>
           }),
         );
         decisions.push(...page.items);
-        ({ stopped, newest, rules, next: cursor } = page);
+        ({ rules, next: cursor } = page);
       } while (cursor !== undefined);
-      return { decisions, stopped, newest, rules };
+      return { decisions, rules };
     },
     refetchInterval: 60_000,
   });

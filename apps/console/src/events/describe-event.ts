@@ -1,5 +1,5 @@
 import { type CloudEvent } from '@etcd-kloset/client';
-import { formatDeletedKinds, massDeletionPath } from '../deleted/mass-deletion-finding.tsx';
+import { formatDeletedKinds, massDeletionPath } from '../deleted/mass-deletion.ts';
 import { clusterPath } from '../ui/cluster-link.tsx';
 import { formatBytes, formatCount, pluralize, formatDuration, asSentence } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';

@@ -1,11 +1,12 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { Group, Button, Card, Stack, Text, Title } from '@mantine/core';
+import { Group, Button, Stack, Text, Title } from '@mantine/core';
 import { useQuery, useMutation } from '@tanstack/react-query';
 import { channelsQuery } from '../api/notification-channels.ts';
 import { api } from '../api/client.ts';
+import { problemsQuery } from '../api/problems.ts';
+import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
-import { Fact } from '../ui/fact.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, pluralize } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
@@ -21,9 +22,11 @@ type Webhook = components['schemas']['Webhook'];
 export default function NotificationsView() {
   usePageTitle('Notifications');
   const channels = useQuery(channelsQuery);
+  const { data: problems = [] } = useQuery(problemsQuery());
   return (
     <Stack gap="md" maw={920}>
       <Title order={1}>Notifications</Title>
+      <ProblemFindings problems={problems.filter(({ code }) => code === 'configuration.invalid')} />
       <QueryResult query={channels}>
         {(all) =>
           all.length === 0 ? (
@@ -33,9 +36,11 @@ export default function NotificationsView() {
             </Empty>
           ) : (
             <>
-              {all.map((channel) => (
-                <WebhookChannel key={channel.name} channel={channel} />
-              ))}
+              <div>
+                {all.map((channel) => (
+                  <WebhookChannel key={channel.name} channel={channel} />
+                ))}
+              </div>
               <DeadLetters />
             </>
           )
@@ -45,6 +50,16 @@ export default function NotificationsView() {
   );
 }
 
+/** What a channel gets if its configuration lists no events. */
+const DEFAULT_CONTENT: Record<Webhook['format'], string> = {
+  cloudevents: 'every event',
+  slack: 'problems and warnings',
+  teams: 'problems and warnings',
+  email: 'problems and warnings',
+  pagerduty: 'problems, without warnings',
+  heartbeat: 'a ping while there is no critical problem',
+};
+
 function WebhookChannel({ channel }: { readonly channel: Webhook }) {
   const { name, format, server, events, clusters, pending, lastSuccessAt, error } = channel;
   const test = useMutation({
@@ -52,46 +67,44 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
       bodyOf(api.POST('/v1/webhooks/{webhook}/test', { params: { path: { webhook: name } } })),
   });
   return (
-    <Card withBorder component="section" aria-label={name}>
-      <Stack gap="sm">
-        <Group justify="space-between">
-          <Title order={2} className="long">
-            {name}
-          </Title>
-          <Button size="compact-sm" variant="default" loading={test.isPending} onClick={() => test.mutate()}>
-            Send test
-          </Button>
-        </Group>
-        <dl className="facts">
-          <Fact name="Destination">{server === undefined ? format : `${format}, ${server}`}</Fact>
-          <Fact name="Events">{events?.join(', ') ?? 'the default events for this channel type'}</Fact>
-          <Fact name="Clusters">{clusters === undefined ? 'all' : formatLabels(clusters)}</Fact>
-          <Fact name="Last delivery">
-            {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}
-          </Fact>
-          <Fact name="Waiting to be sent">{formatCount(pending)}</Fact>
-        </dl>
-        {error !== undefined && (
-          <Finding tone="error" title="Last delivery failed" message={error.message} advice={error.advice} />
-        )}
-        {test.error !== null && <ErrorAlert error={test.error} />}
-        {test.data?.delivered === true && (
-          <Finding
-            tone="good"
-            title="Test delivered"
-            message="The receiver accepted the test notification."
-          />
-        )}
-        {test.data?.error !== undefined && (
-          <Finding
-            tone="error"
-            title="Test failed"
-            message={test.data.error.message}
-            advice={test.data.error.advice}
-          />
-        )}
-      </Stack>
-    </Card>
+    <Stack gap="xs" component="section" aria-label={name} className="channel">
+      <Group justify="space-between" wrap="nowrap">
+        <div className="long">
+          <strong>{name}</strong>{' '}
+          <span className="dim">{server === undefined ? format : `${format}, ${server}`}</span>
+          <div className="dim small">
+            Gets {events?.join(', ') ?? DEFAULT_CONTENT[format]}
+            {clusters !== undefined && `, for the clusters with ${formatLabels(clusters)}`}. Last delivery:{' '}
+            {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}.
+            {pending > 0 && ` Waiting to be sent: ${formatCount(pending)}.`}
+          </div>
+        </div>
+        <Button
+          size="compact-sm"
+          variant="default"
+          flex="none"
+          loading={test.isPending}
+          onClick={() => test.mutate()}
+        >
+          Send test
+        </Button>
+      </Group>
+      {error !== undefined && (
+        <Finding tone="error" title="Last delivery failed" message={error.message} advice={error.advice} />
+      )}
+      {test.error !== null && <ErrorAlert error={test.error} />}
+      {test.data?.delivered === true && (
+        <Finding tone="good" title="Test delivered" message="The receiver accepted the test notification." />
+      )}
+      {test.data?.error !== undefined && (
+        <Finding
+          tone="error"
+          title="Test failed"
+          message={test.data.error.message}
+          advice={test.data.error.advice}
+        />
+      )}
+    </Stack>
   );
 }
 

@@ -1,5 +1,6 @@
 import { type Cluster } from '../api/clusters.ts';
-import { type Order, sortClusters, matchesSearch } from './cluster-filters.ts';
+import { type Problem } from '../api/problems.ts';
+import { groupSharedProblems, type Order, sortClusters, matchesSearch } from './cluster-filters.ts';
 
 function cluster(
   name: string,
@@ -20,7 +21,7 @@ describe('the cluster list', () => {
     cluster('prod-9'),
     cluster('manual', { status: 'unscheduled' }, {}),
     cluster('slow', { warnings: [{}] }),
-    cluster('wiped', {}, { massDeletion: {}, newestProven: { time: '2026-12-21T11:30:00Z' } }),
+    cluster('wiped', { status: 'unknown' }, { newestProven: { time: '2026-12-21T11:30:00Z' } }),
     cluster('zombie', { status: 'unhealthy' }, { newestProven: { time: '2026-12-18T00:00:00Z' } }),
   ];
   const names = (order?: Order): string[] => sortClusters(clusters, order).map(({ name }) => name);
@@ -36,5 +37,29 @@ describe('the cluster list', () => {
     for (const search of ['', 'EU', 'shop main', 'team=shop prod'])
       expect(matchesSearch(shop, search)).toBe(true);
     for (const search of ['us', 'team=pay', 'eu us']) expect(matchesSearch(shop, search)).toBe(false);
+  });
+});
+
+describe('groupSharedProblems', () => {
+  const problem = (code: string, clusters: string[], more: object = {}): Problem =>
+    ({ id: `${code}/${clusters.join()}`, code, clusters, severity: 'critical', ...more }) as Problem;
+
+  it('lists a kind once, and omits consequences and what only one row shows', () => {
+    const problems = [
+      problem('store.unavailable', ['a']),
+      problem('backup.too-old', ['a'], { causedBy: 'store.unavailable/a' }),
+      problem('backup.failed', ['b']),
+      problem('backup.failed', ['c']),
+      problem('drill.failed', ['b']),
+      problem('cluster.left-out', ['unlisted']),
+    ];
+    const clusters = ['a', 'b', 'c'].map((name) =>
+      cluster(name, { problems: problems.filter((each) => each.clusters.includes(name)) }),
+    );
+    expect(groupSharedProblems(problems, clusters).map((group) => group.map(({ id }) => id))).toEqual([
+      ['store.unavailable/a'],
+      ['backup.failed/b', 'backup.failed/c'],
+      ['cluster.left-out/unlisted'],
+    ]);
   });
 });

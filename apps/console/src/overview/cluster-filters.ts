@@ -1,4 +1,5 @@
 import { type Cluster } from '../api/clusters.ts';
+import { listClusterProblems, type Problem } from '../api/problems.ts';
 import { compareNatural } from '../ui/format.ts';
 import { type Tone } from '../ui/status.tsx';
 
@@ -8,11 +9,6 @@ export const STATES = {
     tone: 'error',
     title: 'Unhealthy',
     test: ({ status: { health } }) => health.status === 'unhealthy',
-  },
-  deletion: {
-    tone: 'error',
-    title: 'Mass deletion',
-    test: ({ status }) => status.massDeletion !== undefined,
   },
   unknown: {
     tone: 'warning',
@@ -58,4 +54,16 @@ export function matchesSearch({ name, store, labels }: Cluster, search: string):
     .toLowerCase()
     .split(/\s+/)
     .every((word) => text.includes(word));
+}
+
+/** Groups the problems by kind. It omits consequences, and a problem that only one row of the table shows. */
+export function groupSharedProblems(problems: readonly Problem[], clusters: readonly Cluster[]): Problem[][] {
+  const isOfOneRow = (problem: Problem): boolean =>
+    !/^(store|redis|worker|follower)\./.test(problem.code) &&
+    problem.clusters.length === 1 &&
+    clusters.some((cluster) => listClusterProblems(cluster, [problem]).length > 0);
+  const causes = problems.filter(({ causedBy, severity }) => causedBy === undefined && severity !== 'info');
+  return [...Map.groupBy(causes, ({ code }) => code).values()].filter(
+    (group) => group.length > 1 || !isOfOneRow(group[0]!),
+  );
 }

@@ -1,18 +1,22 @@
-import { type Cluster } from '../api/clusters.ts';
+import { useState } from 'react';
+import { type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { listClusterProblems, type Problem } from '../api/problems.ts';
+import { ClusterProblems, toneOf } from '../problems/problem-finding.tsx';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { formatCount, formatDuration } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { TONE_COLORS, Status } from '../ui/status.tsx';
-import { HealthStatus, HealthFindings, BackupAge, LastDrill } from './cluster-health.tsx';
+import { HealthStatus, BackupAge, LastDrill } from './cluster-health.tsx';
 
 interface ClustersTableProps {
   /** Each group has the value of the label that the clusters are grouped by. */
   readonly groups: readonly (readonly [string, readonly Cluster[]])[];
+  readonly problems: readonly Problem[];
 }
 
-export function ClustersTable({ groups }: ClustersTableProps) {
+export function ClustersTable({ groups, problems }: ClustersTableProps) {
   return (
     <table className="rows clusters">
       <thead>
@@ -20,6 +24,7 @@ export function ClustersTable({ groups }: ClustersTableProps) {
           <th>Cluster</th>
           <th>Status</th>
           <th>Last verified backup</th>
+          <th>Continuous</th>
           <th>Snapshots, last 24 h</th>
           <th>Last drill</th>
           <th>Next backup</th>
@@ -29,14 +34,18 @@ export function ClustersTable({ groups }: ClustersTableProps) {
         <tbody key={group}>
           {groups.length > 1 && (
             <tr>
-              <th colSpan={6} scope="rowgroup">
+              <th colSpan={7} scope="rowgroup">
                 {group === '' ? 'Other clusters' : escapeInvisibleCharacters(group)}{' '}
                 <span className="dim">{formatCount(clusters.length)}</span>
               </th>
             </tr>
           )}
           {clusters.map((cluster) => (
-            <ClusterRows key={cluster.name} cluster={cluster} />
+            <ClusterRows
+              key={cluster.name}
+              cluster={cluster}
+              problems={listClusterProblems(cluster, problems)}
+            />
           ))}
         </tbody>
       ))}
@@ -44,27 +53,56 @@ export function ClustersTable({ groups }: ClustersTableProps) {
   );
 }
 
-function ClusterRows({ cluster }: { readonly cluster: Cluster }) {
+interface ClusterRowsProps {
+  readonly cluster: Cluster;
+  readonly problems: readonly Problem[];
+}
+
+/** One line for a cluster. Its status opens a second row with the causes and remedies. */
+function ClusterRows({ cluster, problems }: ClusterRowsProps) {
   const { name, status } = cluster;
-  const { health, followed, running, nextRun, massDeletion } = status;
-  const hasFindings = health.problems.length + health.warnings.length > 0 || massDeletion !== undefined;
+  const { health, followed, running, nextRun } = status;
+  const [isOpen, setOpen] = useState(false);
+  const hasNoEvidence = health.status === 'unknown' || health.status === 'starting';
+  const hasDetails = problems.length > 0 || hasNoEvidence;
+  const [first] = problems;
+  // A warning must not hide that the cluster is unhealthy, or that its health is unknown.
+  const isTitled =
+    first !== undefined && (health.status === 'unhealthy' ? first.severity === 'critical' : !hasNoEvidence);
   return (
     <>
-      <tr className={hasFindings ? 'has-details' : undefined}>
-        <td className="long">
+      <tr className={isOpen && hasDetails ? 'has-details' : undefined}>
+        <td>
           <strong>
             <ClusterLink name={name} />
-          </strong>
-          <div className="dim small">{summarizeLabels(cluster)}</div>
+          </strong>{' '}
+          <span className="dim small">{summarizeLabels(cluster)}</span>
         </td>
         <td>
-          <HealthStatus cluster={cluster} />
+          {hasDetails ? (
+            <button type="button" className="toggle" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+              {isTitled ? (
+                <Status tone={toneOf(first)}>{first.title}</Status>
+              ) : (
+                <HealthStatus cluster={cluster} />
+              )}{' '}
+              {problems.length > Number(isTitled) && (
+                <span className="dim">+{problems.length - Number(isTitled)}</span>
+              )}
+            </button>
+          ) : (
+            <HealthStatus cluster={cluster} />
+          )}
         </td>
         <td>
           <BackupAge cluster={cluster} />
-          {followed !== undefined && (
-            <div className="dim small">Continuous: {formatDuration(followed.behindSeconds)} behind</div>
-          )}
+        </td>
+        <td className="dim">
+          {cluster.followSeconds === undefined
+            ? 'off'
+            : followed === undefined
+              ? 'unknown'
+              : `${formatDuration(followed.behindSeconds)} behind`}
         </td>
         <td>
           <RecentBackups hours={status.recentHours} />
@@ -79,15 +117,17 @@ function ClusterRows({ cluster }: { readonly cluster: Cluster }) {
             'paused'
           ) : nextRun === undefined ? (
             'not scheduled'
+          ) : isWaitingForRedis(cluster) ? (
+            'waits for Redis'
           ) : (
             <RelativeTime time={nextRun} />
           )}
         </td>
       </tr>
-      {hasFindings && (
+      {isOpen && hasDetails && (
         <tr>
-          <td colSpan={6} className="details">
-            <HealthFindings cluster={cluster} />
+          <td colSpan={7} className="details">
+            <ClusterProblems cluster={cluster} problems={problems} />
           </td>
         </tr>
       )}

@@ -4,7 +4,9 @@ import { useQuery } from '@tanstack/react-query';
 import { useState, useDeferredValue } from 'react';
 import { Link } from 'wouter';
 import { type Cluster, clustersQuery } from '../api/clusters.ts';
+import { type Problem, problemsQuery } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
+import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useFilters, FilterSelect } from '../ui/filters.tsx';
 import { formatCount, compareNatural } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
@@ -12,11 +14,14 @@ import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { StatusIcon } from '../ui/status.tsx';
 import { type Order, STATES, ORDERS, sortClusters, matchesSearch } from './cluster-filters.ts';
 import { ClustersTable } from './clusters-table.tsx';
-import { StoreAlerts } from './store-alerts.tsx';
+import { SharedProblems } from './shared-problems.tsx';
+
+const NO_PROBLEMS: readonly Problem[] = [];
 
 export function OverviewView() {
   usePageTitle('Clusters');
   const clusters = useQuery(clustersQuery);
+  const { data: problems = NO_PROBLEMS, error, refetch } = useQuery(problemsQuery());
   const isAdmin = useHasRole('admin');
   const addButton = isAdmin && (
     <Button component={Link} href="/add-cluster">
@@ -24,12 +29,13 @@ export function OverviewView() {
     </Button>
   );
   return (
-    <Stack gap="md">
+    <Stack gap="xs">
       <Group justify="space-between">
         <Title order={1}>Clusters</Title>
         {clusters.data?.length !== 0 && addButton}
       </Group>
-      <StoreAlerts />
+      {error !== null && clusters.error === null && <ErrorAlert error={error} onRetry={refetch} />}
+      <SharedProblems problems={problems} clusters={clusters.data ?? []} />
       <QueryResult query={clusters}>
         {(all) =>
           all.length === 0 ? (
@@ -42,7 +48,7 @@ export function OverviewView() {
               <Group justify="center">{addButton}</Group>
             </Card>
           ) : (
-            <FilteredClusters all={all} />
+            <FilteredClusters all={all} problems={problems} />
           )
         }
       </QueryResult>
@@ -52,7 +58,12 @@ export function OverviewView() {
 
 const FIRST_SCREEN_ROWS = 30;
 
-function FilteredClusters({ all }: { readonly all: readonly Cluster[] }) {
+interface FilteredClustersProps {
+  readonly all: readonly Cluster[];
+  readonly problems: readonly Problem[];
+}
+
+function FilteredClusters({ all, problems }: FilteredClustersProps) {
   const filters = useFilters();
   const search = useDeferredValue(filters.get('search'));
   const order = filters.get('order') in ORDERS ? (filters.get('order') as Order) : undefined;
@@ -96,7 +107,10 @@ function FilteredClusters({ all }: { readonly all: readonly Cluster[] }) {
           </Anchor>
         </Empty>
       ) : (
-        <ClustersTable groups={groupByLabel(group === '' ? shown.slice(0, limit) : shown, group)} />
+        <ClustersTable
+          groups={groupByLabel(group === '' ? shown.slice(0, limit) : shown, group)}
+          problems={problems}
+        />
       )}
     </>
   );

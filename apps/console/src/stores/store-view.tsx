@@ -1,23 +1,21 @@
-import { bodyOf } from '@etcd-kloset/client';
 import { Anchor, Button, Group, Stack, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { api } from '../api/client.ts';
+import { listStoreProblems, problemsQuery } from '../api/problems.ts';
 import { useIsLimitedToClusters, useHasRole } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
+import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
+import { useMaintenanceTask } from '../ui/actions.ts';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { Fact } from '../ui/fact.tsx';
-import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount, pluralize } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
-import { useAction } from '../ui/use-action.ts';
 import { GrowthPlot } from './growth-plot.tsx';
 import { RetentionPreview } from './retention-preview.tsx';
-import { listStoreFindings, listMissingCopies } from './store-findings.ts';
 
 export default function StoreView({ store: name }: { readonly store: string }) {
   usePageTitle(`Store ${name}`);
@@ -46,16 +44,12 @@ export default function StoreView({ store: name }: { readonly store: string }) {
 function StoreSections({ store, all }: { readonly store: Store; readonly all: readonly Store[] }) {
   const isLimited = useIsLimitedToClusters();
   const maintenance = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimited });
-  const findings = [...listStoreFindings(store, maintenance.data), ...listMissingCopies(store.name, all)];
+  const problems = listStoreProblems(store.name, useQuery(problemsQuery()).data);
   return (
     <>
-      {findings.length > 0 && (
-        <Stack gap="xs">
-          {findings.map((finding) => (
-            <Finding key={`${finding.title} ${finding.message}`} {...finding} />
-          ))}
-        </Stack>
-      )}
+      <Stack gap="xs" className="hidden-if-empty">
+        <ProblemFindings problems={problems} />
+      </Stack>
       <StoreFacts store={store} />
       {!isLimited && (
         <>
@@ -102,6 +96,11 @@ function StoreFacts({ store }: { readonly store: Store }) {
           {formatCount(snapshots)}
         </Link>{' '}
         <span className="dim">of {pluralize(clusters, 'cluster')}</span>
+        {store.unreadable > 0 && (
+          <div>
+            <Status tone="error">{pluralize(store.unreadable, 'unreadable record')}</Status>
+          </div>
+        )}
       </Fact>
       <Fact name="Retention">
         {formatRetentionRules(retention)}
@@ -206,10 +205,7 @@ interface HeadingProps {
 
 function MaintenanceTaskHeading({ title, task, store, state }: HeadingProps) {
   const canRun = useHasRole('admin');
-  const run = useAction(
-    () => bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', { params: { path: { store, task } } })),
-    () => `The ${task} of ${store} is queued.`,
-  );
+  const run = useMaintenanceTask(store, task);
   return (
     <Group gap="sm" mb={4}>
       <Title order={2}>{title}</Title>

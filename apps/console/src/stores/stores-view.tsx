@@ -1,15 +1,15 @@
 import { Stack, Title } from '@mantine/core';
 import { useQueries, useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
+import { listStoreProblems, problemsQuery } from '../api/problems.ts';
 import { useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
-import { Finding } from '../ui/finding.tsx';
+import { ProblemFindings, toneOf } from '../problems/problem-finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { StatusIcon } from '../ui/status.tsx';
-import { listStoreFindings, listMissingCopies } from './store-findings.ts';
 
 export default function StoresView() {
   usePageTitle('Stores');
@@ -49,7 +49,7 @@ function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
       </thead>
       <tbody>
         {stores.map((store, at) => (
-          <StoreRows key={store.name} store={store} all={stores} maintenance={kept[at]!.data} />
+          <StoreRows key={store.name} store={store} maintenance={kept[at]!.data} />
         ))}
       </tbody>
     </table>
@@ -58,20 +58,20 @@ function StoresTable({ stores }: { readonly stores: readonly Store[] }) {
 
 interface StoreRowsProps {
   readonly store: Store;
-  readonly all: readonly Store[];
   readonly maintenance: Maintenance | undefined;
 }
 
-function StoreRows({ store, all, maintenance }: StoreRowsProps) {
+function StoreRows({ store, maintenance }: StoreRowsProps) {
   const { name, kind, state, sizes, snapshots, clusters } = store;
-  const findings = [...listStoreFindings(store, maintenance), ...listMissingCopies(name, all)];
+  const { data } = useQuery(problemsQuery());
+  const problems = listStoreProblems(name, data);
   // Only the check results reveal damage, so a store is not shown as good without them.
-  const isKnown = state !== 'unknown' && maintenance !== undefined;
+  const isGood = state === 'reachable' && data !== undefined && maintenance !== undefined;
   return (
     <>
-      <tr className={findings.length > 0 ? 'has-details' : undefined}>
+      <tr className={problems.length > 0 ? 'has-details' : undefined}>
         <td className="cluster">
-          <StatusIcon tone={findings[0]?.tone ?? (isKnown ? 'good' : 'none')} />
+          <StatusIcon tone={problems[0] !== undefined ? toneOf(problems[0]) : isGood ? 'good' : 'none'} />
           <Link href={`/stores/${name}`} className="link">
             {name}
           </Link>{' '}
@@ -89,12 +89,10 @@ function StoreRows({ store, all, maintenance }: StoreRowsProps) {
           <LastRun task={maintenance?.prune} />
         </td>
       </tr>
-      {findings.length > 0 && (
+      {problems.length > 0 && (
         <tr>
           <td colSpan={2} className="details">
-            {findings.map((finding) => (
-              <Finding key={`${finding.title} ${finding.message}`} {...finding} />
-            ))}
+            <ProblemFindings problems={problems} />
           </td>
         </tr>
       )}

@@ -2,9 +2,9 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { useAction } from './use-action.ts';
 import { api } from '../api/client.ts';
 
-export function useBackUp(cluster: string) {
+export function useBackUp(cluster: string, body?: components['schemas']['BackupRequest']) {
   return useAction(
-    () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } })),
+    () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } }, body })),
     ({ joined }) => (joined ? 'A backup was already queued.' : 'The backup is queued.'),
   );
 }
@@ -31,6 +31,13 @@ export function useDrill(cluster: string, store?: string) {
       state === 'running'
         ? 'The drill is running.'
         : 'The drill is queued. It starts when a drill worker is free.',
+  );
+}
+
+export function useMaintenanceTask(store: string, task: 'prune' | 'check') {
+  return useAction(
+    () => bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', { params: { path: { store, task } } })),
+    () => `The ${task} of ${store} is queued.`,
   );
 }
 

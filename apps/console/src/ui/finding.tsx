@@ -6,6 +6,8 @@ import { Status, type Tone, TONE_COLORS } from './status.tsx';
 export interface FindingProps {
   readonly tone: Tone;
   readonly title: string;
+  /** Follows the title, in a lighter colour. */
+  readonly note?: ReactNode;
   readonly message: string;
   /** What the user should do about it. */
   readonly advice?: string | undefined;
@@ -14,12 +16,15 @@ export interface FindingProps {
 }
 
 /** A problem or a result, with its status, reason and action on separate lines. */
-export function Finding({ tone, title, message, advice, children }: FindingProps) {
+export function Finding({ tone, title, note, message, advice, children }: FindingProps) {
   return (
     <div className="finding long" style={{ borderColor: TONE_COLORS[tone] }}>
-      <strong>
-        <Status tone={tone}>{title}</Status>
-      </strong>
+      <div>
+        <strong>
+          <Status tone={tone}>{title}</Status>
+        </strong>{' '}
+        {note && <span className="dim small note">{note}</span>}
+      </div>
       <div>
         <InlineCode text={asSentence(message)} />
       </div>

@@ -64,3 +64,9 @@ export function compareNatural(a: string, b: string): number {
   );
   return Number(one! > other!) - Number(one! < other!);
 }
+
+/** `a, b, c and 4 more`. */
+export function formatNames(names: readonly string[], limit = 5): string {
+  const shown = names.slice(0, limit).join(', ');
+  return names.length > limit ? `${shown} and ${formatCount(names.length - limit)} more` : shown;
+}

@@ -56,7 +56,13 @@ export function Plot({
         legend: { show: false },
         ...(usesUtc() && { tzDate: (seconds) => UPlot.tzDate(new Date(1000 * seconds), 'Etc/UTC') }),
         padding: [8, 18, 0, 0],
-        scales: { y: { range: (_plot, _least, most) => [0, Math.max(most, 1) * 1.1] } },
+        scales: {
+          // With one point, uPlot would choose a range of years.
+          x: {
+            range: (_plot, first, last) => (first === last ? [first - 1800, last + 1800] : [first, last]),
+          },
+          y: { range: (_plot, _least, most) => [0, Math.max(most, 1) * 1.1] },
+        },
         cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
         axes: [
           {
@@ -80,7 +86,7 @@ export function Plot({
             stroke: () => colors().line,
             fill: () => (asBars ? colors().line : `color-mix(in srgb, ${colors().line} 14%, transparent)`),
             width: asBars ? 0 : 2,
-            points: { show: false },
+            points: { show: times.length === 1 && !asBars },
             ...(asBars && { paths: UPlot.paths.bars!({ size: [0.7, 12, 2] }) }),
           },
         ],

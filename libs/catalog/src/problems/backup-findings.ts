@@ -121,7 +121,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       cause: asSentence(dataLoss.message),
       remedy:
         'Restore the cluster to the last write before the loss. If it was rebuilt on purpose, confirm that it is a new cluster.',
-      restorePoint: dataLoss.lastWriteAt === undefined ? undefined : { time: dataLoss.lastWriteAt },
+      restorePoint: { snapshot: dataLoss.snapshot },
       action: 'confirm-new-cluster',
     };
   else if (insteadOf !== undefined)

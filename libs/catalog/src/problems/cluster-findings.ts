@@ -2,7 +2,12 @@
 import { formatTime } from '@etcd-kloset/errors';
 import { formatDuration } from '@etcd-kloset/timing';
 import { assessRpo, findBackupProblems } from './backup-findings.ts';
-import { type ClusterEvidence, type MassDeletionEvidence } from './evidence.ts';
+import {
+  type ClusterEvidence,
+  type HealthPolicy,
+  type MaintenanceEvidence,
+  type MassDeletionEvidence,
+} from './evidence.ts';
 import { asSentence, type Finding, formatList } from './problem.ts';
 
 const DAY_MS = 86_400_000;
@@ -25,7 +30,7 @@ export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Gener
   if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
   yield* massDeletions.map(describeMassDeletionProblem);
   yield* findChangeLogProblems(cluster, now);
-  yield* findMaintenanceProblems(cluster, now);
+  yield* findMaintenanceProblems(cluster, cluster.policy, now);
   yield* findSetupProblems(cluster, now);
 }
 
@@ -107,8 +112,11 @@ export function assessDrill(
   return !drill.passed ? 'failed' : assessRpo(drill, maxAgeMs, now) === 'ok' ? 'ok' : 'too-old';
 }
 
-function* findMaintenanceProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
-  const { drill, policy, damageFoundAt, unreadableRecords = 0, retentionStop } = cluster;
+export function* findMaintenanceProblems(
+  { drill, damageFoundAt, unreadableRecords = 0, retentionStop }: MaintenanceEvidence,
+  policy: HealthPolicy,
+  now: Date,
+): Generator<Finding> {
   const maxAgeMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
   const state = assessDrill(drill, maxAgeMs, now);
   if (state === 'failed')

@@ -21,7 +21,18 @@ interface PartialEvidence {
   readonly undecided?: readonly ProblemCode[] | undefined;
 }
 
-export interface ClusterEvidence extends PartialEvidence {
+/** What drills, checks and retention have found in the backups of a cluster in one store. */
+export interface MaintenanceEvidence {
+  readonly drill?:
+    { readonly time: string; readonly passed: boolean; readonly message?: string | undefined } | undefined;
+  /** The time of the last check, if it found damage. */
+  readonly damageFoundAt?: string | undefined;
+  /** The number of snapshot records that cannot be read. */
+  readonly unreadableRecords?: number | undefined;
+  readonly retentionStop?: Failure | undefined;
+}
+
+export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly name: string;
   readonly store: string;
   readonly policy: HealthPolicy;
@@ -36,13 +47,6 @@ export interface ClusterEvidence extends PartialEvidence {
   readonly massDeletions?: readonly MassDeletionEvidence[] | undefined;
   /** The tokens of the problems that an operator has acknowledged. */
   readonly acknowledged?: readonly string[] | undefined;
-  readonly drill?:
-    { readonly time: string; readonly passed: boolean; readonly message?: string | undefined } | undefined;
-  /** The time of the last check, if it found damage. */
-  readonly damageFoundAt?: string | undefined;
-  /** The number of snapshot records that cannot be read. */
-  readonly unreadableRecords?: number | undefined;
-  readonly retentionStop?: Failure | undefined;
   /** When the client certificate expires. Default: that of the latest snapshot. */
   readonly certificateExpiresAt?: string | undefined;
   readonly lacksHostFiles?: boolean | undefined;
@@ -83,8 +87,8 @@ export interface BackupEvidence {
 export interface DataLossEvidence {
   readonly detectedAt: string;
   readonly message: string;
-  /** The time of the last write before the loss. */
-  readonly lastWriteAt: string | undefined;
+  /** The snapshot that the last write before the loss continues. */
+  readonly snapshot: string;
 }
 
 export interface FollowerEvidence {
@@ -160,6 +164,8 @@ export interface StoreEvidence extends PartialEvidence {
   readonly locks?: readonly ExpiringLock[] | undefined;
   /** Registered clusters whose definitions cannot be read or verified. */
   readonly leftOut?: readonly { readonly cluster: string; readonly message: string }[] | undefined;
+  /** The clusters that have backups here, but are not backed up here by the services: copies, for example. */
+  readonly otherClusters?: readonly (MaintenanceEvidence & { readonly name: string })[] | undefined;
   /** The maintenance tasks that have failed or are overdue. */
   readonly failedTasks?: readonly (Omit<Failure, 'code'> & { readonly task: string })[] | undefined;
   /** The replication into this store, by source. */

@@ -1,5 +1,6 @@
 /* The rules for stores and for the services. */
 import { formatTime } from '@etcd-kloset/errors';
+import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
 import { asSentence, type Finding } from './problem.ts';
 
@@ -44,6 +45,16 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       remedy: advice ?? 'Check that a maintenance worker is running, and read its log.',
     };
   yield* findReplicationProblems(store);
+  for (const cluster of store.otherClusters ?? [])
+    for (const finding of findMaintenanceProblems(cluster, {}, now))
+      yield {
+        ...finding,
+        subject: cluster.name,
+        clusters: [cluster.name],
+        // A registered cluster can still be restored from its own store.
+        severity: finding.code === 'retention.stopped' ? 'warning' : 'error',
+        cause: `Store ${name}: ${finding.cause}`,
+      };
 }
 
 function describeExpiringLocks(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
@@ -121,7 +132,9 @@ export function* findServiceProblems(
     yield {
       code: redisError.code === 'redis.full' ? 'redis.full' : 'redis.unavailable',
       cause: `${asSentence(redisError.message)} No backup can start, and continuous backup cannot be monitored.`,
-      remedy: redisError.advice ?? 'Check that Redis is running.',
+      remedy:
+        (redisError.code === 'redis.unreachable' ? undefined : redisError.advice) ??
+        'Check that Redis is running, and that its address is correct.',
     };
   else if (services.wasRedisEmptied === true)
     yield {

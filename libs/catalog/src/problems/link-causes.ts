@@ -68,7 +68,7 @@ function explains(
   const { explains: codes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
   if (!codes.includes(problem.code)) return false;
   const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
-  if (!isOutage) return sharesCluster();
+  if (!isOutage) return cause.store === problem.store && sharesCluster();
   if (hasOwnCause === true) return false;
   const isInPlace = cause.store === undefined || cause.store === problem.store;
   // A copy also depends on the store of its clusters.

@@ -241,3 +241,12 @@ it('opens a reported problem when its start time has passed', () => {
   expect(derive(4, [], {}, { reported })).toEqual([]);
   expect(derive(5, [], {}, { reported })).toEqual(['restore.stuck x']);
 });
+
+it('reports damage in a copy without making the cluster unhealthy, and keeps it open while the result is unknown', () => {
+  const otherClusters = [{ name: 'a', damageFoundAt: at(0) }];
+  const inOtherStore = [cluster('a', 0, { store: 'other' })];
+  expect(derive(1, inOtherStore, { otherClusters })).toEqual(['store.damaged a']);
+  expect(health('a')).toMatchObject({ status: 'healthy', warnings: [{ severity: 'error', store: 'main' }] });
+  expect(derive(2, inOtherStore, { undecided: ['store.damaged'] })).toEqual(['store.damaged a']);
+  expect(derive(3, inOtherStore, { otherClusters: [{ name: 'a' }] })).toEqual([]);
+});

@@ -29,8 +29,8 @@ export interface Problem {
   readonly cause: string;
   readonly remedy: string;
   readonly action?: ProblemAction | undefined;
-  /** The last state before a loss of data. */
-  readonly restorePoint?: { readonly revision: number } | { readonly time: string } | undefined;
+  /** The last state before a loss of data: a revision, or the last write that continues a snapshot. */
+  readonly restorePoint?: { readonly revision: number } | { readonly snapshot: string } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
   readonly acknowledgement?: string | undefined;
   /** The id of the problem that explains this one. Notifications report only that problem. */
@@ -81,8 +81,10 @@ export function formatRecoveryCommand(
   storeAddress = 'STORE',
 ): string | undefined {
   if (restorePoint === undefined || cluster === undefined) return undefined;
-  const target = 'time' in restorePoint ? restorePoint : { revision: String(restorePoint.revision) };
-  return suggestCommand('recover', ['latest'], { store: storeAddress, cluster, ...target });
+  const place = { store: storeAddress, cluster };
+  return 'snapshot' in restorePoint
+    ? suggestCommand('recover', [restorePoint.snapshot], { ...place, time: 'now' })
+    : suggestCommand('recover', ['latest'], { ...place, revision: String(restorePoint.revision) });
 }
 
 /** The first few items, and the number of the others. */

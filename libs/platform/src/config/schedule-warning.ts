@@ -1,3 +1,4 @@
+import { formatDuration } from '@etcd-kloset/timing';
 import { CronExpressionParser } from 'cron-parser';
 import { type ClusterDefinition } from './cluster-definition.ts';
 
@@ -15,8 +16,7 @@ export function findScheduleWarning(
   if (schedule === undefined || objectiveSeconds === undefined) return undefined;
   const gapSeconds = longestIntervalSeconds(schedule, now);
   if (gapSeconds <= objectiveSeconds) return undefined;
-  const toMinutes = (seconds: number): number => Math.round(seconds / 60);
-  return `The schedule leaves up to ${toMinutes(gapSeconds)} minutes between backups, so it will miss the RPO of ${toMinutes(objectiveSeconds)} minutes.`;
+  return `The schedule leaves up to ${formatDuration(gapSeconds * 1000)} between backups, so it will miss the RPO of ${formatDuration(objectiveSeconds * 1000)}.`;
 }
 
 /** A backup needs time, so a very frequent schedule does not imply an RPO of only two intervals. */

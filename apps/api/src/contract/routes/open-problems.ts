@@ -6,6 +6,7 @@ import {
   pageQuery,
   pageSchema,
   revision,
+  snapshotId,
   store,
   STORE_UNAVAILABLE,
   time,
@@ -32,9 +33,12 @@ const openProblemSchema = z
         'The request that carries out the remedy. `back-up` and `confirm-new-cluster` (with `newCluster`): POST /v1/clusters/{cluster}/backups. `acknowledge`: POST /v1/clusters/{cluster}/acknowledgements. `accept-retention`: POST /v1/clusters/{cluster}/retention/accept. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.',
     }),
     restorePoint: z
-      .object({ revision: revision.optional(), time: time.optional() })
+      .object({ revision: revision.optional(), snapshot: snapshotId.optional() })
       .optional()
-      .meta({ description: 'The last state before a loss of data.' }),
+      .meta({
+        description:
+          'The last state before a loss of data: a revision, or the last write that continues a snapshot.',
+      }),
     command: z
       .string()
       .optional()

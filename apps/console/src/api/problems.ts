@@ -1,0 +1,32 @@
+import { type components, itemsOf } from '@etcd-kloset/client';
+import { queryOptions } from '@tanstack/react-query';
+import { api } from './client.ts';
+import { type Cluster } from './clusters.ts';
+
+export type Problem = components['schemas']['OpenProblem'];
+
+/** The open problems, the most serious one first. The console has no health rules of its own. */
+export const problemsQuery = (cluster?: string) =>
+  queryOptions({
+    queryKey: cluster === undefined ? ['problems'] : ['clusters', cluster, 'problems'],
+    queryFn: () =>
+      Array.fromAsync(
+        itemsOf((cursor) => api.GET('/v1/problems', { params: { query: { cluster, limit: 200, cursor } } })),
+      ),
+    refetchInterval: 15_000,
+  });
+
+/** The problems that the health of a cluster lists, in its order. During an outage, that omits the consequences. */
+export function listClusterProblems({ name, status }: Cluster, problems: readonly Problem[]): Problem[] {
+  const codes = new Set([...status.health.problems, ...status.health.warnings].map(({ code }) => code));
+  return [...codes].flatMap((code) =>
+    problems.filter((problem) => problem.code === code && problem.clusters.includes(name)),
+  );
+}
+
+/** The problems of a store itself and of the data in it. */
+export function listStoreProblems(store: string, problems: readonly Problem[] = []): Problem[] {
+  return problems.filter(
+    (problem) => problem.store === store && /^(store|copy|lock|maintenance|retention)\./.test(problem.code),
+  );
+}

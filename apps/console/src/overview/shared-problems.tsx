@@ -1,0 +1,53 @@
+import { useState } from 'react';
+import { type Cluster } from '../api/clusters.ts';
+import { type Problem } from '../api/problems.ts';
+import { ProblemFindings, titleOf, toneOf } from '../problems/problem-finding.tsx';
+import { formatNames } from '../ui/format.ts';
+import { InlineCode } from '../ui/inline-code.tsx';
+import { Status } from '../ui/status.tsx';
+import { groupSharedProblems } from './cluster-filters.ts';
+
+interface SharedProblemsProps {
+  readonly problems: readonly Problem[];
+  readonly clusters: readonly Cluster[];
+}
+
+/** One line for each cause that affects several clusters, a store or the services. */
+export function SharedProblems({ problems, clusters }: SharedProblemsProps) {
+  const groups = groupSharedProblems(problems, clusters);
+  if (groups.length === 0) return undefined;
+  return (
+    <section aria-label="Shared problems" className="shared-problems">
+      {groups.map((group) => (
+        <ProblemGroup key={group[0]!.code} problems={group} />
+      ))}
+    </section>
+  );
+}
+
+function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
+  const [isOpen, setOpen] = useState(false);
+  const first = problems[0]!;
+  const names = [...new Set(problems.flatMap((problem) => problem.clusters))];
+  const hasOneCause = problems.every(({ cause }) => cause === first.cause);
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>
+        <strong>
+          <Status tone={toneOf(first)}>{titleOf(first)}</Status>
+        </strong>{' '}
+        <span className="affected">
+          {names.length > 1 ? `${names.length} clusters` : <InlineCode text={names[0] ?? ''} />}
+        </span>{' '}
+        <span className="dim">
+          <InlineCode text={hasOneCause ? first.cause : formatNames(names)} />
+        </span>
+      </summary>
+      {isOpen && (
+        <div className="details">
+          <ProblemFindings problems={problems} />
+        </div>
+      )}
+    </details>
+  );
+}

@@ -1,0 +1,161 @@
+import { bodyOf } from '@etcd-kloset/client';
+import { Button } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { type ReactNode } from 'react';
+import { Link, useLocation } from 'wouter';
+import { api } from '../api/client.ts';
+import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
+import { type Problem } from '../api/problems.ts';
+import { useHasRole } from '../api/session.ts';
+import { massDeletionPath } from '../deleted/mass-deletion.ts';
+import { restorePath } from '../snapshot/restore-point.ts';
+import { useBackUp, useDrill, useMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
+import { clusterPath } from '../ui/cluster-link.tsx';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
+import { useAction } from '../ui/use-action.ts';
+
+interface ProblemProps {
+  readonly problem: Problem;
+  readonly cluster: Cluster | undefined;
+}
+
+/** The links to the details of a problem, and the button for its remedy if the user may carry it out. */
+export function ProblemActions(props: ProblemProps) {
+  const [location] = useLocation();
+  const { action, clusters } = props.problem;
+  const isAllowed = useHasRole(action === 'accept-retention' || action === 'check' ? 'admin' : 'operator');
+  const Remedy = action && REMEDIES[action];
+  return (
+    <>
+      {listLinks(props)
+        .filter(([, href]) => href !== location)
+        .map(([label, href]) => (
+          <Button key={label} component={Link} href={href} size="compact-sm" variant="default">
+            {label}
+          </Button>
+        ))}
+      {isAllowed && Remedy !== undefined && clusters[0] !== undefined && (
+        <Remedy {...props} name={clusters[0]} />
+      )}
+    </>
+  );
+}
+
+function listLinks({ problem, cluster }: ProblemProps): (readonly [label: string, href: string])[] {
+  const { code, store, since, restorePoint, clusters } = problem;
+  const [name = ''] = clusters;
+  if (restorePoint !== undefined) {
+    const { snapshot = 'latest', revision } = restorePoint;
+    const restore = restorePath(
+      { id: snapshot, cluster: name, atRevision: revision },
+      revision === undefined ? 'now' : undefined,
+    );
+    if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restore]];
+    const last = cluster?.status.massDeletion;
+    const until = last !== undefined && last.revisionBefore === revision ? last.until : since;
+    return [
+      ['Review deleted objects', massDeletionPath(name, { since, until })],
+      ['Roll back…', restore],
+    ];
+  }
+  if (code === 'backup.failed' && cluster?.status.failed !== undefined)
+    return [['View job', `/jobs/${cluster.status.failed.job}`]];
+  if (code.startsWith('drill.')) return [['View drill', clusterPath(name, 'drills')]];
+  if (code.startsWith('schedule.') || code === 'certificate.expiring')
+    return [['View settings', clusterPath(name, 'settings')]];
+  if (code === 'channel.failing') return [['View notifications', '/notifications']];
+  return /^(store|copy|lock|maintenance)\./.test(code) ? [['View store', `/stores/${store}`]] : [];
+}
+
+interface RemedyProps extends ProblemProps {
+  /** The name of the affected cluster. */
+  readonly name: string;
+}
+
+const REMEDIES: Partial<Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode>> = {
+  'back-up': BackUp,
+  acknowledge: Acknowledge,
+  'accept-retention': AcceptRetention,
+  drill: Drill,
+  check: Check,
+  'resume-schedule': ResumeSchedule,
+};
+
+interface RemedyButtonProps {
+  readonly label: string;
+  readonly name: string;
+  readonly action: { readonly isPending: boolean; mutate(): void };
+  readonly color?: string;
+}
+
+/** A list shows the same button for several clusters, so its accessible name includes the cluster. */
+function RemedyButton({ label, name, action, color }: RemedyButtonProps) {
+  return (
+    <Button
+      size="compact-sm"
+      color={color}
+      aria-label={`${label}: ${escapeInvisibleCharacters(name)}`}
+      loading={action.isPending}
+      onClick={() => action.mutate()}
+    >
+      {label}
+    </Button>
+  );
+}
+
+function BackUp({ name, cluster }: RemedyProps) {
+  const backUp = useBackUp(name);
+  return (
+    cluster?.status.running === undefined && <RemedyButton label="Back up now" name={name} action={backUp} />
+  );
+}
+
+function Acknowledge({ name, problem }: RemedyProps) {
+  const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
+  const acknowledge = useAction(
+    () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
+    () => 'The problem is acknowledged.',
+  );
+  return <RemedyButton label="Acknowledge" name={name} action={acknowledge} />;
+}
+
+/** Accepts the snapshots that existed when the problem was shown, and no later ones. */
+function AcceptRetention({ name, problem: { store } }: RemedyProps) {
+  const path = { cluster: name };
+  const { data } = useQuery({
+    queryKey: ['clusters', name, 'retention', store],
+    queryFn: () =>
+      bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params: { path, query: { store, limit: 1 } } })),
+  });
+  const accept = useAction(
+    () =>
+      bodyOf(
+        api.POST('/v1/clusters/{cluster}/retention/accept', {
+          params: { path, query: { store } },
+          body: { snapshot: data!.newest! },
+        }),
+      ),
+    ({ state }) =>
+      state === 'done'
+        ? 'Retention is resumed.'
+        : 'The request is queued. The maintenance worker will resume retention.',
+  );
+  return data?.newest !== undefined && <RemedyButton label="Accept snapshots" name={name} action={accept} />;
+}
+
+function Drill({ name, problem }: RemedyProps) {
+  return <RemedyButton label="Run drill" name={name} action={useDrill(name, problem.store)} />;
+}
+
+function Check({ name, problem }: RemedyProps) {
+  return (
+    <RemedyButton label="Check again" name={name} action={useMaintenanceTask(problem.store!, 'check')} />
+  );
+}
+
+function ResumeSchedule({ name, cluster }: RemedyProps) {
+  const { isPending, mutate } = useSetSchedulePaused(name);
+  // The settings say where a cluster is defined, if it cannot be changed here.
+  if (cluster === undefined || getDefinitionSource(cluster) !== 'api') return undefined;
+  return <RemedyButton label="Resume" name={name} action={{ isPending, mutate: () => mutate(false) }} />;
+}

@@ -1,0 +1,64 @@
+import { type Cluster } from '../api/clusters.ts';
+import { type Problem } from '../api/problems.ts';
+import { Finding } from '../ui/finding.tsx';
+import { formatNames } from '../ui/format.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
+import { RelativeTime } from '../ui/relative-time.tsx';
+import { type Tone } from '../ui/status.tsx';
+import { ProblemActions } from './problem-actions.tsx';
+
+const TONES: Record<Problem['severity'], Tone> = {
+  critical: 'error',
+  error: 'error',
+  warning: 'warning',
+  info: 'none',
+};
+
+export function toneOf({ severity, endedAt }: Problem): Tone {
+  return endedAt === undefined ? TONES[severity] : 'busy';
+}
+
+export function titleOf({ title, endedAt }: Problem): string {
+  return endedAt === undefined ? title : `Catching up after an outage (${title})`;
+}
+
+interface ProblemFindingsProps {
+  readonly problems: readonly Problem[];
+  /** The cluster that the surrounding page or row is about. Otherwise, each problem names its clusters. */
+  readonly cluster?: Cluster | undefined;
+}
+
+/** The cause and the remedy of each problem, with the buttons that carry the remedy out. */
+export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
+  return problems.map((problem) => (
+    <Finding
+      key={problem.id}
+      tone={toneOf(problem)}
+      title={titleOf(problem)}
+      note={
+        <>
+          {cluster === undefined &&
+            problem.clusters.length > 0 &&
+            `${formatNames(problem.clusters.map(escapeInvisibleCharacters))} · `}
+          began <RelativeTime time={problem.since} />
+        </>
+      }
+      message={problem.cause}
+      advice={problem.endedAt === undefined ? problem.remedy : 'Wait for the backups to catch up.'}
+    >
+      <ProblemActions problem={problem} cluster={cluster} />
+    </Finding>
+  ));
+}
+
+/** The problems of a cluster, preceded by the reason if its health is not known. */
+export function ClusterProblems({ cluster, problems }: ProblemFindingsProps & { readonly cluster: Cluster }) {
+  const { status, summary } = cluster.status.health;
+  return (
+    <>
+      {status === 'unknown' && <Finding tone="warning" title="Health unknown" message={summary} />}
+      {status === 'starting' && <Finding tone="busy" title="Starting" message={summary} />}
+      <ProblemFindings problems={problems} cluster={cluster} />
+    </>
+  );
+}
