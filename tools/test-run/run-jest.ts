@@ -53,6 +53,8 @@ export async function runJest(args: readonly string[]): Promise<number> {
       ETCD_KLOSET_TEST_DISK: '/var/tmp',
       ...process.env,
       TMPDIR: temp,
+      // Without credentials, the AWS SDK would ask the machine's metadata service.
+      AWS_EC2_METADATA_DISABLED: 'true',
       // Tests reuse store URLs, so the state that the CLI keeps per store must not outlive the run.
       XDG_STATE_HOME: path.join(temp, 'state'),
       // See `sharedFixture` in libs/testing.

@@ -92,7 +92,7 @@ export async function runUntilOutput(
 
 function commandEnvironment(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const { PATH, HOME, XDG_STATE_HOME, NODE_COMPILE_CACHE } = process.env;
-  return { PATH, HOME, XDG_STATE_HOME, NODE_COMPILE_CACHE, ...env };
+  return { PATH, HOME, XDG_STATE_HOME, NODE_COMPILE_CACHE, AWS_EC2_METADATA_DISABLED: 'true', ...env };
 }
 
 /** Runs a command that must succeed, and returns its parsed `--json` output. */
