@@ -216,7 +216,12 @@ export interface ObjectVersions {
    * client. Absent if the backend cannot list them.
    */
   readonly removed?:
-    ((prefix: string, options?: RequestOptions) => Promise<readonly ObjectInfo[]>) | undefined;
+    ((prefix: string, options?: DeletedListOptions) => Promise<readonly ObjectInfo[]>) | undefined;
+}
+
+export interface DeletedListOptions extends RequestOptions {
+  /** Throws `storage.denied` if the credentials may not list versions. Default: the list is then empty. */
+  readonly failIfDenied?: boolean | undefined;
 }
 
 export interface ObjectVersion {

@@ -112,7 +112,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     const lockedUrl = `${url('offsite')}&lock=compliance:1d`;
     await json('init', lockedUrl, '--copy-keys-from', url('main'));
     await json('copy', '--from', url('main'), '--to', lockedUrl);
-    await runJson(['locks', 'extend', '--store', lockedUrl, '--days', '30'], getServer().credentials);
+    await json('locks', 'extend', '--store', lockedUrl, '--days', '30');
     const [record] = await listNames(/\/snapshots\//);
     const retention = await getServer().request('GET', `/offsite/etcd/${record!}?retention`);
     const until = Date.parse(/<RetainUntilDate>(.*?)</.exec(retention)![1]!);

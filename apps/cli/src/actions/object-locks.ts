@@ -1,5 +1,6 @@
 import {
   extendLocks,
+  resolveClusterFolder,
   type LockSurvey,
   type CountedNames,
   openStore,
@@ -15,13 +16,22 @@ import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 
-export const locksList: Action<typeof locksListOptions> = async ({ options, environment, report, signal }) =>
+export const locksList: Action<typeof locksListOptions> = async ({
+  options,
+  sourceOf,
+  environment,
+  report,
+  signal,
+}) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const survey = await surveyLocks(store, { cluster: options.cluster, signal });
+    const use = { given: options, sourceOf, environment, report, signal };
+    const ring = options.cluster === undefined ? undefined : await openGivenKeyIfAny(store, 'read', use);
+    const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
+    const survey = await surveyLocks(store, { cluster, signal });
     report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
       [
-        ...formatLockSurvey(survey),
+        ...formatLockSurvey(survey, options.cluster),
         ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
       ].join('\n'),
     );
@@ -47,7 +57,8 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
     const days = options.days ?? (await defaultLockDays(storage, signal));
     const use = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', use);
-    const done = await extendLocks(store, { days, cluster: options.cluster, ring, signal });
+    const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
+    const done = await extendLocks(store, { days, cluster, ring, signal });
     const { before, until, extended, enough, failed, reason } = done;
     report.answer(
       {
@@ -61,7 +72,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       },
       () =>
         [
-          ...formatLockSurvey(before),
+          ...formatLockSurvey(before, options.cluster),
           `extended until ${formatTime(until.toISOString())}: ${extended}; already locked for more than half of ${plural(days, 'day')}: ${enough}`,
           ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
         ].join('\n'),
@@ -89,11 +100,11 @@ export function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSur
   return missing.count === 0 && unreadable.count === 0;
 }
 
-function formatLockSurvey(survey: LockSurvey): string[] {
+function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): string[] {
   const { objects, bytes, locked, unlocked, unknown, soonest, latest, missing, doubtful, unreadable } =
     survey;
   return [
-    `${plural(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots: ${locked} locked, ${unlocked.count} unlocked`,
+    `${plural(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${locked} locked, ${unlocked.count} unlocked`,
     ...(soonest === undefined || latest === undefined
       ? []
       : [

@@ -1,28 +1,29 @@
-import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { value } from '../options/option.ts';
-import { parsePositiveNumber } from '../options/value-parsers.ts';
+import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import { inGroup, value } from '../options/option.ts';
+import { parseClusterName, parsePositiveNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const folderOption = {
-  cluster: {
-    ...clusterOption.cluster,
-    about: "the name of a cluster's folder in the store, 32 hex digits (default: all)",
-  },
-} as const;
+const folderOption = inGroup('Store', {
+  cluster: value(
+    'NAME',
+    "a cluster's name, which needs a key, or the 32 hex digits of its folder (default: all)",
+    parseClusterName,
+  ),
+});
 
-export const locksListOptions = { ...storeOption, ...folderOption, ...outputOptions } as const;
+export const locksListOptions = { ...storeOption, ...folderOption, ...keyOptions, ...outputOptions } as const;
 
 export const locksList = defineCommand({
   name: 'locks list',
   about: 'show when the object locks that protect the snapshots expire',
-  details: `Needs no key, but needs the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
+  details: `Needs a key only for a cluster's name, and the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
 The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
   arguments: [],
   options: locksListOptions,
   examples: [
     {
-      what: 'in a bucket with Object Lock',
-      line: 'locks list --store s3://backups/etcd?lock=compliance:30d',
+      what: 'for one cluster',
+      line: 'locks list --store s3://backups/etcd --cluster prod --key-file keeper.key',
     },
   ],
   load: async () => (await import('../actions/object-locks.ts')).locksList,

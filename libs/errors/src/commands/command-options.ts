@@ -175,7 +175,8 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'locks list':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster'>;
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
   'locks extend':
     & Flags<'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'storeId'>

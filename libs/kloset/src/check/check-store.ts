@@ -131,8 +131,11 @@ export async function resolveClusterFolder(
     throw await noSuchClusterError({ storage, id: ring.store, created: '' }, ring, cluster);
   throw new KlosetStoreError(
     'store.no-such-cluster',
-    `there is no cluster ${JSON.stringify(cluster)} in the store ${storage.url}`,
-    { advice: 'Without a key, specify a cluster by its folder name (32 hex digits).' },
+    `there is no cluster folder ${JSON.stringify(cluster)} in the store ${storage.url}, and a cluster's name needs a key`,
+    {
+      advice:
+        'Give a key with --key-file, or the folder name (32 hex digits). For all clusters, omit --cluster and unset ETCD_KLOSET_CLUSTER.',
+    },
   );
 }
 

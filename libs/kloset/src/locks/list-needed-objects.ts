@@ -2,6 +2,7 @@ import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import {
   chunkName,
   clusterPrefix,
+  CLUSTERS_PREFIX,
   EPOCHS_PREFIX,
   KEYS_PREFIX,
   parseObjectName,
@@ -65,9 +66,19 @@ export async function* listNeededObjects(
   for await (const info of hasEpochs ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
     if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
   }
-  for (const id of cluster === undefined ? await listClusterIds(store) : [cluster]) {
+  for (const id of cluster === undefined ? await listClustersIncludingDeleted(store, signal) : [cluster]) {
     yield* listNeededInCluster(storage, id, onUnreadable, await forgottenIn(id), signal);
   }
+}
+
+/** A folder is not listed once all of its objects are deleted, but their older versions still need locks. */
+async function listClustersIncludingDeleted(
+  store: Pick<Store, 'storage'>,
+  signal: AbortSignal | undefined,
+): Promise<Set<string>> {
+  const deleted = (await store.storage.versions?.removed?.(CLUSTERS_PREFIX, { signal })) ?? [];
+  const records = deleted.map(({ name }) => parseObjectName(name)).filter(({ kind }) => kind === 'snapshot');
+  return new Set([...(await listClusterIds(store)), ...records.map(({ cluster }) => cluster)]);
 }
 
 async function* listNeededInCluster(

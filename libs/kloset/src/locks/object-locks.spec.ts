@@ -145,6 +145,13 @@ describe('extending locks', () => {
     },
   );
 
+  it('still locks the objects of a cluster whose entire folder was deleted', async () => {
+    const names = await namesIn();
+    for (const name of names.filter((each) => each.startsWith('clusters/'))) await test.storage.hide(name);
+    await extend(0);
+    expect([...locks.keys()].sort()).toEqual(names.sort());
+  });
+
   it('still locks a chunk that was deleted in a versioned bucket', async () => {
     await test.storage.hide(chunk());
     expect((await extend(0)).before.doubtful.names).toEqual([chunk()]);

@@ -8,6 +8,7 @@ import {
   type Storage,
 } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
+import { KEYS_PREFIX } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { readForgottenIds } from '../snapshots/snapshots.ts';
@@ -215,6 +216,12 @@ export async function extendLocks(
   const until = new Date(Math.ceil((began + days * DAY_MS) / 1000) * 1000);
   const halfLife = new Date(began + (days * DAY_MS) / 2);
 
+  const recordFailure = (name: string, error: unknown): void => {
+    const failure = describeObjectError(error);
+    reason ??= failure;
+    countAndListName(failed, name);
+  };
+
   await visitLocks({ storage }, options, before, async (seen) => {
     if (!(await needsExtension(storage, seen, halfLife, signal))) {
       enough++;
@@ -224,11 +231,13 @@ export async function extendLocks(
       await lock.extend(seen.needed.name, until, { signal });
       extended++;
     } catch (error) {
-      const failure = describeObjectError(error);
-      reason ??= failure;
-      countAndListName(failed, seen.needed.name);
+      recordFailure(seen.needed.name, error);
     }
   });
+  // Credentials that may not list versions have extended only the current ones.
+  await storage.versions
+    ?.removed?.(KEYS_PREFIX, { signal, failIfDenied: true })
+    .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));
   return { before, until, extended, enough, failed, reason };
 }
 

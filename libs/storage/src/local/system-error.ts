@@ -35,8 +35,7 @@ export function systemError(code: string, syscall: string, cause?: unknown): Nod
 
 const full = {
   code: 'storage.full',
-  advice:
-    'Free some space or enlarge the disk. To delete old backups, add --prune --free-space to your `forget` command.',
+  advice: 'Free some space or enlarge the disk. To delete old backups, add --prune to your `forget` command.',
 } as const;
 
 const denied: ErrorDescription = {

@@ -67,8 +67,7 @@ await describeWith(requireVersitygw(), 'errors from versitygw are explained:', (
     const stranger = await server.addUser('stranger');
     const error = await captureError(server.url('bucket'), stranger);
     expect(error).toMatchObject({ code: 'storage.denied', retryable: false });
-    expect(error.message).toContain('access is denied');
-    expect(error.advice).toContain('s3:ListBucket');
+    expect(error.message).toContain('access is denied, and the request needs s3:GetObject');
   });
 
   it('the access key is unknown', async () => {
@@ -130,9 +129,7 @@ describe('S3 errors are translated:', () => {
 
   it('403 AccessDenied with a KMS key, which needs its own permissions', async () => {
     answer(403, 'AccessDenied');
-    expect((await captureError(`${url}&sse=aws:kms`)).advice).toMatch(
-      /s3:PutObject .*kms:GenerateDataKey and kms:Decrypt/,
-    );
+    expect((await captureError(`${url}&sse=aws:kms`)).advice).toMatch(/kms:GenerateDataKey and kms:Decrypt/);
     expect((await captureError(`${url}&sse=AES256`)).advice).not.toContain('kms:');
   });
 

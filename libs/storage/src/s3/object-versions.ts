@@ -1,6 +1,6 @@
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from '@aws-sdk/client-s3';
 import { assertObjectName, assertPrefix, isNameSegment } from '../object-name.ts';
-import { type ObjectInfo, type ObjectVersions } from '../storage.ts';
+import { type DeletedListOptions, type ObjectInfo, type ObjectVersions } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
 import { getObject } from './objects.ts';
 import { type S3Address } from './s3-address.ts';
@@ -40,9 +40,9 @@ export function objectVersions(s3: S3Connection): Required<ObjectVersions> {
       }
     },
 
-    async removed(prefix, { signal } = {}) {
+    async removed(prefix, options = {}) {
       assertPrefix(prefix);
-      return listDeletedObjects(s3, prefix, signal);
+      return listDeletedObjects(s3, prefix, options);
     },
   };
 }
@@ -162,13 +162,13 @@ const MAX_LISTED = 10_000_000;
 async function listDeletedObjects(
   s3: S3Connection,
   prefix: string,
-  signal: AbortSignal | undefined,
+  options: DeletedListOptions,
 ): Promise<ObjectInfo[]> {
   const start = s3.address.prefix + prefix;
   const deleted = new Set<string>();
   const newest = new Map<string, ObjectInfo>();
   let seen = 0;
-  for await (const page of listVersionPages(s3, start, signal)) {
+  for await (const page of listVersionPages(s3, start, options)) {
     const found = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
     seen += found;
     if (seen > MAX_LISTED || (found === 0 && page.IsTruncated === true))
@@ -192,7 +192,7 @@ async function listDeletedObjects(
 async function* listVersionPages(
   s3: S3Connection,
   start: string,
-  signal: AbortSignal | undefined,
+  { signal, failIfDenied = false }: DeletedListOptions,
 ): AsyncGenerator<ListObjectVersionsCommandOutput> {
   let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
   for (;;) {
@@ -202,7 +202,8 @@ async function* listVersionPages(
       try {
         return await s3.client.send(ask, { abortSignal });
       } catch (error) {
-        if (HIDDEN.includes(getHttpStatus(error) ?? 0)) return NO_VERSIONS;
+        const status = getHttpStatus(error) ?? 0;
+        if (status === 403 ? !failIfDenied : UNVERSIONED.includes(status)) return NO_VERSIONS;
         throw error;
       }
     });
@@ -220,8 +221,8 @@ async function* listVersionPages(
   }
 }
 
-/** Statuses that mean that the server has no versioning or the credentials may not list versions. */
-const HIDDEN: readonly number[] = [400, 403, 405, 501];
+/** Statuses that mean that the server has no versioning. */
+const UNVERSIONED: readonly number[] = [400, 405, 501];
 
 const NO_VERSIONS: ListObjectVersionsCommandOutput = { $metadata: {} };
 

@@ -18,6 +18,7 @@ import {
   trackActualEndpoint,
 } from './client-middleware.ts';
 import { createCredentialProvider, ensureHomeVariable, SILENT } from './credentials.ts';
+import { trackPermissions } from './permissions.ts';
 import { renewRejectedCredentials } from './renew-credentials.ts';
 import { createRequestHandler } from './request-handler.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
@@ -54,6 +55,7 @@ export function connectS3(
   const clock = createServerClock();
   limitResponseSize(client, limits.maxResponseBytes);
   trackServerClock(client, clock);
+  trackPermissions(client);
   renewRejectedCredentials(client);
   const comparesBy = addMd5Fallback(client);
   const place = trackActualEndpoint(client, address);

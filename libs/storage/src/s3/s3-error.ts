@@ -13,6 +13,7 @@ import {
   unknownServerError,
 } from '../http/error-descriptions.ts';
 import { operationError, type ErrorDescription, StorageError } from '../storage-error.ts';
+import { findRequiredPermissions } from './permissions.ts';
 import { describeLocation, type S3Address } from './s3-address.ts';
 
 const credentials = {
@@ -36,8 +37,7 @@ const unsupported: ErrorDescription = {
 const full: ErrorDescription = {
   code: 'storage.full',
   says: 'the server has no space left',
-  advice:
-    'Free some space or raise the quota. To delete old backups, add --prune --free-space to your `forget` command.',
+  advice: 'Free some space or raise the quota. To delete old backups, add --prune to your `forget` command.',
 };
 
 const overQuota: ErrorDescription = { ...full, says: 'the quota is used up' };
@@ -60,8 +60,7 @@ const byCode: Readonly<Record<string, ErrorDescription>> = {
   AccessDenied: {
     code: 'storage.denied',
     says: 'access is denied',
-    advice:
-      'The credentials need s3:ListBucket on the bucket, s3:GetObject and s3:PutObject below the prefix.',
+    advice: 'Check the policy of the credentials. docs/stores/s3.md lists the permissions of each command.',
   },
   AllAccessDisabled: {
     code: 'storage.denied',
@@ -165,7 +164,8 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
       byCode[(error as { Code?: string }).Code ?? ''] ??
       byS3Status[status ?? 0] ??
       classifyStatus(status);
-    return meaning === undefined ? unknownServerError(error.name) : withKmsAdvice(meaning, address);
+    if (meaning === undefined) return unknownServerError(error.name);
+    return withKmsAdvice(withPermissions(meaning, error), address);
   }
   const connection = classifyConnectionError(
     error,
@@ -175,6 +175,12 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
   // The SDK attaches the response to errors that it throws while parsing one.
   const isAnswered = Object.hasOwn(error, '$response') || Object.hasOwn(error, '$metadata');
   return isAnswered ? unparsableResponse('an S3 server') : undefined;
+}
+
+function withPermissions(meaning: ErrorDescription, error: Error): ErrorDescription {
+  const permissions = findRequiredPermissions(error);
+  if (meaning !== byCode['AccessDenied'] || permissions === undefined) return meaning;
+  return { ...meaning, says: `${meaning.says}, and the request needs ${permissions}` };
 }
 
 /** Adds the KMS permissions to the advice, because S3 reports a denied KMS key as a plain AccessDenied. */

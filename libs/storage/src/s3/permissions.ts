@@ -1,0 +1,45 @@
+import { type S3Client } from '@aws-sdk/client-s3';
+import { isError } from '../http/error-descriptions.ts';
+
+/** The IAM actions whose names differ from those of their SDK commands. */
+const ACTIONS: Readonly<Record<string, string>> = {
+  HeadObject: 'GetObject',
+  ListObjectsV2: 'ListBucket',
+  ListObjectVersions: 'ListBucketVersions',
+  GetObjectLockConfiguration: 'GetBucketObjectLockConfiguration',
+  GetBucketLifecycleConfiguration: 'GetLifecycleConfiguration',
+  ListBucketIntelligentTieringConfigurations: 'GetIntelligentTieringConfiguration',
+};
+
+const permissionsByError = new WeakMap<Error, string>();
+
+/** Remembers which permissions each failed request needed, because a server's "Access Denied" does not say. */
+export function trackPermissions(client: S3Client): void {
+  client.middlewareStack.add(
+    (next, { commandName = '' }) =>
+      async (args) => {
+        try {
+          return await next(args);
+        } catch (error) {
+          if (isError(error)) permissionsByError.set(error, namePermissions(commandName, args.input));
+          throw error;
+        }
+      },
+    { step: 'deserialize', name: 'klosetPermissions', priority: 'high' },
+  );
+}
+
+/** Returns the permissions of the request that failed with this error, such as `s3:GetObject`. */
+export function findRequiredPermissions(error: Error): string | undefined {
+  return permissionsByError.get(error);
+}
+
+function namePermissions(commandName: string, input: object): string {
+  const command = commandName.replace(/Command$/, '');
+  const action = ACTIONS[command] ?? command;
+  const { VersionId: version, ObjectLockMode: lockMode } = input as Record<string, unknown>;
+  // AWS checks only the action for versions, whereas MinIO checks the plain action.
+  if (version !== undefined && ['GetObject', 'DeleteObject'].includes(action))
+    return `s3:${action} and s3:${action}Version`;
+  return lockMode === undefined ? `s3:${action}` : `s3:${action} and s3:PutObjectRetention`;
+}
