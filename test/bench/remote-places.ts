@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import {
-  MotoServer,
-  requireMoto,
+  MinioServer,
+  requireMinio,
   requireSshd,
   requireVersitygw,
   SshServer,
@@ -68,15 +68,15 @@ export async function startSftpBackend(): Promise<RemotePlaces> {
   };
 }
 
-export async function startMotoBackend(): Promise<RemotePlaces> {
-  return createS3Backend('moto', await MotoServer.start(await requireMoto(console.log)));
+export async function startMinioBackend(): Promise<RemotePlaces> {
+  return createS3Backend('minio', await MinioServer.start(await requireMinio(console.log)));
 }
 
 export async function startVersityBackend(): Promise<RemotePlaces> {
   return createS3Backend('versitygw', await VersityServer.start(await requireVersitygw(console.log)));
 }
 
-async function createS3Backend(name: string, server: MotoServer | VersityServer): Promise<RemotePlaces> {
+async function createS3Backend(name: string, server: MinioServer | VersityServer): Promise<RemotePlaces> {
   await server.makeBucket('bench');
   const proxy = await TcpProxy.start(Number(new URL(server.endpoint).port));
   const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;

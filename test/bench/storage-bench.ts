@@ -3,7 +3,7 @@
  * loopback. The baseline is a local store whose encrypted objects rclone transfers. First backups are also
  * measured with added network latency.
  *
- *   npm run bench -- storage [--megabytes=400] [--rounds=3] [--latency=50] [--only=local|sshd|moto|versitygw]
+ *   npm run bench -- storage [--megabytes=400] [--rounds=3] [--latency=50] [--only=local|sshd|minio|versitygw]
  *
  * Absolute times are noisy. Rely on the ratios, each of which compares two consecutive runs.
  */
@@ -15,7 +15,7 @@ import { EtcdCluster, fillKube, requireEtcd, requireRclone } from '@etcd-kloset/
 import { runAndMeasure, median } from './measured-run.ts';
 import {
   localBackend,
-  startMotoBackend,
+  startMinioBackend,
   type RemotePlaces,
   startSftpBackend,
   startVersityBackend,
@@ -30,7 +30,7 @@ const ONLY = process.argv.find((arg) => arg.startsWith('--only='))?.slice('--onl
 const PLACES: Readonly<Record<string, () => Promise<RemotePlaces>>> = {
   local: () => Promise.resolve(localBackend(folder)),
   sshd: startSftpBackend,
-  moto: startMotoBackend,
+  minio: startMinioBackend,
   versitygw: startVersityBackend,
 };
 /** Build into a separate folder, so that another build cannot replace the program during the long run. */

@@ -12,14 +12,7 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
-import {
-  describeWith,
-  EtcdCluster,
-  requireEtcd,
-  requireVersitygw,
-  run,
-  VersityServer,
-} from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, requireEtcd, requireMinio, run, MinioServer } from '@etcd-kloset/testing';
 import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
 import { runCommand } from '../e2e/support/command.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
@@ -31,7 +24,7 @@ const FIRST = '724c6f4';
 /** The maximum duration of a backup: half of the prune grace period that the workers use. */
 const BACKUP_MS = 10_000;
 
-const gateway = await requireVersitygw();
+const minio = await requireMinio();
 
 await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prune and check', () => {
   const chance = createSeededRandom(Number(process.env['ETCD_KLOSET_SEED'] ?? 1));
@@ -42,7 +35,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
    */
   let programs: string;
   let etcd: EtcdCluster;
-  let server: VersityServer;
+  let server: MinioServer;
   let addresses: [string, string];
   let env: NodeJS.ProcessEnv;
   let first: string | undefined;
@@ -60,7 +53,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
     await run(process.execPath, ['apps/cli/build.ts', programs, 'life=test/chaos/support/life-main.ts']);
     folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-life-'));
     etcd = await EtcdCluster.start();
-    server = await VersityServer.start(gateway);
+    server = await MinioServer.start(minio);
     await server.makeBucket('copies');
     addresses = [path.join(folder, 'store'), server.url('copies', 'etcd')];
     // Use an identity file, because deriving a key from a passphrase takes a second and the workers are

@@ -5,10 +5,10 @@ import {
   EtcdCluster,
   needs,
   requireEtcd,
-  requireVersitygw,
+  requireMinio,
   run,
   temporaryFolder,
-  VersityServer,
+  MinioServer,
 } from '@etcd-kloset/testing';
 import { inRepository, text } from './support/repository.ts';
 import { readEnvironmentFile, unitEnvironment, parseUnit, type Unit } from './support/systemd-unit.ts';
@@ -19,16 +19,13 @@ const service = parseUnit(text('apps/cli/archive/systemd/etcd-backup.service'));
 const page = text('docs/backup.md');
 
 await describeWith(
-  Promise.all([requireEtcd(), requireVersitygw()]),
+  Promise.all([requireEtcd(), requireMinio()]),
   'a backup with the settings of the systemd unit',
-  ([, versitygw]) => {
+  ([, minio]) => {
     let cluster: EtcdCluster;
-    let server: VersityServer;
+    let server: MinioServer;
     beforeAll(async () => {
-      [cluster, server] = await Promise.all([
-        EtcdCluster.start({ tls: 'mutual' }),
-        VersityServer.start(versitygw),
-      ]);
+      [cluster, server] = await Promise.all([EtcdCluster.start({ tls: 'mutual' }), MinioServer.start(minio)]);
       await server.makeBucket('etcd-backups');
     });
     afterAll(async () => {

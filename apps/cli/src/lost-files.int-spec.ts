@@ -2,7 +2,7 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, unlinkSync } from 
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PutBucketLifecycleConfigurationCommand, S3Client } from '@aws-sdk/client-s3';
-import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
+import { describeWith, MinioServer, requireMinio } from '@etcd-kloset/testing';
 import { buildProgram, type Program } from './testing/program.ts';
 
 const RELEASED = path.resolve(import.meta.dirname, '../../../test/released/format-1');
@@ -83,10 +83,10 @@ describe('a store of an earlier release that loses its oldest files', () => {
   });
 });
 
-await describeWith(requireMoto(), 'a bucket with an expiration rule', (moto) => {
-  let server: MotoServer;
+await describeWith(requireMinio(), 'a bucket with an expiration rule', (minio) => {
+  let server: MinioServer;
   beforeAll(async () => {
-    server = await MotoServer.start(moto);
+    server = await MinioServer.start(minio);
     await server.makeBucket('bucket');
   });
   afterAll(() => server.stop());
@@ -100,7 +100,10 @@ await describeWith(requireMoto(), 'a bucket with an expiration rule', (moto) => 
       endpoint: server.endpoint,
       forcePathStyle: true,
       region: 'us-east-1',
-      credentials: { accessKeyId: 'test', secretAccessKey: 'test-secret' },
+      credentials: {
+        accessKeyId: server.credentials.AWS_ACCESS_KEY_ID,
+        secretAccessKey: server.credentials.AWS_SECRET_ACCESS_KEY,
+      },
     });
     const rule = { ID: 'tidy', Status: 'Enabled' as const, Filter: { Prefix: '' }, Expiration: { Days: 90 } };
     await client.send(

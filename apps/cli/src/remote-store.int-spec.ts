@@ -19,19 +19,25 @@ import {
   describeWith,
   type CommandResult,
   EtcdCluster,
+  MinioServer,
   MotoServer,
   requireEtcd,
+  requireMinio,
   requireMoto,
 } from '@etcd-kloset/testing';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { startCountingProxy } from './testing/counting-proxy.ts';
 import { buildProgram, type Program } from './testing/program.ts';
-import { addDeleteMarker, overwriteS3Object } from './testing/tamper.ts';
 
-await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3', ([, moto]) => {
+const tools = Promise.all([requireEtcd(), requireMinio(), requireMoto()]);
+const ARCHIVED = { 'x-amz-storage-class': 'GLACIER' };
+
+await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
   let program: Program;
   let folder: string;
-  let server: MotoServer;
+  let server: MinioServer;
+  /** For objects that are made unreadable with a cold storage class, which MinIO does not have. */
+  let moto: MotoServer;
   let cluster: EtcdCluster;
   let identity: string;
   let env: Record<string, string>;
@@ -39,9 +45,10 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
 
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-remote-'));
-    [program, server, cluster] = await Promise.all([
+    [program, server, moto, cluster] = await Promise.all([
       buildProgram(),
-      MotoServer.start(moto),
+      MinioServer.start(minioProgram),
+      MotoServer.start(motoProgram),
       EtcdCluster.start(),
     ]);
     identity = path.join(folder, 'me.key');
@@ -49,6 +56,8 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     Object.assign(process.env, server.credentials);
     await server.makeBucket('plain');
     await server.makeBucket('locked', { objectLock: true });
+    await moto.makeBucket('plain');
+    await moto.makeBucket('locked', { objectLock: true });
     const client = await cluster.client();
     for (let i = 0; i < 3; i++)
       await client.txn(
@@ -58,7 +67,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
 
   afterAll(async () => {
     program.remove();
-    await Promise.all([server.stop(), cluster.stop()]);
+    await Promise.all([server.stop(), moto.stop(), cluster.stop()]);
     for (const name of Object.keys(server.credentials)) {
       if (before[name] === undefined) Reflect.deleteProperty(process.env, name);
     }
@@ -139,8 +148,10 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
   });
 
   it('is checked using the backup copy of an unreadable kloset.json', async () => {
-    await overwriteS3Object(server.endpoint, 'plain/quiet/kloset.json', 'not a store', 'GLACIER');
-    const url = server.url('plain', 'quiet');
+    const url = moto.url('plain', 'quiet');
+    await json(['init', url, '--copy-keys-from', server.url('plain', 'quiet')]);
+    await backup(url, ownKey());
+    await moto.request('PUT', '/plain/quiet/kloset.json', 'not a store', ARCHIVED);
     const { code, stdout, stderr } = await run(['check', '--store', url, ...ownKey(), '--json']);
     expect(code).toBe(1);
     expect(stderr).toMatch(/kloset\.json.* cold storage class .* Its copy in clusters\/.* is used/);
@@ -150,7 +161,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
   });
 
   it('restores overwritten and deleted objects from older versions, and check reports them', async () => {
-    const url = server.url('locked', 'tampered');
+    const url = moto.url('locked', 'tampered');
     const me = path.join(folder, 'other.key');
     await json(['init', url, '--generate-identity', me]);
     const key = ['--identity-file', me];
@@ -159,10 +170,10 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     const [chunk, table, record] = ['chunks', 'tables', 'snapshots'].map((kind) =>
       names.find((name) => name.includes(`/${kind}/`))!,
     ) as [string, string, string];
-    await overwriteS3Object(server.endpoint, `locked/tampered/${chunk}`, 'not a chunk');
-    await addDeleteMarker(server.endpoint, `locked/tampered/${table}`);
-    await overwriteS3Object(server.endpoint, `locked/tampered/${record}`, 'not a record', 'GLACIER');
-    await overwriteS3Object(server.endpoint, 'locked/tampered/kloset.json', 'not a store', 'GLACIER');
+    await moto.request('PUT', `/locked/tampered/${chunk}`, 'not a chunk');
+    await moto.request('DELETE', `/locked/tampered/${table}`);
+    await moto.request('PUT', `/locked/tampered/${record}`, 'not a record', ARCHIVED);
+    await moto.request('PUT', '/locked/tampered/kloset.json', 'not a store', ARCHIVED);
 
     const target = path.join(folder, 'restored.db');
     const restored = await run(['restore', id, '--store', url, ...key, '--output', target, '--no-cache']);
@@ -179,7 +190,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     expect(found.locks).toMatchObject({ asked: null, enabled: true, versioned: true, enforced: true });
 
     // A deleted record is not listed, but its full id still finds it.
-    await addDeleteMarker(server.endpoint, `locked/tampered/${record}`);
+    await moto.request('DELETE', `/locked/tampered/${record}`);
     const again = await run(['restore', id, '--store', url, ...key, '--output', `${target}.2`, '--no-cache']);
     expect(again.code).toBe(0);
     const put = await run(['check', '--store', url, '--undelete', '--json']);
@@ -238,7 +249,7 @@ await describeWith(Promise.all([requireEtcd(), requireMoto()]), 'a store on S3',
     const chunk = names.find((name) => name.includes('/chunks/'))!;
     // S3 times have one-second resolution, so the two versions must be a second apart.
     await setTimeout(1000);
-    await overwriteS3Object(server.endpoint, `locked/keeper/${chunk}`, 'not a chunk');
+    await server.request('PUT', `/locked/keeper/${chunk}`, 'not a chunk');
     const ended = await run(['locks', 'list', '--store', url]);
     expect(ended.code).toBe(1);
     expect(ended.stdout).toMatch(/suspicious: deleted, overwritten or undeleted/);

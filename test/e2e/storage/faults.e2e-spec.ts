@@ -11,14 +11,14 @@ import {
   mountSmallDisk,
   needs,
   requireSshd,
-  requireVersitygw,
+  requireMinio,
   SLOW_DOWN,
   type SmallDisk,
   SshServer,
   STORAGE_FULL,
   TcpProxy,
   temporaryFolder,
-  VersityServer,
+  MinioServer,
 } from '@etcd-kloset/testing';
 import { clockAheadEnvironment } from '../support/clock-ahead.ts';
 import { runCommand, startCommand, type CommandResult, type RunningCommand } from '../support/command.ts';
@@ -233,13 +233,13 @@ await describeWith(requireSshd(), 'a store on SFTP', (program) => {
 });
 
 /** The proxies inject all faults, so one S3 implementation is enough. */
-await describeWith(requireVersitygw(), 'a store on S3', (program) => {
-  let server: VersityServer;
+await describeWith(requireMinio(), 'a store on S3', (program) => {
+  let server: MinioServer;
   let http: HttpFaults;
   let far: RemoteStore;
   const met = new Set<string>();
   beforeAll(async () => {
-    server = await VersityServer.start(program);
+    server = await MinioServer.start(program);
     await server.makeBucket('backups');
     const line = await TcpProxy.start(Number(new URL(server.endpoint).port));
     http = await HttpFaults.start(`http://127.0.0.1:${line.port}`);

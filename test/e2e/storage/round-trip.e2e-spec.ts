@@ -12,11 +12,11 @@ import {
   requireEtcd,
   requireMoto,
   requireSshd,
-  requireVersitygw,
+  requireMinio,
   RestoredEtcd,
   run,
   SshServer,
-  VersityServer,
+  MinioServer,
   type HashKV,
 } from '@etcd-kloset/testing';
 import { runCommand, runJson, startCommand } from '../support/command.ts';
@@ -38,13 +38,13 @@ interface Copied {
 /**
  * All stores share the same keys. Each gets its own backup, which is copied to the next store in the list.
  */
-const PLACES = ['a folder', 'OpenSSH', 'moto', 'versitygw', 'Azurite'] as const;
+const PLACES = ['a folder', 'OpenSSH', 'moto', 'MinIO', 'Azurite'] as const;
 type Place = (typeof PLACES)[number];
 const AFTER: Readonly<Record<Place, Place>> = {
   'a folder': 'OpenSSH',
   OpenSSH: 'moto',
-  moto: 'versitygw',
-  versitygw: 'Azurite',
+  moto: 'MinIO',
+  MinIO: 'Azurite',
   Azurite: 'a folder',
 };
 const CHUNKS = 3;
@@ -52,11 +52,11 @@ const CHUNKS = 3;
 const tools = Promise.all([
   requireEtcd('3.5'),
   requireMoto(),
-  requireVersitygw(),
+  requireMinio(),
   requireSshd(),
   requireAzurite(),
 ]);
-await describeWith(tools, 'a store', ([etcd, motoProgram, versityProgram, sshd, azuriteProgram]) => {
+await describeWith(tools, 'a store', ([etcd, motoProgram, minioProgram, sshd, azuriteProgram]) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-places-'));
   const file = (name: string): string => path.join(folder, name);
   const owner = ['--identity-file', file('me.key')];
@@ -72,29 +72,29 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, versityProgram, sshd, 
 
   let cluster: EtcdCluster;
   let moto: MotoServer;
-  let versity: VersityServer;
+  let minio: MinioServer;
   let ssh: SshServer;
   let azurite: AzuriteServer;
   let faults: HttpFaults;
   let before: HashKV;
   beforeAll(async () => {
-    [cluster, moto, versity, ssh, azurite] = await Promise.all([
+    [cluster, moto, minio, ssh, azurite] = await Promise.all([
       EtcdCluster.start(),
       MotoServer.start(motoProgram),
-      VersityServer.start(versityProgram),
+      MinioServer.start(minioProgram),
       SshServer.start(sshd),
       AzuriteServer.start(azuriteProgram),
     ]);
     faults = await HttpFaults.start(moto.endpoint);
     await moto.makeBucket('kloset');
-    await versity.makeBucket('kloset');
+    await minio.makeBucket('kloset');
     await azurite.makeContainer('kloset');
     writeFileSync(file('azure.key'), azurite.credentials.AZURE_STORAGE_KEY);
-    writeFileSync(file('credentials'), profile('one', moto) + profile('two', versity));
+    writeFileSync(file('credentials'), profile('one', moto) + profile('two', minio));
     addresses.set('a folder', file('store'));
     addresses.set('OpenSSH', ssh.url('store'));
     addresses.set('moto', `${moto.url('kloset', 'prod')}&profile=one`);
-    addresses.set('versitygw', `${versity.url('kloset', 'prod')}&profile=two`);
+    addresses.set('MinIO', `${minio.url('kloset', 'prod')}&profile=two`);
     addresses.set('Azurite', `${azurite.url('kloset', 'prod')}&account-key-file=${file('azure.key')}`);
 
     const client = await cluster.client();
@@ -108,7 +108,7 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, versityProgram, sshd, 
   });
   afterAll(async () => {
     await faults.close();
-    await Promise.all([cluster.stop(), moto.stop(), versity.stop(), ssh.stop(), azurite.stop()]);
+    await Promise.all([cluster.stop(), moto.stop(), minio.stop(), ssh.stop(), azurite.stop()]);
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -227,7 +227,7 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, versityProgram, sshd, 
   });
 });
 
-function profile(name: string, { credentials }: Pick<MotoServer | VersityServer, 'credentials'>): string {
+function profile(name: string, { credentials }: Pick<MotoServer | MinioServer, 'credentials'>): string {
   const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = credentials;
   return `[${name}]\naws_access_key_id = ${id}\naws_secret_access_key = ${secret}\n`;
 }

@@ -98,6 +98,19 @@ describe('extending locks', () => {
     expect(extended).toBe((await namesIn()).length - 1);
   });
 
+  it('locks the current versions, and reports a failure, if it may not list older versions', async () => {
+    const denied = new StorageError('storage.denied', 'the request needs s3:ListBucketVersions');
+    const versions: Storage['versions'] = {
+      ...test.storage.versions!,
+      removed: (_prefix, options) => (options?.failIfDenied ? Promise.reject(denied) : Promise.resolve([])),
+    };
+    expect(await extendLocks({ storage: { ...storage(), versions } }, { days: 30 })).toMatchObject({
+      extended: (await namesIn()).length,
+      failed: { count: 1 },
+      reason: denied.message,
+    });
+  });
+
   it('fails if the storage is unavailable, after pending requests have finished', async () => {
     refuse = () => {
       throw new StorageError('storage.unreachable', 'it is away', { retryable: true });

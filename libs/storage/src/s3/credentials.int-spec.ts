@@ -3,8 +3,8 @@ import {
   makeCertificates,
   MotoServer,
   requireMoto,
-  requireVersitygw,
-  VersityServer,
+  requireMinio,
+  MinioServer,
 } from '@etcd-kloset/testing';
 import { jest } from '@jest/globals';
 import { hash } from 'node:crypto';
@@ -122,10 +122,10 @@ describe('a profile in the address', () => {
   });
 });
 
-await describeWith(requireVersitygw(), 'on a server that checks signatures', (program) => {
-  let server: VersityServer;
+await describeWith(requireMinio(), 'on a server that checks signatures', (program) => {
+  let server: MinioServer;
   beforeAll(async () => {
-    server = await VersityServer.start(program);
+    server = await MinioServer.start(program, { MINIO_SITE_REGION: 'us-east-1' });
     await server.makeBucket('bucket');
   });
   afterAll(() => server.stop());

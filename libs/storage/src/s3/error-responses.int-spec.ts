@@ -1,9 +1,10 @@
 import {
+  allowOnly,
   describeWith,
   freePorts,
   makeCertificates,
-  requireVersitygw,
-  VersityServer,
+  requireMinio,
+  MinioServer,
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { once } from 'node:events';
@@ -46,10 +47,10 @@ async function captureError(url: string, keys?: KeyPair): Promise<StorageError> 
   }
 }
 
-await describeWith(requireVersitygw(), 'errors from versitygw are explained:', (program) => {
-  let server: VersityServer;
+await describeWith(requireMinio(), 'errors from MinIO are explained:', (program) => {
+  let server: MinioServer;
   beforeAll(async () => {
-    server = await VersityServer.start(program);
+    server = await MinioServer.start(program, { MINIO_SITE_REGION: 'us-east-1' });
     await server.makeBucket('bucket');
   });
   afterAll(() => server.stop());
@@ -64,7 +65,7 @@ await describeWith(requireVersitygw(), 'errors from versitygw are explained:', (
   });
 
   it('access is denied', async () => {
-    const stranger = await server.addUser('stranger');
+    const stranger = await server.addUser('stranger', allowOnly('s3:PutObject'));
     const error = await captureError(server.url('bucket'), stranger);
     expect(error).toMatchObject({ code: 'storage.denied', retryable: false });
     expect(error.message).toContain('access is denied, and the request needs s3:GetObject');

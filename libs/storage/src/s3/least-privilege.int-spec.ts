@@ -7,6 +7,7 @@ import {
   openWithCredentials,
 } from './testing/open-with-credentials.ts';
 
+// MinIO cannot run these tests, because its s3:ListBucket includes s3:ListBucketVersions.
 await describeWith(requireVersitygw(), 'credentials that may only put, get and list', (program) => {
   let server: VersityServer;
   let writer: KeyPair;
@@ -96,6 +97,16 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
     await plain.delete('a');
     expect(await plain.stat('a')).toBeUndefined();
     await plain.close();
+  });
+
+  it('see no deleted objects, unless the caller requires that listing', async () => {
+    await makeBucket('hidden', true);
+    const storage = openWithCredentials(server.url('hidden'), writer);
+    expect(await storage.versions!.removed!('')).toEqual([]);
+    await expect(storage.versions!.removed!('', { failIfDenied: true })).rejects.toThrow(
+      'the request needs s3:ListBucketVersions',
+    );
+    await storage.close();
   });
 
   it('make the lock test inconclusive instead of successful', async () => {

@@ -3,7 +3,7 @@ import {
   PutBucketLifecycleConfigurationCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
-import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
+import { describeWith, MinioServer, requireMinio } from '@etcd-kloset/testing';
 import { selectRules } from './lifecycle-rules.ts';
 import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
@@ -110,22 +110,25 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
   });
 });
 
-await describeWith(requireMoto(), 'the lifecycle rules of a bucket on moto', (program) => {
-  let server: MotoServer;
+await describeWith(requireMinio(), 'the lifecycle rules of a bucket on MinIO', (program) => {
+  let server: MinioServer;
   beforeAll(async () => {
-    server = await MotoServer.start(program);
+    server = await MinioServer.start(program);
     await server.makeBucket('bucket');
   });
   afterAll(() => server.stop());
 
   it('are empty at first and then match what was configured', async () => {
-    const storage = openWithCredentials(server.url('bucket', 'prod'));
+    const storage = openWithCredentials(server.url('bucket', 'prod'), server.credentials);
     expect(await storage.lifecycle!.rules()).toEqual([]);
     const client = new S3Client({
       endpoint: server.endpoint,
       forcePathStyle: true,
       region: 'us-east-1',
-      credentials: { accessKeyId: 'test', secretAccessKey: 'test-secret' },
+      credentials: {
+        accessKeyId: server.credentials.AWS_ACCESS_KEY_ID,
+        secretAccessKey: server.credentials.AWS_SECRET_ACCESS_KEY,
+      },
     });
     const Rules = [{ ...EXPIRES, ID: 'after 90 days', Filter: { Prefix: '' } }];
     await client.send(

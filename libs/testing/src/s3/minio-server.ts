@@ -5,14 +5,22 @@ import { type S3Keys, S3Server } from './s3-server.ts';
 
 const ADMIN_API = '/minio/admin/v3';
 
+/** Returns an IAM policy that allows these actions on every bucket. */
+export function allowOnly(...actions: string[]): object {
+  return {
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Action: actions, Resource: 'arn:aws:s3:::*' }],
+  };
+}
+
 /** MinIO with one drive. It has versioning, Object Lock, users, policies and quotas. */
 export class MinioServer extends S3Server {
   /**
    * Starts the server and waits until it responds. `program` is the result of `requireMinio`.
    *
-   * @param drive the folder for the objects. Default: one in the server's folder.
+   * @param settings further environment variables of the server
    */
-  static async start(program: string, drive?: string): Promise<MinioServer> {
+  static async start(program: string, settings: Readonly<Record<string, string>> = {}): Promise<MinioServer> {
     const port = (await freePorts(1))[0]!;
     const server = new MinioServer('minio', port);
     const env = {
@@ -23,8 +31,9 @@ export class MinioServer extends S3Server {
       MINIO_UPDATE: 'off',
       // Allows a drive on the root file system, and reserves 256 MiB less memory.
       MINIO_CI_CD: 'on',
+      ...settings,
     };
-    const args = ['server', '--address', `127.0.0.1:${port}`, drive ?? path.join(server.folder, 'drive')];
+    const args = ['server', '--address', `127.0.0.1:${port}`, path.join(server.folder, 'drive')];
     await server.launch(program, args, `${server.endpoint}/minio/health/cluster`, { env });
     await server.pollUntil(() => server.isServing());
     return server;
