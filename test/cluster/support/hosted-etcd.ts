@@ -10,7 +10,7 @@ export const TLS = Object.fromEntries(
   ['ca', 'cert', 'key'].map((field) => [field, { secretName: 'etcd-client' }]),
 );
 
-const ETCD_IMAGE = 'localhost/etcd:3.5';
+export const ETCD_IMAGE = 'localhost/etcd:3.5';
 const NODE_PORT = 30443;
 const VOLUMES = 24;
 const CERTIFICATES = { ca: '/pki/ca.crt', cert: '/pki/tls.crt', key: '/pki/tls.key' };
@@ -22,21 +22,30 @@ export class HostedEtcd {
     this.#cluster = cluster;
   }
 
-  async install(): Promise<void> {
-    const { hosts, desk, controlPlanes } = this.#cluster;
+  /** Imports the etcd image, and creates the namespace and a storage class with local volumes. */
+  async prepare(podSecurity: 'restricted' | 'baseline'): Promise<void> {
+    const { hosts, controlPlanes } = this.#cluster;
     const node = controlPlanes[0]!;
     await node.importImage(await buildEtcdImage(hosts, ETCD_IMAGE));
     // The policy Delete marks a released local volume as Failed, so a volume that a real provisioner would destroy is noticed.
     await node.sh(`for n in $(seq ${VOLUMES}); do install -d -m 755 /var/volumes/$n; done`);
-    const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+    const labels = { 'pod-security.kubernetes.io/enforce': podSecurity };
     await this.apply(
       { apiVersion: 'v1', kind: 'Namespace', metadata: { name: NAMESPACE, labels } },
       {
-        ...{ apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'local' } },
-        ...{ provisioner: 'kubernetes.io/no-provisioner', volumeBindingMode: 'WaitForFirstConsumer' },
+        apiVersion: 'storage.k8s.io/v1',
+        kind: 'StorageClass',
+        metadata: { name: 'local' },
+        provisioner: 'kubernetes.io/no-provisioner',
+        volumeBindingMode: 'WaitForFirstConsumer',
       },
       ...Array.from({ length: VOLUMES }, (_, index) => buildVolume(index + 1, node.name)),
     );
+  }
+
+  async install(): Promise<void> {
+    const { desk } = this.#cluster;
+    await this.prepare('restricted');
     await desk.sh(`mkdir pki; cd pki
       key='-newkey rsa:2048 -nodes -days 2'
       openssl req -x509 $key -subj /CN=ca -keyout ca.key -out ca.crt
@@ -77,6 +86,39 @@ export class HostedEtcd {
 
   async waitUntilServing(): Promise<void> {
     await waitFor('the hosted API server', () => this.tenant('get --raw /readyz'));
+  }
+
+  /** Creates the BackupTarget `etcd`. @returns the id of its first snapshot */
+  async addTarget(
+    spec: object = { endpoints: ENDPOINTS, tls: TLS, schedule: { cron: '0 0 1 1 *' } },
+  ): Promise<string> {
+    await this.apply({
+      apiVersion: 'etcd-kloset.io/v1alpha1',
+      kind: 'BackupTarget',
+      metadata: { name: 'etcd' },
+      spec: { store: 'main', followSeconds: 10, ...spec },
+    });
+    return waitFor(
+      'the first backup',
+      async () =>
+        (await this.kubectl("get backuptarget etcd -o 'jsonpath={.status.firstBackup.snapshot}'")) || false,
+    );
+  }
+
+  async listConfigMaps(): Promise<string> {
+    await this.waitUntilServing();
+    return this.tenant("get configmaps -o 'jsonpath={.items[*].metadata.name}'");
+  }
+
+  /** Asserts that every volume that was ever used is still bound to a claim, with its own reclaim policy. */
+  async expectNoVolumeLost(bound: number): Promise<void> {
+    const lines = await this.#cluster.kubectl(
+      'get pv -o \'jsonpath={range .items[*]}{.status.phase} {.spec.persistentVolumeReclaimPolicy}{"\\n"}{end}\'',
+    );
+    expect(lines.split('\n').filter((line) => line !== 'Available Delete')).toEqual(
+      Array(bound).fill('Bound Delete'),
+    );
+    expect(await this.kubectl('get jobs,secrets -l etcd-kloset.io/restore-run -o name')).toBe('');
   }
 
   /** Starts a pod that runs a shell script with etcdctl. */

@@ -13,7 +13,12 @@ export interface RunStatus {
   readonly outcome?: string;
   readonly finishedAt?: string;
   readonly downtimeSeconds?: number;
-  readonly plan?: { readonly id: string; readonly summary: string };
+  readonly plan?: {
+    readonly id: string;
+    readonly summary: string;
+    readonly point: { readonly snapshot: string; readonly revision: number };
+  };
+  readonly safetyBackup?: { readonly snapshot: string; readonly pinnedUntil?: string };
   readonly approval?: { readonly by: string };
   readonly steps?: readonly {
     readonly name: string;
@@ -29,7 +34,7 @@ export interface RunStatus {
  */
 const KILL_AFTER_EACH_WRITE = `import { subscribe } from 'node:diagnostics_channel';
 subscribe('undici:request:headers', ({ request: { method, path }, response }) => {
-  if (method === 'GET' || response.statusCode >= 300 || !path.startsWith('/api') || /dryRun|backuptargets|leases/.test(path)) return;
+  if (method === 'GET' || response.statusCode >= 300 || !path.startsWith('/api') || /dryRun|backuptargets|leases|selfsubjectreviews/.test(path)) return;
   console.log('killed after', method, path);
   process.kill(process.pid, 'SIGKILL');
 });`;
@@ -73,8 +78,8 @@ export async function installWithRestores(cluster: TestCluster): Promise<void> {
   await sh(`${install!.trim()} --timeout 10m --values ~/controller.json --values ~/restores.json`);
 }
 
-/** Replaces the controller's pod with one that is killed after each write, or with a normal one. */
-export async function setControllerKilling(cluster: TestCluster, isKilling: boolean): Promise<void> {
+/** Replaces the controller's pod with one that is killed after each write. */
+export async function killControllerAfterEachWrite(cluster: TestCluster): Promise<void> {
   const preload = `data:text/javascript,${encodeURIComponent(KILL_AFTER_EACH_WRITE)}`;
   const loop = [
     'sh',
@@ -92,9 +97,7 @@ export async function setControllerKilling(cluster: TestCluster, isKilling: bool
   const patch = JSON.stringify({ spec: { template: { spec: { containers: [container] } } } });
   const kubectl = (words: string, input?: string): Promise<string> =>
     cluster.kubectl(`--namespace etcd-kloset ${words}`, input);
-  await (isKilling
-    ? kubectl('patch deployment etcd-kloset-controller --patch "$(cat)"', patch)
-    : kubectl('rollout undo deployment etcd-kloset-controller'));
+  await kubectl('patch deployment etcd-kloset-controller --patch "$(cat)"', patch);
   await waitFor('one controller', async () => {
     await kubectl('rollout status deployment etcd-kloset-controller --timeout=20s');
     return !(await kubectl('get pods -l app.kubernetes.io/component=controller -o name')).includes('\n');
@@ -133,25 +136,55 @@ export class RestoreRuns {
     return this.waitUntil(name, ({ finishedAt }) => finishedAt !== undefined);
   }
 
+  /** Plans, approves and finishes a run, and prints how it went. */
+  async restore(name: string, from: object, into: object = { statefulSet: 'etcd' }): Promise<RunStatus> {
+    await this.approve(await this.plan(name, from, into));
+    const status = await this.finish(name);
+    process.stderr.write(`${status.plan!.summary}${await this.describeSteps(name)}\n${status.message}\n`);
+    return status;
+  }
+
+  /** Lists the duration and the result of each step, from the controller's log. */
+  async describeSteps(name: string): Promise<string> {
+    const log = await this.#cluster.kubectl('-n etcd-kloset logs deployment/etcd-kloset-controller');
+    return log
+      .split('\n')
+      .filter((line) => line.includes(`"${NAMESPACE}/${name}"`) && line.includes('"step"'))
+      .map(
+        (line) =>
+          (JSON.parse(line) as { step: Record<'name' | 'startedAt' | 'finishedAt' | 'message', string> })
+            .step,
+      )
+      .map(
+        (step) =>
+          `${step.name} ${((Date.parse(step.finishedAt) - Date.parse(step.startedAt)) / 1000).toFixed(1)} s ${step.message}`,
+      )
+      .join('\n');
+  }
+
+  reach(name: string, step: string): Promise<RunStatus> {
+    return this.waitUntil(name, ({ steps }) => steps?.at(-1)?.name === step);
+  }
+
   /** Waits for as long as the run keeps reaching new steps. */
   async waitUntil(name: string, isReached: (status: RunStatus) => boolean): Promise<RunStatus> {
-    for (let steps = 0; ;) {
+    for (let step: string | undefined; ;) {
       const status = await waitFor(
         `the RestoreRun ${name}`,
         async () => {
           const current = JSON.parse(
             await this.#hosted.kubectl(`get restorerun ${name} -o 'jsonpath={.status}'`),
           ) as RunStatus;
-          if (isReached(current) || current.finishedAt !== undefined || (current.steps?.length ?? 0) > steps)
+          if (isReached(current) || current.finishedAt !== undefined || current.steps?.at(-1)?.name !== step)
             return current;
           throw new Error(current.message);
         },
-        2000,
+        1000,
       );
       if (isReached(status)) return status;
       if (status.finishedAt !== undefined)
         throw new Error(`The RestoreRun ${name} ended early: ${status.message}`);
-      steps = status.steps!.length;
+      step = status.steps?.at(-1)?.name;
     }
   }
 }

@@ -1,0 +1,4 @@
+import { createBitnamiShape } from './support/chart-shapes.ts';
+import { describeLostQuorum } from './support/lost-quorum-scenario.ts';
+
+describe('an etcd with the shape of the chart bitnami/etcd', () => describeLostQuorum(createBitnamiShape));

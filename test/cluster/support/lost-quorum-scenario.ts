@@ -1,0 +1,133 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ChartShape } from './chart-shapes.ts';
+import { HostedEtcd, NAMESPACE } from './hosted-etcd.ts';
+import { installWithRestores, RestoreRuns, type RunStatus } from './restore-runs.ts';
+import { type TestCluster, useCluster } from './test-cluster.ts';
+import { waitFor } from './wait.ts';
+import { fillPlaceholders, runInRepository } from './workstation.ts';
+
+const RESTORED = { phase: 'Complete', outcome: 'Restored' };
+
+/** Restores an etcd after two of its three members are corrupted, restores it again, and reverses that. The tests build on each other. */
+export function describeLostQuorum(
+  createShape: (cluster: TestCluster, hosted: HostedEtcd) => ChartShape,
+): void {
+  const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
+  let hosted: HostedEtcd;
+  let runs: RestoreRuns;
+  let shape: ChartShape;
+  /** Taken before authentication was enabled, and before any tenant existed. */
+  let first: string;
+  let second: RunStatus;
+
+  const listKeys = async (): Promise<string[]> =>
+    (await shape.etcdctl('get --prefix / --keys-only')).split(/\n+/);
+  const readAs = (tenant: string, key: string): Promise<string> =>
+    cluster().kubectl(
+      `-n ${shape.tenantNamespace} exec deployment/${tenant} -- etcdctl get ${key} --keys-only`,
+    );
+  const readTarget = (field: string): Promise<string> =>
+    hosted.kubectl(`get backuptarget etcd -o 'jsonpath={.status.${field}}'`);
+  const findDatabase = async (member: number): Promise<string> => {
+    const volume = await hosted.kubectl(`get pvc data-etcd-${member} -o 'jsonpath={.spec.volumeName}'`);
+    return `/var/volumes/${volume.replace('local-', '')}/${shape.dataDir}/member/snap/db`;
+  };
+  const runCli = (words: string): Promise<string> =>
+    runInRepository(
+      cluster().desk,
+      `etcd-kloset ${words} --store '${fillPlaceholders('s3://etcd-backups/main?region=eu-central-1')}' --key-file ~/etcd-owner.key --cluster ${NAMESPACE}.etcd`,
+    );
+
+  async function waitForScheduledBackup(): Promise<void> {
+    const now = Date.now();
+    await waitFor('a scheduled backup', async () => Date.parse(await readTarget('newestProven.time')) > now);
+  }
+
+  /** Overwrites both meta pages of a member's database while its process is frozen, and then kills that process. */
+  async function corrupt(member: number): Promise<void> {
+    const id = await hosted.kubectl(
+      `get pod etcd-${member} -o 'jsonpath={.status.containerStatuses[0].containerID}'`,
+    );
+    const kill = (signal: string): string =>
+      `ctr -n k8s.io task kill --signal ${signal} ${id.replace('containerd://', '')}`;
+    const overwrite = `dd if=/dev/urandom of=${await findDatabase(member)} bs=4096 count=8 conv=notrunc`;
+    await cluster().controlPlanes[0]!.sh(`${kill('SIGSTOP')}; ${overwrite}; ${kill('SIGKILL')}`);
+    await waitFor('the crash', async () =>
+      (await hosted.kubectl(`get pod etcd-${member}`)).includes('CrashLoopBackOff'),
+    );
+  }
+
+  it('is restored after two members are corrupted, to a time whose base snapshot predates authentication', async () => {
+    await installWithRestores(cluster());
+    hosted = new HostedEtcd(cluster());
+    runs = new RestoreRuns(cluster(), hosted);
+    shape = createShape(cluster(), hosted);
+    await shape.install();
+    await shape.etcdctl('put /alpha/first x');
+    first = await hosted.addTarget({
+      ...shape.connection,
+      schedule: { cron: '* * * * *' },
+      objectiveSeconds: 3600,
+    });
+    for (const words of ['user add root:first', 'user grant-role root root']) await hosted.etcdctl(words);
+    await hosted.etcdctl('auth enable');
+    for (const tenant of ['alpha', 'beta']) await shape.addTenant(tenant);
+    await shape.changeRootPassword?.();
+    await waitForScheduledBackup();
+    await shape.etcdctl('put /beta/second x');
+    await sleep(25_000);
+    const time = new Date().toISOString();
+    await sleep(5000);
+    await shape.etcdctl('del --prefix /alpha/');
+    await sleep(25_000);
+    await Promise.all([1, 2].map(corrupt));
+
+    expect(await runs.restore('disaster', { snapshot: first, time })).toMatchObject(RESTORED);
+    expect(await listKeys()).toEqual(['/alpha/first', '/beta/second']);
+    await hosted.expectNoVolumeLost(6);
+  });
+
+  it('keeps its tenants apart, and its files private', async () => {
+    expect(await shape.etcdctl('auth status')).toContain('Status: true');
+    expect(await readAs('beta', '/beta/second')).toBe('/beta/second');
+    await expect(readAs('alpha', '/beta/second')).rejects.toThrow('permission denied');
+    const node = cluster().controlPlanes[0]!;
+    const database = await findDatabase(0);
+    expect(await node.sh(`stat -c '%u %A' ${database}`)).toMatch(new RegExp(`^${shape.owner} -rw-.{3}---$`));
+    expect(
+      (await node.trySh(`setpriv --reuid 65534 --regid 65534 --clear-groups head -c1 ${database}`)).stderr,
+    ).toContain('Permission denied');
+  });
+
+  it('is backed up again on its schedule and continuously, and `now` is the data that it serves', async () => {
+    await waitForScheduledBackup();
+    await shape.etcdctl('put /alpha/third x');
+    const revision = Number(/"Revision" : (\d+)/.exec(await shape.etcdctl('endpoint status -w fields'))![1]);
+    await sleep(25_000);
+    expect((await runs.plan('now', { time: 'now' }, { statefulSet: 'etcd' })).plan?.point.revision).toBe(
+      revision,
+    );
+    await waitFor('protection', () =>
+      hosted.kubectl('wait backuptarget/etcd --for=condition=Protected --timeout=20s'),
+    );
+  });
+
+  it('is restored a second time', async () => {
+    await shape.etcdctl('put /beta/last-write x');
+    second = await runs.restore('again', { snapshot: first });
+    expect(second).toMatchObject(RESTORED);
+    expect(await listKeys()).toEqual(['/alpha/first']);
+    await expect(readAs('beta', '/alpha/first')).rejects.toThrow('permission denied');
+  });
+
+  it('has that run reversed from its safety backup, after retention has forgotten the other snapshots', async () => {
+    await runCli('forget --keep-last 1');
+    expect(await runCli('snapshots --forgotten')).toMatch(/\d{8}t\d{9}z/);
+    expect(second.safetyBackup?.pinnedUntil).toBeDefined();
+    expect(await runs.restore('reverse', { snapshot: second.safetyBackup!.snapshot })).toMatchObject(
+      RESTORED,
+    );
+    expect(await listKeys()).toEqual(['/alpha/first', '/alpha/third', '/beta/last-write', '/beta/second']);
+    await hosted.expectNoVolumeLost(12);
+  });
+}
