@@ -356,12 +356,12 @@ controller:
     rules: []
     # [{ kind: kamaji, spec: { store: main, schedule: { cron: '17 * * * *' } } }]
     discover: []
-  # The namespaces in which the controller may read Secrets. They must exist. Default: all namespaces.
+  # The namespaces in which the controller may read Secrets. They must exist. Default: all namespaces, or those of the rules if the owner key is mounted.
   secretNamespaces: []
   # RestoreRun resources: see docs/services/restore-run.md. They need Kubernetes 1.30 or later, and ownerKey.mountInApi.
   restores:
     enabled: false
-    # The namespaces in which the controller may run Jobs, stop workloads and swap claims. They must exist. Default: all namespaces.
+    # The namespaces in which the controller may run Jobs, stop workloads and swap claims. They must exist. Default: those of the rules with allowRestores.
     namespaces: []
   # The ports of the Kubernetes API server, for the network policy.
   kubernetesPorts: [443, 6443]

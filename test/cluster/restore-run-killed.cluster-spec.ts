@@ -1,5 +1,5 @@
 import { schemalessCrd } from '../compat/support/schemaless-crd.ts';
-import { HostedEtcd, NAMESPACE, TLS } from './support/hosted-etcd.ts';
+import { HostedEtcd, TLS } from './support/hosted-etcd.ts';
 import { installWithRestores, RestoreRuns, killControllerAfterEachWrite } from './support/restore-runs.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';

@@ -170,6 +170,13 @@ await describeWith(
         'exactly one volume claim template',
       ],
       ['scaling down would delete the volumes', deleting, {}, {}, 'whenScaled'],
+      [
+        'a hook may remove the members',
+        {},
+        { containers: [{ ...ETCD, lifecycle: { preStop: { exec: { command: ['prestop.sh'] } } } }] },
+        {},
+        'preStop hook',
+      ],
       ['COUNT is wrong', {}, {}, { COUNT: '1' }, 'has 2 replicas'],
       ['Pod Security rejects its pods', {}, { securityContext: {} }, {}, 'violates PodSecurity'],
       ['its image does not start', {}, {}, { FAIL: '* wait *-trial *' }, 'injected failure'],

@@ -6,7 +6,7 @@ import { validateObjects } from './support/kube-schemas.ts';
 
 interface Role extends KubeObject {
   readonly rules?: readonly { readonly resources: readonly string[]; readonly verbs: readonly string[] }[];
-  readonly roleRef?: { readonly name: string };
+  readonly roleRef?: { readonly kind: string; readonly name: string };
 }
 
 async function render(restores: object | null | undefined, enabled = true): Promise<Role[]> {
@@ -20,7 +20,7 @@ function listPermissions(objects: readonly Role[], kind: 'ClusterRoleBinding' | 
     .filter((binding) => binding.kind === kind)
     .flatMap(({ roleRef, metadata: { namespace = '' } }) =>
       objects
-        .filter(({ metadata }) => metadata.name === roleRef!.name)
+        .filter((role) => role.kind === roleRef!.kind && role.metadata.name === roleRef!.name)
         .flatMap(({ rules = [] }) => rules)
         .flatMap(({ verbs, resources }) =>
           verbs.flatMap((verb) => resources.map((resource) => `${verb} ${resource} ${namespace}`.trim())),
@@ -76,7 +76,12 @@ await describeWith(
     });
 
     it('never let the controller approve a run or delete a volume', () => {
-      const granted = listPermissions(on, 'ClusterRoleBinding');
+      const granted = on
+        .filter(({ metadata }) => !metadata.name.endsWith('-approver'))
+        .flatMap(({ rules = [] }) => rules)
+        .flatMap(({ verbs, resources }) =>
+          verbs.flatMap((verb) => resources.map((resource) => `${verb} ${resource}`)),
+        );
       expect(granted).toEqual(
         expect.arrayContaining(['patch persistentvolumes', 'delete persistentvolumeclaims']),
       );
@@ -86,8 +91,30 @@ await describeWith(
       ).toEqual([]);
     });
 
+    it('give the controller no access to Secrets or pods in all namespaces, and neither do drills', async () => {
+      const withDrills = parseObjects(
+        await helmTemplate({ controller: { enabled: true }, drillWorker: { enabled: true } }),
+      );
+      expect(listPermissions(off, 'ClusterRoleBinding')).toContain('get secrets');
+      for (const objects of [on, withDrills])
+        expect(listPermissions(objects, 'ClusterRoleBinding').join()).not.toMatch(/secrets|pods|jobs/);
+    });
+
+    it.each([
+      [{ secretNamespaces: ['shop', 'etcd-kloset'] }],
+      [{ restores: { enabled: true, namespaces: ['etcd-kloset'] } }],
+      [{ config: { secrets: ['etcd-kloset-owner-key'] } }],
+    ])('refuse %j, which would give the controller the owner key', async (values) => {
+      const controller = { enabled: true, ...values };
+      await expect(helmTemplate({ controller, ownerKey: { mountInApi: true } })).rejects.toThrow(
+        'the owner key',
+      );
+    });
+
     it('limit the controller and the Jobs’ access to the API to the listed namespaces', async () => {
-      const objects = await render({ enabled: true, namespaces: ['shop', 'blog'] });
+      const restores = { enabled: true, namespaces: ['shop', 'blog'] };
+      const controller = { enabled: true, restores, secretNamespaces: ['shop'] };
+      const objects: Role[] = parseObjects(await helmTemplate({ controller }));
       const before = listPermissions(off, 'ClusterRoleBinding');
       expect(
         listPermissions(objects, 'ClusterRoleBinding').filter(

@@ -47,6 +47,7 @@ describe('reconciling BackupTargets and BackupRuns', () => {
       retentions: [],
       allowedEndpoints: [],
       allowRestores: false,
+      inheritBackups: [],
       maxClusters,
     };
     targets = new TargetReconciler({

@@ -152,6 +152,9 @@ function startReconcileLoops({
     }
   };
   const management = watchManagementCluster(kube, { name, log, onTargets, onRuns: () => runs.wake() });
+  const restores = config.restores.enabled
+    ? startRestoreReconciler({ config, api, kube, management: name }, log, () => targets.wake())
+    : undefined;
   const targetReconciler = new TargetReconciler({
     config,
     api,
@@ -159,8 +162,13 @@ function startReconcileLoops({
     digestKey: apiKey,
     log,
     wake: () => targets.wake(),
+    listPausedClusters: () => (restores === undefined ? [] : restores.listPausedClusters()),
   });
-  const runReconciler = new RunReconciler(api, management);
+  const runReconciler = new RunReconciler(
+    api,
+    management,
+    (cluster) => restores?.listPausedClusters()?.includes(cluster) === true,
+  );
   const discovery = new Discovery(management, config.discover, log);
   const notListed = new Error('The BackupTargets have not been reconciled yet.');
   let failure: Error | undefined = notListed;
@@ -181,9 +189,6 @@ function startReconcileLoops({
   });
   const runs = keepRunning(task('runs', RUNS_INTERVAL_MS), () => runReconciler.round());
   const discoveryLoop = keepRunning(task('discovery', DISCOVERY_INTERVAL_MS), () => discovery.round());
-  const restores = config.restores.enabled
-    ? startRestoreReconciler({ config, api, kube, management: name }, log)
-    : undefined;
   return {
     state: () => ({
       name,
@@ -203,10 +208,13 @@ function startReconcileLoops({
  * Creates a client for the cluster that the services run in. Unlike a remote cluster's, its kubeconfig must
  * be readable at startup.
  */
-export function openHomeCluster({ kubeconfigFile }: Pick<ControllerConfig, 'kubeconfigFile'>): KubeClient {
+export function openHomeCluster({
+  kubeconfigFile,
+  bindRoles,
+}: Pick<ControllerConfig, 'kubeconfigFile' | 'bindRoles'>): KubeClient {
   const kubeconfig = findKubeconfig(kubeconfigFile);
   kubeconfig.current();
-  return new KubeClient(kubeconfig);
+  return new KubeClient(kubeconfig, bindRoles);
 }
 
 /** Returns the name of each management cluster with a client for it. */

@@ -213,6 +213,13 @@ spec:
                         required:
                           - name
                       maxItems: 100
+                    users:
+                      type: string
+                      description: etcd's users, roles, passwords and authentication setting. Current (the default) keeps those of the destination, Snapshot restores those of the base snapshot, and None removes all and turns authentication off.
+                      enum:
+                        - Current
+                        - Snapshot
+                        - None
                     dataDir:
                       type: string
                       description: The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.
@@ -228,8 +235,8 @@ spec:
                       message: give exactly one of statefulSet, prefix and tenantControlPlane
                     - rule: '!has(self.prefix) || has(self.clients)'
                       message: list the tenant's workloads in clients; use [] if you stop them yourself
-                    - rule: has(self.statefulSet) || !(has(self.dataDir) || has(self.peerUrl))
-                      message: dataDir and peerUrl apply only to a statefulSet
+                    - rule: has(self.statefulSet) || !(has(self.dataDir) || has(self.peerUrl) || has(self.users))
+                      message: dataDir, peerUrl and users apply only to a statefulSet
                 stepTimeoutSeconds:
                   type: integer
                   description: A step that takes longer fails, and the restore is rolled back.
@@ -266,7 +273,7 @@ spec:
                       description: The value for the approval.
                     summary:
                       type: string
-                      description: The plan as text.
+                      description: The plan as text, or why the run was refused.
                   description: What the restore will do.
                   x-kubernetes-preserve-unknown-fields: true
                 approval:
@@ -282,7 +289,7 @@ spec:
                       format: date-time
                 steps:
                   type: array
-                  description: The steps so far. The last one is the current step.
+                  description: The step that failed, if any, and last the current step. The events list all steps.
                   items:
                     type: object
                     properties:
@@ -304,11 +311,19 @@ spec:
                     properties: {}
                     description: The old and the restored PersistentVolume of a member.
                     x-kubernetes-preserve-unknown-fields: true
+                releasedVolumes:
+                  type: array
+                  description: The PersistentVolumes that have no claim at the end. They stay on Retain.
+                  items:
+                    type: string
                 safetyBackup:
                   type: object
                   properties: {}
-                  description: The backup of the shared etcd from before the first write.
+                  description: The backup from after the clients were stopped. Restoring it reverses the run.
                   x-kubernetes-preserve-unknown-fields: true
+                state:
+                  type: string
+                  description: The controller's own record of an active run.
                 outcome:
                   type: string
                   description: 'Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'

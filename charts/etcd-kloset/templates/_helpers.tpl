@@ -188,6 +188,7 @@ app.kubernetes.io/component: redis
 {{- $fromAnywhere := printf "http://%s-api.%s.svc:%v" (include "etcd-kloset.fullname" .) .Release.Namespace .Values.service.port }}
 {{- $_ := set $controller "restores" (merge (dict "enabled" true) ($controller.restores | default dict) (dict "image" $image "apiUrl" $fromAnywhere)) }}
 {{- end }}
+{{- with include "etcd-kloset.onDemandRoles" . | fromJson }}{{ $_ := set $controller "bindRoles" (keys . | sortAlpha) }}{{ end }}
 {{- toYaml (dict "controller" $controller "ops" .Values.config.ops "log" (.Values.config.log | default dict)) }}
 {{- end }}
 

@@ -10,6 +10,7 @@
 ---
 {{ $made := fromYaml . }}
 {{- $_ := set $made.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
+{{- with $.Values.commonLabels }}{{ $_ := set $made.metadata "labels" . }}{{ end }}
 {{- toYaml $made }}
 {{- end }}
 ---
@@ -25,6 +26,16 @@ rules:
   # The controller binds volumes to other claims. It cannot delete one.
   - { apiGroups: [''], resources: [persistentvolumes], verbs: [get, patch] }
   - { apiGroups: [kamaji.clastix.io], resources: [datastores, tenantcontrolplanes], verbs: [get, list] }
+  # The new volumes must be where the members can run.
+  - { apiGroups: [''], resources: [nodes], verbs: [get, list] }
+  - { apiGroups: [storage.k8s.io], resources: [storageclasses], verbs: [get] }
+  {{- if not .Values.controller.restores.namespaces }}
+  # Kamaji's tenants and HyperShift's HostedClusters are outside the namespace of their etcd.
+  - { apiGroups: [apps], resources: [deployments], verbs: [get] }
+  - { apiGroups: [apps], resources: [deployments/scale], verbs: [patch] }
+  - { apiGroups: [kamaji.clastix.io], resources: [tenantcontrolplanes], verbs: [patch] }
+  - { apiGroups: [hypershift.openshift.io], resources: [hostedclusters], verbs: [get, patch] }
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -46,10 +57,10 @@ rules:
   - { apiGroups: [apps], resources: [deployments, statefulsets], verbs: [get, list] }
   - { apiGroups: [apps], resources: [deployments/scale, statefulsets/scale], verbs: [patch] }
   - { apiGroups: [batch], resources: [jobs], verbs: [get, list, create, delete] }
-  # Pods are created only as a dry run.
-  - { apiGroups: [''], resources: [pods], verbs: [list, create] }
+  # Kubernetes neither stops nor starts the members of an OrderedReady StatefulSet past a broken one, so the controller does.
+  - { apiGroups: [''], resources: [pods], verbs: [list, create, delete] }
   - { apiGroups: [''], resources: [services], verbs: [list] }
-  - { apiGroups: [''], resources: [persistentvolumeclaims], verbs: [get, create, delete] }
+  - { apiGroups: [''], resources: [persistentvolumeclaims], verbs: [get, create, patch, delete] }
   # Each Job gets its download ticket in a Secret.
   - { apiGroups: [''], resources: [secrets], verbs: [get, create, update, delete] }
   - { apiGroups: [''], resources: [events], verbs: [create] }
@@ -57,15 +68,13 @@ rules:
   - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [etcd-kloset-restore], verbs: [get, update, delete] }
   - { apiGroups: [kamaji.clastix.io], resources: [tenantcontrolplanes], verbs: [patch] }
   - { apiGroups: [hypershift.openshift.io], resources: [hostedclusters, hostedcontrolplanes], verbs: [get, patch] }
-{{- range .Values.controller.restores.namespaces | default (list "") }}
+{{- range .Values.controller.restores.namespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ if . }}RoleBinding{{ else }}ClusterRoleBinding{{ end }}
+kind: RoleBinding
 metadata:
   name: {{ $name }}-in-namespace
-  {{- with . }}
   namespace: {{ . }}
-  {{- end }}
   labels:
     {{- include "etcd-kloset.labels" $ | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}-in-namespace }

@@ -54,12 +54,11 @@ rules:
   - {{ toJson (merge (dict "verbs" (list "list")) (index $kinds .kind)) }}
   {{- end }}
   {{- end }}
-  # The UID of kube-system identifies this Kubernetes cluster.
+  # The UID of kube-system identifies this Kubernetes cluster. That of another namespace tells it from an earlier one of its name.
   - apiGroups: ['']
     resources: [namespaces]
-    resourceNames: [kube-system]
     verbs: [get]
-  {{- if not .Values.controller.secretNamespaces }}
+  {{- if not (or .Values.controller.secretNamespaces (include "etcd-kloset.hasOwnerKey" .)) }}
   # The controller reads the Secrets that BackupTargets refer to. It cannot list Secrets.
   - {{ toJson $secrets }}
   {{- end }}

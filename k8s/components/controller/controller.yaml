@@ -680,10 +680,9 @@ rules:
   - apiGroups: [etcd-kloset.io]
     resources: [backuptargets/status, backupruns/status]
     verbs: [update]
-  # The UID of kube-system identifies this Kubernetes cluster.
+  # The UID of kube-system identifies this Kubernetes cluster. That of another namespace tells it from an earlier one of its name.
   - apiGroups: ['']
     resources: [namespaces]
-    resourceNames: [kube-system]
     verbs: [get]
   # The controller reads the Secrets that BackupTargets refer to. It cannot list Secrets.
   - { 'apiGroups': [''], 'resources': ['secrets'], 'verbs': ['get'] }

@@ -14,10 +14,14 @@ export type ClusterView = Schemas['Cluster'];
 export type ClusterProbe = Schemas['ClusterProbe'];
 export type JobView = Schemas['Job'];
 export type TicketRequest = Schemas['TicketRequest'];
+export type ReportedProblem = Schemas['ReportedProblem'];
+export type RestorePlanView = Schemas['RestorePlan'];
 
 interface RestorePlanQuery extends Pick<TicketRequest, 'cluster' | 'store' | 'revision' | 'prefix'> {
   readonly time?: string | undefined;
-  readonly aboveRevision: number;
+  readonly aboveRevision?: number;
+  readonly into?: string | undefined;
+  readonly users?: 'current' | 'snapshot' | 'none' | undefined;
 }
 
 const PAGE_SIZE = '200';
@@ -49,8 +53,17 @@ export interface KlosetApi {
 }
 
 /** The operations that a RestoreRun needs. */
-export interface RestoreApi extends Pick<KlosetApi, 'backUp' | 'job' | 'cluster'> {
-  planRestore(snapshot: string, query: RestorePlanQuery): Promise<Schemas['RestorePlan']>;
+export interface RestoreApi extends Pick<KlosetApi, 'backUp' | 'job' | 'cluster' | 'probe'> {
+  planRestore(snapshot: string, query: RestorePlanQuery): Promise<RestorePlanView>;
+  /** Replaces the open problems that this source has reported. */
+  reportProblems(source: string, items: readonly ReportedProblem[]): Promise<void>;
+  unfinishedJobs(cluster: string): Promise<readonly Pick<JobView, 'id'>[]>;
+  cancel(job: string): Promise<void>;
+  /** The API queues the pin at once, and then waits for the maintenance worker. */
+  pin(
+    snapshot: string,
+    request: { readonly cluster: string; readonly until: string; readonly timeoutMs?: number | undefined },
+  ): Promise<Schemas['KeeperOrder']>;
   issueTicket(snapshot: string, request: TicketRequest): Promise<Schemas['Ticket']>;
 }
 
@@ -116,6 +129,29 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
         client.GET('/v1/snapshots/{snapshot}/restore-plan', {
           params: { path: { snapshot }, query },
           fetch: (request) => fetchWithRateLimitRetry(request, PLAN_TIMEOUT_MS),
+        }),
+      ),
+    async reportProblems(source, items) {
+      await bodyOf(
+        client.PUT('/v1/problems/reports/{source}', {
+          params: { path: { source } },
+          body: { items: [...items] },
+        }),
+      );
+    },
+    async unfinishedJobs(cluster) {
+      const { items } = await bodyOf(client.GET('/v1/jobs', { params: { query: { cluster } } }));
+      return items.filter(({ state }) => !['committed', 'failed', 'cancelled'].includes(state));
+    },
+    async cancel(job) {
+      await bodyOf(client.POST('/v1/jobs/{job}/cancel', { params: { path: { job } } }));
+    },
+    pin: (snapshot, { cluster, until, timeoutMs }) =>
+      bodyOf(
+        client.POST('/v1/snapshots/{snapshot}/pin', {
+          params: { path: { snapshot }, query: { cluster } },
+          body: { until },
+          fetch: (request) => fetchWithRateLimitRetry(request, timeoutMs),
         }),
       ),
     issueTicket: (snapshot, body) =>

@@ -4,6 +4,7 @@ import { withTimeout } from '@etcd-kloset/timing';
 import { HttpMethod, type KubeConfig, RequestContext, Watch } from '@kubernetes/client-node';
 import { type Dispatcher, getGlobalDispatcher } from 'undici';
 import { ControllerError, KubeApiError, hasKubeStatus } from '../errors.ts';
+import { bindRoles } from './bind-roles.ts';
 import { type KubeList } from './kube-object.ts';
 import { type KubeconfigSource } from './kubeconfig.ts';
 
@@ -17,6 +18,8 @@ const PAGE_SIZE = 500;
 /** An API server answers 429 while it is overloaded, or while it fills the cache for a new kind. */
 const THROTTLED_ATTEMPTS = 4;
 const LONGEST_WAIT_SECONDS = 5;
+/** The pauses in which the API server learns of a new RoleBinding. */
+const BINDING_PAUSES_MS = [200, 500, 2000];
 /**
  * The maximum number of characters to quote from an error response that is not a Kubernetes Status object.
  */
@@ -38,9 +41,12 @@ export type KubeRequests = Pick<
 /** A minimal client for the Kubernetes REST API. Objects are addressed by their API paths. */
 export class KubeClient {
   readonly #kubeconfig: KubeconfigSource;
+  readonly #roles: readonly string[];
   #signedIn: Promise<SignedIn> | undefined;
 
-  constructor(kubeconfig: KubeconfigSource) {
+  /** @param roles the ClusterRoles to bind in a namespace that denies a request; see {@link bindRoles} */
+  constructor(kubeconfig: KubeconfigSource, roles: readonly string[] = []) {
+    this.#roles = roles;
     this.#kubeconfig = kubeconfig;
   }
 
@@ -155,8 +161,24 @@ export class KubeClient {
       await sleep(Math.min(Number(answer.headers['retry-after']) || 1, LONGEST_WAIT_SECONDS) * 1000);
       return this.#call(method, path, body, attempt + 1);
     }
+    const pauseMs = BINDING_PAUSES_MS[attempt - 1];
+    if (
+      answer.statusCode === 403 &&
+      pauseMs !== undefined &&
+      (await this.#bindRolesAfter(parseErrorMessage(text)))
+    ) {
+      await sleep(pauseMs);
+      return this.#call(method, path, body, attempt + 1);
+    }
     if (answer.statusCode >= 300) throw new KubeApiError(what, answer.statusCode, parseErrorMessage(text));
     return JSON.parse(text) as Answer;
+  }
+
+  /** Returns true if RBAC denied a request in a namespace where the controller may bind its roles. */
+  async #bindRolesAfter(denial: string): Promise<boolean> {
+    const [, namespace] =
+      /cannot \w+ resource "(?!rolebindings).* in the namespace "([^"]+)"/.exec(denial) ?? [];
+    return this.#roles.length > 0 && namespace !== undefined && bindRoles(this, this.#roles, namespace);
   }
 
   async #signIn(): Promise<SignedIn> {

@@ -3,13 +3,36 @@ import { type KubeObject } from './kube-object.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
+export interface Requirement {
+  readonly key: string;
+  readonly operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist' | 'Gt' | 'Lt';
+  readonly values?: readonly string[];
+}
+
 export interface LabelSelector {
   readonly matchLabels?: Labels;
-  readonly matchExpressions?: readonly {
-    readonly key: string;
-    readonly operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist';
-    readonly values?: readonly string[];
-  }[];
+  readonly matchExpressions?: readonly Requirement[];
+}
+
+export interface NodeSelectorTerm {
+  readonly matchExpressions?: readonly Requirement[];
+  readonly matchFields?: readonly Requirement[];
+}
+
+interface NodeSelector {
+  readonly nodeSelectorTerms: readonly NodeSelectorTerm[];
+}
+
+export interface Toleration {
+  readonly key?: string;
+  readonly operator?: string;
+  readonly value?: string;
+  readonly effect?: string;
+}
+
+interface TopologyRule {
+  readonly topologyKey: string;
+  readonly labelSelector?: LabelSelector;
 }
 
 export interface Probe {
@@ -35,11 +58,15 @@ export interface Container {
   readonly securityContext?: SecurityContext;
   readonly readinessProbe?: Probe;
   readonly startupProbe?: Probe;
+  readonly lifecycle?: {
+    readonly preStop?: { readonly exec?: { readonly command?: readonly string[] }; readonly sleep?: object };
+  };
 }
 
 export interface SecurityContext {
   readonly runAsUser?: number;
   readonly runAsGroup?: number;
+  readonly runAsNonRoot?: boolean;
   readonly fsGroup?: number;
   readonly supplementalGroups?: readonly number[];
   readonly seLinuxOptions?: object;
@@ -47,15 +74,25 @@ export interface SecurityContext {
 
 export interface PodSpec {
   readonly containers: readonly Container[];
-  readonly volumes?: readonly { readonly persistentVolumeClaim?: { readonly claimName: string } }[];
+  readonly volumes?: readonly {
+    readonly name?: string;
+    readonly persistentVolumeClaim?: { readonly claimName: string };
+  }[];
   readonly securityContext?: SecurityContext;
   readonly nodeSelector?: Labels;
-  readonly tolerations?: readonly object[];
+  readonly nodeName?: string;
+  readonly tolerations?: readonly Toleration[];
+  readonly topologySpreadConstraints?: readonly (TopologyRule & {
+    readonly maxSkew: number;
+    readonly whenUnsatisfiable: string;
+    readonly minDomains?: number;
+    readonly nodeTaintsPolicy?: string;
+  })[];
   readonly imagePullSecrets?: readonly { readonly name: string }[];
   readonly affinity?: {
-    readonly nodeAffinity?: { readonly requiredDuringSchedulingIgnoredDuringExecution?: object };
+    readonly nodeAffinity?: { readonly requiredDuringSchedulingIgnoredDuringExecution?: NodeSelector };
     readonly podAntiAffinity?: {
-      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly { readonly topologyKey: string }[];
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly TopologyRule[];
     };
   };
 }
@@ -73,6 +110,9 @@ export interface Pod extends KubeObject {
     readonly message?: string;
     readonly conditions?: readonly StatusCondition[];
     readonly containerStatuses?: readonly {
+      readonly name?: string;
+      /** Only some container runtimes report it. */
+      readonly user?: { readonly linux?: { readonly uid: number; readonly gid: number } };
       readonly state?: {
         readonly waiting?: { readonly reason?: string; readonly message?: string };
         readonly terminated?: {
@@ -98,9 +138,16 @@ export interface Workload extends KubeObject {
   readonly spec: {
     readonly replicas: number;
     readonly selector: LabelSelector;
-    readonly template: { readonly metadata?: { readonly labels?: Labels }; readonly spec: PodSpec };
+    readonly template: {
+      readonly metadata?: { readonly labels?: Labels; readonly annotations?: Labels };
+      readonly spec: PodSpec;
+    };
   };
-  readonly status?: { readonly observedGeneration?: number; readonly readyReplicas?: number };
+  readonly status?: {
+    readonly observedGeneration?: number;
+    readonly readyReplicas?: number;
+    readonly updateRevision?: string;
+  };
 }
 
 export interface StatefulSet extends Workload {
@@ -133,7 +180,7 @@ export interface Volume extends KubeObject {
     readonly persistentVolumeReclaimPolicy: string;
     readonly storageClassName?: string;
     readonly claimRef?: { readonly namespace: string; readonly name: string; readonly uid?: string };
-    readonly nodeAffinity?: { readonly required?: { readonly nodeSelectorTerms: readonly object[] } };
+    readonly nodeAffinity?: { readonly required?: NodeSelector };
   };
   readonly status?: { readonly phase?: string };
 }
@@ -161,8 +208,16 @@ export function namespacedPath(api: string, plural: string, namespace: string, n
   return name === undefined ? collection : `${collection}/${encodeURIComponent(name)}`;
 }
 
+export function namespacePath(name: string): string {
+  return `/api/v1/namespaces/${encodeURIComponent(name)}`;
+}
+
 export function volumePath(name: string): string {
   return `/api/v1/persistentvolumes/${encodeURIComponent(name)}`;
+}
+
+export function listPodNames({ metadata, spec: { replicas, ordinals } }: StatefulSet): string[] {
+  return Array.from({ length: replicas }, (_, index) => `${metadata.name}-${(ordinals?.start ?? 0) + index}`);
 }
 
 /** Formats a selector as for `kubectl get --selector`. */

@@ -11,6 +11,8 @@ const API = '/apis/kamaji.clastix.io/v1alpha1';
 const PAUSED = 'kamaji.clastix.io/paused';
 
 interface TenantControlPlane extends KubeObject {
+  /** An override keeps one resource in another DataStore, under the same prefix. */
+  readonly spec?: { readonly dataStoreOverrides?: readonly { readonly dataStore?: string }[] };
   readonly status?: {
     readonly storage?: { readonly dataStoreName?: string; readonly setup?: { readonly schema?: string } };
   };
@@ -39,41 +41,61 @@ export async function planDataStoreRestore(
   const [connection] = served.values();
   if (connection === undefined) return undefined;
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
-  const tenants = items.filter(({ status }) => served.has(status?.storage?.dataStoreName ?? ''));
-  return { ...(await planStop(kube, tenants)), credentials: { tls: connection.tls } };
+  const tenants = items.filter((tenant) => listTenantStores(tenant).some((name) => served.has(name)));
+  return {
+    ...(await planStop(kube, tenants, [...served.keys()])),
+    tenants,
+    credentials: { tls: connection.tls },
+  };
 }
 
 /**
  * Plans to stop one tenant. It may be in any namespace, but its DataStore must belong to the namespace of the RestoreRun.
  *
- * @returns also the tenant's key prefix, and the endpoints of its DataStore
+ * @param isTargetEndpoint selects the DataStore to restore, because a tenant may have several
+ * @returns also the tenant's key prefix
  */
 export async function planKamajiTenantRestore(
   kube: KubeRequests,
   runNamespace: string,
   { namespace, name }: NonNullable<RestoreSpec['into']['tenantControlPlane']>,
+  isTargetEndpoint: (endpoint: string) => boolean,
   locate: LocateDataStore,
-): Promise<ProductSteps & { readonly prefix: string; readonly endpoints: readonly string[] }> {
+): Promise<ProductSteps & { readonly prefix: string }> {
   const tenant = await kube.find<TenantControlPlane>(
     namespacedPath(API, 'tenantcontrolplanes', namespace, name),
   );
-  const { dataStoreName, setup } = tenant?.status?.storage ?? {};
-  const dataStore =
-    dataStoreName === undefined
-      ? undefined
-      : await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(dataStoreName)}`);
-  const found = dataStore && locate(dataStore);
-  if (tenant === undefined || typeof found !== 'object' || found.namespace !== runNamespace) {
+  const own = new Map<string, readonly string[]>();
+  for (const each of tenant === undefined ? [] : listTenantStores(tenant)) {
+    const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(each)}`);
+    const found = dataStore && locate(dataStore);
+    if (typeof found === 'object' && found.namespace === runNamespace) own.set(each, found.endpoints);
+  }
+  if (tenant === undefined || own.size === 0) {
     throw notAllowedFailure(
       `There is no TenantControlPlane ${namespace}/${name} whose etcd DataStore has its Secrets in this namespace. Create the RestoreRun in the namespace of the DataStore's BackupTarget.`,
     );
   }
-  if (setup?.schema === undefined || setup.schema === '')
+  if ((tenant.status?.storage?.setup?.schema ?? '') === '')
     throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  await requireOwnPrefix(kube, tenant);
-  return { ...(await planStop(kube, [tenant])), prefix: formatPrefix(tenant), endpoints: found.endpoints };
+  const restored = [...own].flatMap(([each, endpoints]) => (endpoints.some(isTargetEndpoint) ? [each] : []));
+  if (restored.length === 0) {
+    throw unsupportedFailure(
+      "The BackupTarget has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.",
+    );
+  }
+  await requireOwnPrefix(kube, tenant, restored);
+  return { ...(await planStop(kube, [tenant], restored)), prefix: formatPrefix(tenant) };
+}
+
+function listTenantStores({ spec, status }: TenantControlPlane): string[] {
+  const names = [
+    status?.storage?.dataStoreName,
+    ...(spec?.dataStoreOverrides ?? []).map(({ dataStore }) => dataStore),
+  ];
+  return [...new Set(names.filter((name) => name !== undefined))];
 }
 
 function formatPrefix({ status }: TenantControlPlane): string {
@@ -81,12 +103,16 @@ function formatPrefix({ status }: TenantControlPlane): string {
 }
 
 /** Tenants can choose their schema, so one tenant's prefix may contain the keys of another, which keeps running. */
-async function requireOwnPrefix(kube: KubeRequests, tenant: TenantControlPlane): Promise<void> {
+async function requireOwnPrefix(
+  kube: KubeRequests,
+  tenant: TenantControlPlane,
+  restored: readonly string[],
+): Promise<void> {
   const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
   const neighbour = items.find(
     (other) =>
       other.metadata.uid !== tenant.metadata.uid &&
-      other.status?.storage?.dataStoreName === tenant.status?.storage?.dataStoreName &&
+      listTenantStores(other).some((name) => restored.includes(name)) &&
       formatPrefix(other).startsWith(formatPrefix(tenant)),
   )?.metadata;
   if (neighbour === undefined) return;
@@ -95,10 +121,23 @@ async function requireOwnPrefix(kube: KubeRequests, tenant: TenantControlPlane):
   );
 }
 
-/** A tenant's API server and controllers run in one Deployment of the same name. */
-async function planStop(kube: KubeRequests, tenants: readonly TenantControlPlane[]): Promise<ProductSteps> {
+/** A tenant's API server and controllers run in one Deployment of the same name. @param restored the DataStores that are restored */
+async function planStop(
+  kube: KubeRequests,
+  tenants: readonly TenantControlPlane[],
+  restored: readonly string[],
+): Promise<ProductSteps> {
   const names = tenants.map(({ metadata }) => ({ namespace: metadata.namespace!, name: metadata.name }));
   return {
+    warnings: tenants.flatMap((tenant) => {
+      const { namespace = '', name } = tenant.metadata;
+      return listTenantStores(tenant)
+        .filter((each) => !restored.includes(each))
+        .map(
+          (each) =>
+            `the tenant ${namespace}/${name} also has data in the DataStore ${each}: restore that with a second run, to the same time`,
+        );
+    }),
     pauses: tenants.map(({ metadata: { namespace = '', name, annotations } }) => ({
       object: `TenantControlPlane ${namespace}/${name}`,
       path: namespacedPath(API, 'tenantcontrolplanes', namespace, name),

@@ -7,6 +7,9 @@ import { type Connection, type Pause, type Scalable } from '../resources/restore
 export interface ProductSteps {
   readonly pauses: readonly Pause[];
   readonly clients: readonly Scalable[];
+  /** The tenants of a shared etcd. The product separates them by etcd's authentication. */
+  readonly tenants?: readonly KubeObject[] | undefined;
+  readonly warnings?: readonly string[];
   /** The product's own credentials, for a restore without a BackupTarget. */
   readonly credentials?: Omit<Connection, 'endpoints'> | undefined;
 }

@@ -108,6 +108,12 @@ function restoreSpec(): Schema {
         ),
         maxItems: 100,
       },
+      users: {
+        ...text(
+          "etcd's users, roles, passwords and authentication setting. Current (the default) keeps those of the destination, Snapshot restores those of the base snapshot, and None removes all and turns authentication off.",
+        ),
+        enum: ['Current', 'Snapshot', 'None'],
+      },
       dataDir: {
         ...text('The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.'),
         pattern: '^/',
@@ -130,8 +136,8 @@ function restoreSpec(): Schema {
         "list the tenant's workloads in clients; use [] if you stop them yourself",
       ],
       [
-        'has(self.statefulSet) || !(has(self.dataDir) || has(self.peerUrl))',
-        'dataDir and peerUrl apply only to a statefulSet',
+        'has(self.statefulSet) || !(has(self.dataDir) || has(self.peerUrl) || has(self.users))',
+        'dataDir, peerUrl and users apply only to a statefulSet',
       ],
     ),
   );
@@ -154,18 +160,20 @@ const STATUS = object({
   message: text('What the run waits for, or how it ended.'),
   plan: record('What the restore will do.', {
     id: text('The value for the approval.'),
-    summary: text('The plan as text.'),
+    summary: text('The plan as text, or why the run was refused.'),
   }),
   approval: object({ plan: text(), by: text('The Kubernetes user who approved the plan.'), at: time() }),
   steps: list(
     object({ name: text(), startedAt: time(), finishedAt: time(), message: text() }),
-    'The steps so far. The last one is the current step.',
+    'The step that failed, if any, and last the current step. The events list all steps.',
   ),
   volumes: list(
     record('The old and the restored PersistentVolume of a member.'),
     'The volumes that are swapped.',
   ),
-  safetyBackup: record('The backup of the shared etcd from before the first write.'),
+  releasedVolumes: list(text(), 'The PersistentVolumes that have no claim at the end. They stay on Retain.'),
+  safetyBackup: record('The backup from after the clients were stopped. Restoring it reverses the run.'),
+  state: text("The controller's own record of an active run."),
   outcome: text('Which data the destination has: Restored, RolledBack, Unchanged or Abandoned.'),
   downtimeSeconds: integer('The time from stopping the clients until they were ready again.'),
   finishedAt: time(),

@@ -1,5 +1,6 @@
+import { type RestorePlanView, type TicketRequest } from '../api/kloset-api.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { type ClaimSpec, type PodSpec } from '../kube/workloads.ts';
+import { type ClaimSpec, type NodeSelectorTerm, type PodSpec } from '../kube/workloads.ts';
 import { GROUP } from './api-group.ts';
 import { type RunStatus } from './backup-run.ts';
 import { type Condition } from './conditions.ts';
@@ -35,6 +36,7 @@ export interface RestoreSpec {
     readonly clients?: readonly Pick<Scalable, 'kind' | 'name'>[];
     readonly dataDir?: string;
     readonly peerUrl?: string;
+    readonly users?: 'Current' | 'Snapshot' | 'None';
   };
   readonly stepTimeoutSeconds: number;
 }
@@ -73,8 +75,8 @@ export interface MemberPlan {
   readonly claim: string;
   /** The PersistentVolume that holds the member's present data, if it has one. */
   readonly volume?: string | undefined;
-  /** The node selector terms of that volume. The new one is preferably created in the same place. */
-  readonly nodes?: readonly object[] | undefined;
+  /** The nodes on which the new volume must be created. Undefined leaves that to the storage class. */
+  readonly nodes?: readonly NodeSelectorTerm[] | undefined;
   readonly claimLabels: Readonly<Record<string, string>>;
   readonly claimAnnotations: Readonly<Record<string, string>>;
   readonly claimSpec: ClaimSpec;
@@ -99,6 +101,10 @@ export interface Destination {
   readonly connection: Connection;
   readonly pauses: readonly Pause[];
   readonly clients: readonly Scalable[];
+  /** The clusters in the API that back the StatefulSet up. */
+  readonly clusters?: readonly string[];
+  /** Set if the product or the credentials suggest that authentication is enabled. */
+  readonly expectsAuthentication?: boolean;
   readonly volumes?: VolumesPlan;
   readonly tenant?: TenantPlan;
 }
@@ -118,6 +124,7 @@ export interface RestorePoint {
 /** The identity and placement of the Jobs' pods. */
 export type JobPod = Omit<PodSpec, 'containers' | 'volumes'>;
 
+/** Only an active run has `destination`, `pod` and `users` in its status. */
 export interface Plan {
   /** A digest of the run's UID, the restore point and the destination. */
   readonly id: string;
@@ -126,6 +133,9 @@ export interface Plan {
   readonly point: RestorePoint;
   readonly destination: Destination;
   readonly pod: JobPod;
+  readonly users?: Pick<NonNullable<RestorePlanView['authentication']>, 'live' | 'summary'> | undefined;
+  /** How many of a tenant's keys differed when the plan was made. */
+  readonly changes?: RestorePlanView['changes'];
 }
 
 /** A PersistentVolume, and the reclaim policy that it had before the restore protected it. */
@@ -146,8 +156,15 @@ export interface StepRecord {
   readonly finishedAt?: string;
   /** The result of a finished step, or what the current step waits for. */
   readonly message?: string;
+  /** Set if the step made the run fail. */
+  readonly hasFailed?: boolean | undefined;
+  /** Set if the step ended without its result, and the run went on. */
+  readonly isWarning?: boolean | undefined;
 }
 
+export type BackupRecord = Omit<RunStatus, 'conditions'> & { readonly pinnedUntil?: string };
+
+/** The status as the controller uses it. `publishStatus` decides what Kubernetes shows. */
 export interface RestoreStatus {
   readonly observedGeneration?: number | undefined;
   readonly phase: 'Pending' | 'AwaitingApproval' | 'Running' | 'RollingBack' | 'Complete' | 'Failed';
@@ -157,8 +174,17 @@ export interface RestoreStatus {
   /** The last entry is the current step. */
   readonly steps?: readonly StepRecord[];
   readonly volumes?: readonly MemberVolumes[];
-  /** The backup of a shared etcd that a failed tenant restore is rolled back to. */
-  readonly safetyBackup?: Omit<RunStatus, 'conditions'>;
+  /** The volumes of claims that something else created for the members during the swap. */
+  readonly strayVolumes?: readonly string[];
+  /** The volumes that have no claim at the end. They stay on Retain. */
+  readonly releasedVolumes?: readonly string[] | undefined;
+  /** The backup that captures the live users before the volumes are filled. */
+  readonly usersBackup?: BackupRecord | undefined;
+  readonly usersFrom?: TicketRequest['usersFrom'];
+  /** The backup from after the clients have stopped. Restoring it reverses the run. */
+  readonly safetyBackup?: BackupRecord;
+  readonly finalBackup?: BackupRecord;
+  readonly state?: string;
   /** Which data the destination has at the end. */
   readonly outcome?: 'Restored' | 'RolledBack' | 'Unchanged' | 'Abandoned';
   readonly downtimeSeconds?: number | undefined;
@@ -167,7 +193,7 @@ export interface RestoreStatus {
   readonly conditions?: readonly Condition[];
 }
 
-export function isRestoreActive({ status }: RestoreRun): boolean {
+export function isRestoreActive({ status }: Pick<RestoreRun, 'status'>): boolean {
   return status?.phase === 'Running' || status?.phase === 'RollingBack';
 }
 

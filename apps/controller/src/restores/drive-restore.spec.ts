@@ -6,7 +6,6 @@ import { ETCD, HOSTED_CLUSTER, NAMESPACE } from './spec-support/control-planes.t
 import { expectOutcome } from './spec-support/expect-outcome.ts';
 import { currentStep, ManagementCluster, MEMBERS, runPath } from './spec-support/management-cluster.ts';
 import { type Interceptor } from './spec-support/memory-kube.ts';
-import { listSteps } from './step-order.ts';
 
 type Product = ConstructorParameters<typeof ManagementCluster>[0];
 
@@ -98,7 +97,22 @@ describe('the approval of a RestoreRun', () => {
     const status = cluster.run.status!;
     expect(status.approval).toMatchObject({ plan: status.plan!.id, by: 'alice' });
     expect(cluster.kube.entries<{ reason: string }>('events').map(([, { reason }]) => reason)).toEqual([
-      ...['Planned', 'Approved', ...listSteps(status), 'Complete'],
+      'Planned',
+      'Approved',
+      'ReadUsers',
+      'FillVolumes',
+      'PauseBackups',
+      'PauseOperator',
+      'StopClients',
+      'BackUp',
+      'StopEtcd',
+      'SwapVolumes',
+      'VerifyCluster',
+      'ResumeOperator',
+      'AwaitClients',
+      'KeepOldVolumes',
+      'AwaitBackup',
+      'Complete',
     ]);
     expect(cluster.logged[0]).toMatchObject({ approvedBy: 'alice' });
     expect(cluster.api.tickets).toMatchObject(
@@ -130,7 +144,7 @@ describe('a RestoreRun that fails', () => {
     ),
     ['Kamaji', 'CheckKeys', 'Unchanged'],
     ...['BackUp', 'WriteKeys'].map((step) => ['Kamaji', step, 'RolledBack']),
-    ['HyperShift', 'StartClients', 'Restored'],
+    ['HyperShift', 'AwaitClients', 'Restored'],
   ] as [Product, string, 'Unchanged'][])(
     'for %s because %s times out ends as %s',
     async (product, step, outcome) => {
@@ -139,13 +153,19 @@ describe('a RestoreRun that fails', () => {
       cluster.expireStep();
       // These steps would be done at their first call.
       const intercept: Interceptor = ({ path }, send) =>
-        ['ConfirmPlan', 'PauseOperator', 'StartEtcd'].includes(step) &&
+        ['ConfirmPlan', 'PauseOperator', 'StartEtcd', 'AwaitClients'].includes(step) &&
         currentStep(cluster.run) === step &&
-        [ETCD, HOSTED_CLUSTER].includes(path)
+        [ETCD, HOSTED_CLUSTER, cluster.client].includes(path)
           ? Promise.reject(new KubeApiError('GET', 503, 'unavailable'))
           : send();
       await cluster.drive({ intercept });
       expectOutcome(cluster, outcome, 'restore-run.timeout');
+      const events = cluster.kube.entries<{ type: string; reason: string }>('events');
+      expect(events.flatMap(([, { type, reason }]) => (type === 'Warning' ? [reason] : []))).toEqual([
+        step,
+        'Failed',
+      ]);
+      expect(cluster.run.status!.steps![0]!.name).toBe(step);
     },
   );
 

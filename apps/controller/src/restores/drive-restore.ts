@@ -17,6 +17,8 @@ import { isAdmissionPolicyEnforced } from './admission-policy-check.ts';
 import { advanceRestore, beginStep } from './run-current-step.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
+import { removeApprovalCommand } from './plan/format-plan.ts';
+import { expandStatus } from './published-status.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { classifyFailure } from '../restore-failure.ts';
 import { saveStatus } from './save-status.ts';
@@ -25,6 +27,7 @@ import { listSteps } from './step-order.ts';
 /** Deleting a run that has this finalizer rolls it back first. */
 const FINALIZER = `${GROUP}/finish-restore`;
 const NO_POLICY = `The ValidatingAdmissionPolicy ${ADMISSION_POLICY} is not enforced. Apply charts/etcd-kloset/files/restore-run.yaml; it needs Kubernetes 1.30 or later.`;
+const PLANNING_FAILED = 'Planning failed and will be retried';
 const NOT_ITS_TURN = 'Another RestoreRun in this namespace has to finish first.';
 
 export interface DriveOptions extends RestoreEnvironment {
@@ -42,6 +45,13 @@ export function needsWork(run: RestoreRun): boolean {
   if (isRestoreActive(run)) return true;
   if (isRestoreFinished(run) || metadata.deletionTimestamp !== undefined) return hasFinalizer(run);
   return status?.plan === undefined || findApprover(run) !== undefined;
+}
+
+/** Whether a run cannot be planned or started, as opposed to waiting for its approval or its turn. */
+export function isBlocked(run: RestoreRun): boolean {
+  const message = run.status?.message;
+  if (isRestoreFinished(run) || !needsWork(run)) return false;
+  return message === undefined || message === NO_POLICY || message.startsWith(PLANNING_FAILED);
 }
 
 function hasFinalizer({ metadata }: RestoreRun): boolean {
@@ -66,7 +76,9 @@ export async function driveRestore(options: DriveOptions, known: RestoreRun): Pr
   const path = resourcePath('restoreruns', known.metadata);
   const reread = async (): Promise<RestoreRun | undefined> => {
     const run = await kube.find<RestoreRun>(path);
-    return run !== undefined && run.metadata.uid === known.metadata.uid && needsWork(run) ? run : undefined;
+    return run !== undefined && run.metadata.uid === known.metadata.uid && needsWork(run)
+      ? expandStatus(run)
+      : undefined;
   };
   const lock = new NamespaceLock(kube, known, options.identity);
   let isPolicyChecked = false;
@@ -140,6 +152,8 @@ async function startOrAdvanceRun(
   }
   const { status, hasFailed = false } = await advanceRestore({ ...options, kube: lock.guardWrites() }, run);
   await saveStatus(kube, run, status);
+  const step = status.steps![run.status!.steps!.length - 1]!;
+  if (step.finishedAt !== undefined) log.info('A step of a restore has ended.', { ...fields, step });
   if (status.finishedAt !== undefined)
     log.info('A restore has ended.', {
       ...fields,
@@ -161,6 +175,7 @@ async function acceptApproval(options: DriveOptions, run: RestoreRun): Promise<R
   const running = {
     ...status,
     phase: 'Running',
+    plan: { ...status.plan!, summary: removeApprovalCommand(status.plan!.summary) },
     approval: { plan: status.plan!.id, by, at: now.toISOString() },
   } as const;
   return beginStep(running, listSteps(running)[0]!, now);
@@ -179,8 +194,7 @@ async function publishPlan(options: DriveOptions, run: RestoreRun): Promise<Rest
     };
   } catch (thrown) {
     const error = classifyFailure(thrown);
-    if (error === undefined)
-      return { ...status, message: `Planning failed and will be retried: ${describeError(thrown)}` };
+    if (error === undefined) return { ...status, message: `${PLANNING_FAILED}: ${describeError(thrown)}` };
     return {
       ...status,
       error,

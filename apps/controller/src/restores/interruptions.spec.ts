@@ -1,5 +1,5 @@
 import { KubeApiError } from '../errors.ts';
-import { objectPath } from '../kube/workloads.ts';
+import { objectPath, type Volume } from '../kube/workloads.ts';
 import { type RestoreRun } from '../resources/restore-run.ts';
 import { ETCD, NAMESPACE } from './spec-support/control-planes.ts';
 import { expectOutcome } from './spec-support/expect-outcome.ts';
@@ -155,7 +155,13 @@ describe('the swap of the volumes', () => {
         cluster.kube.apply(ETCD, { spec: { replicas: 3 } });
         return send();
       },
-      (cluster, write) => expectOutcome(cluster, 'Restored', undefined, write),
+      (cluster, write) => {
+        expectOutcome(cluster, 'Restored', undefined, write);
+        const unclaimed = cluster.kube
+          .entries<Volume>('persistentvolumes')
+          .flatMap(([, { metadata, status }]) => (status?.phase === 'Bound' ? [] : [metadata.name]));
+        expect([write, new Set(cluster.run.status!.releasedVolumes)]).toEqual([write, new Set(unclaimed)]);
+      },
       isSwapping,
     ));
 

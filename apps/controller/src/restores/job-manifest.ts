@@ -1,10 +1,12 @@
 import { type EtcdAccess, type RestoreTask, type TicketSource } from '@etcd-kloset/kubernetes';
 import { type ControllerConfig } from '@etcd-kloset/platform';
 import { type TicketRequest } from '../api/kloset-api.ts';
+import { type NodeSelectorTerm } from '../kube/workloads.ts';
 import { GROUP, VERSION } from '../resources/api-group.ts';
 import { type TargetSpec } from '../resources/backup-target.ts';
 import { type Plan, type RestoreRun } from '../resources/restore-run.ts';
 import { listSecretReferences, toClusterDefinition } from '../resources/target-schema.ts';
+import { HOSTNAME } from './placement.ts';
 
 /** The user of the product's image. */
 export const IMAGE_USER = 65532;
@@ -25,8 +27,8 @@ export interface JobDescription {
   readonly task: RestoreTask;
   /** The restore point that the Job downloads, if any. */
   readonly download?: TicketRequest & { readonly snapshot: string };
-  /** The claim to mount at {@link VOLUME_MOUNT}, and the node selector terms where its volume should be. */
-  readonly volume?: { readonly claim: string; readonly nodes: readonly object[] | undefined };
+  /** The claim to mount at {@link VOLUME_MOUNT}, and the node selector terms where its volume must be. */
+  readonly volume?: { readonly claim: string; readonly nodes: readonly NodeSelectorTerm[] | undefined };
 }
 
 interface JobManifest {
@@ -64,7 +66,7 @@ export function describeEtcdAccess({ plan }: PlanContext): EtcdAccess {
   return toClusterDefinition(spec, ({ field }) => `${SECRETS_MOUNT}/${field}`) as unknown as EtcdAccess;
 }
 
-/** Builds a Job that meets the Pod Security level `restricted`, and has no access to Kubernetes. */
+/** Builds a Job that has no access to Kubernetes. It meets the Pod Security level `restricted`, or `baseline` if it runs as root. */
 export function buildJob(
   context: PlanContext,
   { suffix, task, download, volume }: JobDescription,
@@ -97,6 +99,7 @@ export function buildJob(
           },
         ]),
   ];
+  const isRoot = plan.pod.securityContext?.runAsUser === 0;
   const container = {
     ...{
       name: 'restore',
@@ -112,7 +115,8 @@ export function buildJob(
     securityContext: {
       allowPrivilegeEscalation: false,
       readOnlyRootFilesystem: true,
-      capabilities: { drop: ['ALL'] },
+      // The root of a new volume may belong to another user.
+      capabilities: { drop: ['ALL'], add: isRoot ? ['CHOWN', 'DAC_OVERRIDE'] : undefined },
     },
     resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: jobMemory } },
     volumeMounts: volumes.map(({ name: volumeName, mountPath }) => ({ name: volumeName, mountPath })),
@@ -122,7 +126,7 @@ export function buildJob(
     ...{ restartPolicy: 'Never', automountServiceAccountToken: false, enableServiceLinks: false },
     securityContext: {
       ...plan.pod.securityContext,
-      runAsNonRoot: true,
+      runAsNonRoot: !isRoot,
       seccompProfile: { type: 'RuntimeDefault' },
     },
     imagePullSecrets: [
@@ -141,28 +145,35 @@ export function buildJob(
 }
 
 /**
- * A volume is created where its first pod runs, so the Jobs must spread as the members do. They avoid each other instead of the
- * members, which still run.
+ * A volume is created where its first pod runs, so a Job must run where the plan wants the volume. Where that leaves a choice, the
+ * Jobs avoid each other instead of the members, which still run.
  */
 function buildAffinity({ run, plan }: PlanContext, volume: JobDescription['volume']): object {
   const { nodeAffinity, podAntiAffinity } = plan.pod.affinity ?? {};
+  const own = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  // A node must match one term of each list, and all requirements of a term.
+  const nodeSelectorTerms = volume?.nodes?.flatMap((place) =>
+    (own?.nodeSelectorTerms ?? [{}]).map((term) => ({
+      matchExpressions: [...(place.matchExpressions ?? []), ...(term.matchExpressions ?? [])],
+      matchFields: [...(place.matchFields ?? []), ...(term.matchFields ?? [])],
+    })),
+  );
   const labelSelector = { matchLabels: { [RUN_LABEL]: run.metadata.uid } };
   const apart =
     volume === undefined ? [] : (podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []);
   return {
     nodeAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution:
-        nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
-      preferredDuringSchedulingIgnoredDuringExecution: volume?.nodes?.map((preference) => ({
-        weight: 100,
-        preference,
-      })),
+        nodeSelectorTerms === undefined ? own : { nodeSelectorTerms },
     },
     podAntiAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution: apart.map(({ topologyKey }) => ({
         topologyKey,
         labelSelector,
       })),
+      preferredDuringSchedulingIgnoredDuringExecution: [
+        { weight: 100, podAffinityTerm: { topologyKey: HOSTNAME, labelSelector } },
+      ],
     },
   };
 }

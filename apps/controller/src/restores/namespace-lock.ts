@@ -1,7 +1,7 @@
 import { hasKubeStatus, isNamespaceTerminating, ControllerError } from '../errors.ts';
 import { type KubeRequests } from '../kube/kube-client.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
-import { objectPath } from '../kube/workloads.ts';
+import { namespacePath, objectPath } from '../kube/workloads.ts';
 import { resourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 
@@ -13,6 +13,18 @@ const MARGIN_MS = 10_000;
 
 interface Lease extends KubeObject {
   readonly spec?: { readonly holderIdentity?: string; readonly renewTime?: string };
+}
+
+/** Whether a request failed because the namespace is being deleted. That also deletes the controller's RoleBindings there. */
+export async function isDeniedByTermination(
+  kube: KubeRequests,
+  namespace: string,
+  error: unknown,
+): Promise<boolean> {
+  if (isNamespaceTerminating(error)) return true;
+  if (!hasKubeStatus(error, 403)) return false;
+  const found = await kube.get<KubeObject>(namespacePath(namespace)).catch(() => undefined);
+  return found?.metadata.deletionTimestamp !== undefined;
 }
 
 /**
@@ -64,7 +76,7 @@ export class NamespaceLock {
   /** Takes or renews the Lease. Returns false while another controller or another run has it. */
   async acquire(): Promise<boolean> {
     const path = objectPath('Lease', this.#namespace, NAME);
-    const lease = await this.#kube.find<Lease>(path);
+    const lease = await this.#read();
     const now = Date.now();
     const renewedAt = Date.parse(lease?.spec?.renewTime ?? '') || 0;
     const isOwn = lease?.spec?.holderIdentity === this.#holder;
@@ -83,7 +95,7 @@ export class NamespaceLock {
         : this.#kube.replace(path, renewed));
     } catch (error) {
       if (hasKubeStatus(error, 409)) return false;
-      if (!isNamespaceTerminating(error)) throw error;
+      if (!(await isDeniedByTermination(this.#kube, this.#namespace, error))) throw error;
       // The run must still resume its operator and drop its finalizer, or the namespace would never be deleted.
     }
     this.#heldUntil = now + DURATION_SECONDS * 1000;
@@ -94,11 +106,20 @@ export class NamespaceLock {
   async release(): Promise<void> {
     const path = objectPath('Lease', this.#namespace, NAME);
     this.#heldUntil = 0;
-    const lease = await this.#kube.find<Lease>(path);
+    const lease = await this.#read();
     if (lease?.spec?.holderIdentity === this.#holder)
       await this.#kube.removeIfPresent(path, {
         preconditions: { resourceVersion: lease.metadata.resourceVersion },
       });
+  }
+
+  async #read(): Promise<Lease | undefined> {
+    try {
+      return await this.#kube.find<Lease>(objectPath('Lease', this.#namespace, NAME));
+    } catch (error) {
+      if (await isDeniedByTermination(this.#kube, this.#namespace, error)) return undefined;
+      throw error;
+    }
   }
 
   /** An active run keeps its turn while its controller is down. */

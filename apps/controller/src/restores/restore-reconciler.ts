@@ -1,28 +1,50 @@
 import { hostname } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
 import { type Background, keepRunning, type Logger } from '@etcd-kloset/platform';
 import { watchObjects } from '../kube/watch-objects.ts';
 import { resourcePath } from '../resources/api-group.ts';
 import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
 import { driveRestore, needsWork } from './drive-restore.ts';
+import { expandStatus } from './published-status.ts';
+import { createProblemReporter } from './report-problems.ts';
+import { listPausedClusters } from './step-order.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { type KubeClient } from '../kube/kube-client.ts';
 
 const ROUND_INTERVAL_MS = 1000;
+const REPORT_INTERVAL_MS = 5000;
 const POLL_MS = 500;
 /** The pause before a run that could not proceed is tried again, unless its approval or deletion changes. */
 const RETRY_MS = 5000;
 /** The API decrypts two restore points at a time. */
 const MAX_PLANNING = 2;
 
+export interface RestoreReconciler extends Background {
+  /** Lists the clusters whose backups a run pauses. It is undefined until the runs are known. */
+  listPausedClusters(): readonly string[] | undefined;
+}
+
 /**
  * Reconciles the RestoreRuns of one management cluster. Each active run has its own loop, so that nothing delays a cluster that is
  * down. Namespaces take turns at planning.
+ *
+ * @param onPauses called when the paused clusters change
  */
 export function startRestoreReconciler(
   environment: RestoreEnvironment & { readonly kube: KubeClient },
   log: Logger,
-): Background {
+  onPauses: () => void,
+): RestoreReconciler {
   let watchError: unknown;
+  let paused: readonly string[] | undefined;
+  const updatePauses = (): void => {
+    // Backups must not wait for RestoreRuns that cannot be listed.
+    const known = runs.all() ?? (watchError === undefined ? undefined : []);
+    const clusters = known?.filter(isRestoreActive).map(expandStatus).flatMap(listPausedClusters);
+    if (isDeepStrictEqual(clusters, paused)) return;
+    paused = clusters;
+    onPauses();
+  };
   const runs = watchObjects<RestoreRun>(environment.kube, resourcePath('restoreruns'), {
     onChange: () => (watchError = undefined),
     onError: (error) => (watchError = error),
@@ -33,6 +55,7 @@ export function startRestoreReconciler(
     JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
 
   const loop = keepRunning({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
+    updatePauses();
     const open = (runs.all() ?? []).filter(needsWork);
     const keys = new Set(open.flatMap((run) => [attemptKey(run), run.metadata.namespace]));
     for (const key of triedAt.keys()) if (!keys.has(key)) triedAt.delete(key);
@@ -64,9 +87,15 @@ export function startRestoreReconciler(
       ? Promise.reject(watchError)
       : Promise.resolve();
   });
+  const report = createProblemReporter(environment.api, environment.management);
+  const reports = keepRunning({ name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS }, async () => {
+    const all = runs.all();
+    if (all !== undefined) await report(all);
+  });
   return {
+    listPausedClusters: () => paused,
     async stop() {
-      await loop.stop();
+      await Promise.all([loop.stop(), reports.stop()]);
       await Promise.all([runs.stop(), ...tasks.values()]);
     },
   };

@@ -1,6 +1,6 @@
 import { describeError } from '@etcd-kloset/errors';
-import { isNamespaceTerminating } from '../errors.ts';
 import { type RestoreRun, type RestoreStatus, type StepRecord } from '../resources/restore-run.ts';
+import { isDeniedByTermination } from './namespace-lock.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { classifyFailure } from '../restore-failure.ts';
 import { hasStarted, listSteps, type StepName, STEPS } from './step-order.ts';
@@ -11,8 +11,8 @@ type Failure = NonNullable<RestoreStatus['error']>;
 const CANCELLED: Failure = { code: 'restore-run.cancelled', message: 'The RestoreRun was deleted.' };
 /** When a run cannot be rolled back any more, only these steps may give up. The others are retried until they succeed. */
 const MAY_GIVE_UP: Partial<Record<RestoreStatus['phase'], readonly StepName[]>> = {
-  Running: ['StartClients', 'KeepOldVolumes'],
-  RollingBack: ['KeepNewVolumes', 'DiscardNewVolumes'],
+  Running: ['StartClients', 'AwaitClients', 'KeepOldVolumes', 'AwaitBackup'],
+  RollingBack: ['KeepNewVolumes', 'DiscardNewVolumes', 'AwaitBackup'],
 };
 /** Without these steps, a rollback leaves a mixture of old and restored data. */
 const PUT_BACK: readonly string[] = ['PutBackVolumes', 'PutBackKeys'] satisfies StepName[];
@@ -45,21 +45,28 @@ export async function advanceRestore(
     hasFailed = true;
     failure = classifyFailure(error);
     // Nothing can be created in a terminating namespace. Its volumes stay on Retain.
-    const isTerminating = !canRollBack && isNamespaceTerminating(error);
+    const isTerminating =
+      !canRollBack && (await isDeniedByTermination(environment.kube, run.metadata.namespace!, error));
     const record = PUT_BACK.includes(current.name) ? ({ outcome: 'Abandoned' } as const) : {};
     result = isTerminating
       ? done('Skipped, because the namespace is being deleted.', record)
       : waiting(describeError(error));
   }
   const recorded = { ...status, ...result.record };
-  if (result.isDone) return { status: finishStep(recorded, result.message, now()) };
+  if (result.isDone) return { status: finishStep(recorded, result, now()) };
 
   const { stepTimeoutSeconds } = run.spec;
   if (now().getTime() - Date.parse(current.startedAt) > stepTimeoutSeconds * 1000) {
     const message = `The step ${current.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
     failure ??= { code: 'restore-run.timeout', message };
     if (MAY_GIVE_UP[status.phase]?.includes(current.name as StepName) === true)
-      return { status: finishStep({ ...recorded, error: status.error ?? failure }, failure.message, now()) };
+      return {
+        status: finishStep(
+          { ...recorded, error: status.error ?? failure },
+          { message: failure.message, hasFailed: true },
+          now(),
+        ),
+      };
   }
   if (failure !== undefined && canRollBack) return { status: beginRollback(recorded, failure, now()) };
   return {
@@ -82,15 +89,23 @@ export function beginStep(status: RestoreStatus, name: StepName, now: Date): Res
 }
 
 function beginRollback(status: RestoreStatus, error: Failure, now: Date): RestoreStatus {
-  const steps = updateCurrentStep(status, { message: error.message, finishedAt: now.toISOString() });
+  const steps = updateCurrentStep(status, {
+    message: error.message,
+    hasFailed: true,
+    finishedAt: now.toISOString(),
+  });
   const rollingBack = { ...status, steps, error, phase: 'RollingBack' } as const;
   return beginStep(rollingBack, listSteps(rollingBack)[0]!, now);
 }
 
-function finishStep(status: RestoreStatus, message: string, now: Date): RestoreStatus {
+function finishStep(
+  status: RestoreStatus,
+  { message, isWarning, hasFailed }: Partial<StepRecord>,
+  now: Date,
+): RestoreStatus {
   const finished = {
     ...status,
-    steps: updateCurrentStep(status, { message, finishedAt: now.toISOString() }),
+    steps: updateCurrentStep(status, { message, isWarning, hasFailed, finishedAt: now.toISOString() }),
   };
   const order = listSteps(status);
   const next = order[order.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
@@ -110,15 +125,32 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
     status.outcome ??
     (phase === 'Running' ? 'Restored' : hasStarted(status, 'PauseOperator') ? 'RolledBack' : 'Unchanged');
   const stoppedAt = steps.find(({ name }) => name === 'StopClients')?.startedAt;
-  const startedAt = steps.find(({ name }) => name === 'StartClients')?.finishedAt;
+  const startedAt = steps.find(({ name }) => name === 'AwaitClients')?.finishedAt;
   return {
     ...status,
     ...{ outcome, phase: error === undefined ? 'Complete' : 'Failed', finishedAt: now.toISOString() },
-    message: error === undefined ? OUTCOMES[outcome] : `${OUTCOMES[outcome]} ${error.message}`,
+    message: [
+      OUTCOMES[outcome],
+      ...(error === undefined ? [] : [error.message]),
+      ...listRemarks(status, outcome),
+    ].join(' '),
     // Only a complete restore has waited for its clients.
     downtimeSeconds:
       error === undefined ? Math.round((Date.parse(startedAt!) - Date.parse(stoppedAt!)) / 1000) : undefined,
   };
+}
+
+/** Lists what the operator must know or do after the run. */
+function* listRemarks(status: RestoreStatus, outcome: keyof typeof OUTCOMES): Generator<string> {
+  const { safetyBackup, finalBackup, releasedVolumes } = status;
+  if (outcome === 'Restored' && safetyBackup?.snapshot !== undefined) {
+    const pin = safetyBackup.pinnedUntil === undefined ? ', which could not be pinned' : '';
+    yield `To reverse the run, restore the snapshot ${safetyBackup.snapshot}${pin}.`;
+  }
+  if (outcome === 'RolledBack' && hasStarted(status, 'AwaitBackup') && finalBackup?.proof !== 'proven')
+    yield 'No verified backup confirms that etcd is healthy again.';
+  if (releasedVolumes !== undefined)
+    yield `These volumes have no claim, and stay until you delete them: ${releasedVolumes.join(', ')}.`;
 }
 
 function updateCurrentStep({ steps = [] }: RestoreStatus, change: Partial<StepRecord>): StepRecord[] {

@@ -4,6 +4,8 @@ import { objectPath } from '../kube/workloads.ts';
 import { GROUP, resourcePath, VERSION } from '../resources/api-group.ts';
 import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
+import { publishStatus } from './published-status.ts';
+import { type StepName } from './step-order.ts';
 
 interface RunEvent {
   /** Unique within a run, so that a repeated attempt creates no second event. */
@@ -14,6 +16,19 @@ interface RunEvent {
 }
 
 const MAX_EVENT_MESSAGE = 1000;
+/** These steps get an event only if something went wrong. */
+const ROUTINE_STEPS: readonly string[] = [
+  'CheckZones',
+  'RetainVolumes',
+  'ConfirmPlan',
+  'StartEtcd',
+  'StartClients',
+  'RequestBackup',
+  'RemoveJobs',
+  'CancelJobs',
+  'FindReleasedVolumes',
+  'PinBackup',
+] satisfies StepName[];
 
 /**
  * Saves a status with its conditions. The events come first, so that none is lost if the controller is killed in between.
@@ -22,11 +37,14 @@ const MAX_EVENT_MESSAGE = 1000;
  */
 export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: RestoreStatus): Promise<void> {
   const { namespace, name, generation: observedGeneration } = run.metadata;
-  const conditions = withTransitionTimes(run, run.status?.conditions, buildConditions(next));
-  const status = JSON.parse(JSON.stringify({ ...next, observedGeneration, conditions })) as RestoreStatus;
-  if (isDeepStrictEqual(status, run.status)) return;
+  const conditions = withTransitionTimes(run, run.status?.conditions, buildConditions(next)).map(
+    // The spec is immutable, so `status.observedGeneration` applies to all conditions.
+    ({ observedGeneration: _, ...condition }) => condition,
+  );
+  const status = publishStatus({ ...next, observedGeneration, conditions });
+  if (run.status !== undefined && isDeepStrictEqual(status, publishStatus(run.status))) return;
   const emitted = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
-  for (const event of listEvents(status).filter(({ key }) => !emitted.includes(key)))
+  for (const event of listEvents(next).filter(({ key }) => !emitted.includes(key)))
     await createEvent(kube, run, event);
   await kube.replace(`${resourcePath('restoreruns', { namespace, name })}/status`, { ...run, status });
 }
@@ -54,7 +72,6 @@ function listEvents({ phase, plan, approval, steps = [], error, message = '' }: 
     reason,
     message: text,
   });
-  const failedAt = steps.findIndex(({ name }) => name === 'CancelJobs') - 1;
   return [
     ...(plan === undefined
       ? []
@@ -62,10 +79,12 @@ function listEvents({ phase, plan, approval, steps = [], error, message = '' }: 
     ...(approval === undefined
       ? []
       : [normal('approved', 'Approved', `${approval.by} approved the plan ${approval.plan}.`)]),
-    ...steps.flatMap(({ name, finishedAt, message: result = '' }, index): RunEvent[] =>
-      finishedAt === undefined
-        ? []
-        : [{ ...normal(`step-${index}`, name, result), ...(index === failedAt && { type: 'Warning' }) }],
+    ...steps.flatMap(
+      ({ name, finishedAt, message: result = '', hasFailed, isWarning }, index): RunEvent[] => {
+        const event = normal(`step-${index}`, name, result);
+        if (hasFailed === true || isWarning === true) return [{ ...event, type: 'Warning' }];
+        return finishedAt === undefined || result === '' || ROUTINE_STEPS.includes(name) ? [] : [event];
+      },
     ),
     ...(phase === 'Complete' || phase === 'Failed'
       ? [{ ...normal('end', phase, message), ...(error !== undefined && { type: 'Warning' as const }) }]

@@ -5,20 +5,30 @@
  * - Clients start only on the old data or on verified restored data, never on a mixture.
  * - `StartClients` is the point of no return. A failure before it is rolled back. After it, clients may have written to the
  *   restored data, so the remaining steps continue.
+ * - Backups pause from `PauseBackups` until `RequestBackup`, so that no backup has data that may still be rolled back.
  * - A step is recorded in the status before it changes anything, so the record shows what a rollback must undo.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ApiProblem } from '@etcd-kloset/client';
-import { type RestoreStatus } from '../resources/restore-run.ts';
-import { formatClusterName, parseClusterName } from '../targets/cluster-declaration.ts';
+import { isRestoreActive, type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
 import { inspectDestination } from './plan/plan-restore.ts';
 import { RestoreFailure } from '../restore-failure.ts';
+import {
+  awaitBackup,
+  pauseBackups,
+  pinSafetyBackup,
+  readUsers,
+  requestBackup,
+  takeSafetyBackup,
+} from './steps/backup-steps.ts';
+import { restartEtcd } from './steps/restart-etcd.ts';
 import { removeJobs } from './steps/run-job.ts';
 import { done, type Step } from './steps/step.ts';
-import { backUpSharedEtcd, checkKeys, putBackKeys, writeKeys } from './steps/tenant-steps.ts';
+import { checkKeys, putBackKeys, writeKeys } from './steps/tenant-steps.ts';
 import {
+  checkZones,
   discardNewVolumes,
   fillVolumes,
+  findReleasedVolumes,
   keepUnusedVolumes,
   putBackVolumes,
   retainVolumes,
@@ -26,6 +36,7 @@ import {
   verifyCluster,
 } from './steps/volume-steps.ts';
 import {
+  awaitClients,
   pauseOperator,
   resumeOperator,
   startClients,
@@ -45,68 +56,86 @@ const confirmPlan: Step = async (context) => {
   );
 };
 
-/** Starts a backup of the restored data, without waiting for it. The BackupTarget reports its result. */
-const requestBackup: Step = async ({ api, management, namespace, run: { metadata, spec } }) => {
-  const name = spec.into.target ?? parseClusterName(spec.from.cluster, management)!.name;
-  try {
-    const { job } = await api.backUp(
-      formatClusterName(management, { namespace, name }),
-      `${metadata.uid!}-restored`,
-    );
-    return done(`Requested the backup job ${job.id}.`);
-  } catch (error) {
-    const isUnregistered = error instanceof ApiProblem && error.code === 'cluster.unknown';
-    return done(
-      isUnregistered
-        ? 'No BackupTarget backs this etcd up. Create one.'
-        : 'The API did not accept a backup. Create a BackupRun.',
-    );
-  }
-};
-
 export const STEPS = {
+  ReadUsers: readUsers,
   FillVolumes: fillVolumes,
+  CheckZones: checkZones,
   RetainVolumes: retainVolumes,
   CheckKeys: checkKeys,
   ConfirmPlan: confirmPlan,
+  PauseBackups: pauseBackups,
   PauseOperator: pauseOperator,
   StopClients: stopClients,
   StopEtcd: stopEtcd,
   SwapVolumes: swapVolumes,
   StartEtcd: startEtcd,
   VerifyCluster: verifyCluster,
-  BackUp: backUpSharedEtcd,
+  BackUp: takeSafetyBackup,
   WriteKeys: writeKeys,
   StartClients: startClients,
   ResumeOperator: resumeOperator,
+  RequestBackup: requestBackup,
+  AwaitClients: awaitClients,
   RemoveJobs: removeJobs,
   KeepOldVolumes: keepUnusedVolumes('old'),
-  RequestBackup: requestBackup,
+  FindReleasedVolumes: findReleasedVolumes,
+  PinBackup: pinSafetyBackup,
+  AwaitBackup: awaitBackup,
   // Only a rollback has these steps.
   CancelJobs: removeJobs,
   PutBackVolumes: putBackVolumes,
   PutBackKeys: putBackKeys,
-  RestartEtcd: startEtcd,
+  RestartEtcd: restartEtcd,
   KeepNewVolumes: keepUnusedVolumes('restored'),
   DiscardNewVolumes: discardNewVolumes,
 } as const satisfies Record<string, Step>;
 export type StepName = keyof typeof STEPS;
 
-const STOP: readonly StepName[] = ['ConfirmPlan', 'PauseOperator', 'StopClients'];
-const START: readonly StepName[] = ['StartClients', 'ResumeOperator', 'RemoveJobs'];
-const VOLUME_STEPS: readonly StepName[] = [
-  ...(['FillVolumes', 'RetainVolumes', ...STOP] as const),
-  ...(['StopEtcd', 'SwapVolumes', 'StartEtcd', 'VerifyCluster'] as const),
-  ...([...START, 'KeepOldVolumes', 'RequestBackup'] as const),
+const STOP: readonly StepName[] = ['PauseOperator', 'StopClients', 'BackUp'];
+const START: readonly StepName[] = [
+  'StartClients',
+  'ResumeOperator',
+  'RequestBackup',
+  'AwaitClients',
+  'RemoveJobs',
 ];
+const VOLUME_STEPS: readonly StepName[] = [
+  'ReadUsers',
+  'FillVolumes',
+  'CheckZones',
+  'RetainVolumes',
+  'ConfirmPlan',
+  'PauseBackups',
+  ...STOP,
+  'StopEtcd',
+  'SwapVolumes',
+  'StartEtcd',
+  'VerifyCluster',
+  ...START,
+  'KeepOldVolumes',
+  'FindReleasedVolumes',
+  'PinBackup',
+  'AwaitBackup',
+];
+/** The backups of a shared etcd continue, because its other tenants do. */
 const TENANT_STEPS: readonly StepName[] = [
   'CheckKeys',
+  'ConfirmPlan',
   ...STOP,
-  'BackUp',
   'WriteKeys',
   ...START,
-  'RequestBackup',
+  'PinBackup',
+  'AwaitBackup',
 ];
+
+/** Lists the clusters whose backups this run pauses now. */
+export function listPausedClusters(run: RestoreRun): readonly string[] {
+  const isPausing =
+    isRestoreActive(run) &&
+    hasStarted(run.status!, 'PauseBackups') &&
+    !hasStarted(run.status!, 'RequestBackup');
+  return (isPausing ? run.status!.plan!.destination.clusters : undefined) ?? [];
+}
 
 export function hasStarted({ steps = [] }: RestoreStatus, step: StepName): boolean {
   return steps.some(({ name }) => name === step);
@@ -120,6 +149,10 @@ export function listSteps(status: RestoreStatus): readonly StepName[] {
   if (status.outcome === 'Abandoned' && hasStarted(status, 'WriteKeys')) return ['CancelJobs', 'PutBackKeys'];
   const after = (started: StepName, undo: StepName): StepName[] =>
     hasStarted(status, started) ? [undo] : [];
+  const afterChange = (step: StepName): StepName[] => [
+    ...after('StopEtcd', step),
+    ...after('WriteKeys', step),
+  ];
   return [
     'CancelJobs',
     ...after('SwapVolumes', 'PutBackVolumes'),
@@ -127,7 +160,10 @@ export function listSteps(status: RestoreStatus): readonly StepName[] {
     ...after('StopEtcd', 'RestartEtcd'),
     ...after('StopClients', 'StartClients'),
     ...after('PauseOperator', 'ResumeOperator'),
+    ...afterChange('RequestBackup'),
     ...after('WriteKeys', 'RemoveJobs'),
     ...after('FillVolumes', hasStarted(status, 'SwapVolumes') ? 'KeepNewVolumes' : 'DiscardNewVolumes'),
+    ...after('SwapVolumes', 'FindReleasedVolumes'),
+    ...afterChange('AwaitBackup'),
   ];
 }

@@ -29,11 +29,18 @@ const MAX_RUNS_PER_ROUND = 10;
 export class RunReconciler {
   readonly #api: KlosetApi;
   readonly #management: ManagementCluster;
+  readonly #isRestoring: (cluster: string) => boolean;
   readonly #reconciledAt = new Map<string, number>();
   readonly #drillRequestedAt = new Map<string, number>();
   readonly #namespaceServedAt = new Map<string, number>();
 
-  constructor(api: KlosetApi, management: ManagementCluster) {
+  /** @param isRestoring whether a RestoreRun has paused the backups of a cluster */
+  constructor(
+    api: KlosetApi,
+    management: ManagementCluster,
+    isRestoring = (_cluster: string): boolean => false,
+  ) {
+    this.#isRestoring = isRestoring;
     this.#api = api;
     this.#management = management;
   }
@@ -101,6 +108,8 @@ export class RunReconciler {
     // cluster.
     const { namespace } = run.metadata;
     const cluster = formatClusterName(management.name, { namespace, name: run.spec.target });
+    if (status.job === undefined && run.spec.type !== 'Drill' && this.#isRestoring(cluster))
+      return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
     const asked = { api: this.#api, run, cluster, now };
     try {
       return run.spec.type === 'Drill'

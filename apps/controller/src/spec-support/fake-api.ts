@@ -76,7 +76,10 @@ export class FakeApi implements KlosetApi {
   }
 
   snapshotLabels(_cluster: string, snapshot: string): Promise<Readonly<Record<string, string>>> {
-    return Promise.resolve(this.snapshots.get(snapshot)!);
+    const labels = this.snapshots.get(snapshot);
+    return labels === undefined
+      ? Promise.reject(problem(404, 'snapshot.not-found'))
+      : Promise.resolve(labels);
   }
 
   drill(): Promise<void> {

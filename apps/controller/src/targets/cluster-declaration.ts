@@ -22,6 +22,8 @@ export const DECLARED_IN = `${GROUP}/declared-in`;
  * of an earlier resource of the same name.
  */
 export const TARGET_UID = `${GROUP}/target-uid`;
+/** The label that holds the UID of the BackupTarget's namespace. A later namespace of that name has another. */
+export const NAMESPACE_UID = `${GROUP}/namespace-uid`;
 /**
  * The label that holds the name of the retention policy. A store's `retentionFor` setting selects snapshots
  * by it.
@@ -36,6 +38,9 @@ export interface FoundTarget {
   /** The unique ID of the management cluster. */
   readonly managementId: string;
   readonly target: BackupTarget;
+  readonly namespaceUid?: string | undefined;
+  /** Set while a RestoreRun replaces the etcd's data. */
+  readonly isRestoring?: boolean;
 }
 
 /** The cluster that a BackupTarget declares, in the form that the API accepts. */
@@ -74,7 +79,7 @@ export function parseClusterName(
  */
 export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Declaration {
   const { rules } = config;
-  const { management, managementId, target } = found;
+  const { management, managementId, target, namespaceUid, isRestoring = false } = found;
   const { spec, metadata } = target;
   const place = { management, namespace: metadata.namespace! };
   const rule = findRule(rules, place);
@@ -95,12 +100,15 @@ export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Dec
   return {
     cluster,
     definition: {
-      ...(spec.suspend === true ? toSuspendedDefinition(definition) : definition),
+      ...(spec.suspend === true || isRestoring ? toSuspendedDefinition(definition) : definition),
+      // The RPO still applies, so that a restore that never ends is noticed.
+      ...(isRestoring && spec.suspend !== true && { objectiveSeconds: definition['objectiveSeconds'] }),
       allowedEndpoints,
       labels: {
         ...mergeLabels(spec.labels, rule.labels),
         ...retentionLabel(spec.retention, rule.retentions),
         ...{ ...DECLARED, [DECLARED_IN]: managementId, [TARGET_UID]: metadata.uid },
+        ...(namespaceUid !== undefined && { [NAMESPACE_UID]: namespaceUid }),
       },
     },
   };

@@ -1,18 +1,24 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type Logger } from '@etcd-kloset/platform';
 import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
+import { hasKubeStatus } from '../errors.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { namespacePath } from '../kube/workloads.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
 import { interleaveByNamespace, NamespaceBudget } from '../namespace-fairness.ts';
 import { type BackupTarget, type TargetStatus } from '../resources/backup-target.ts';
 import { updateStatus } from '../resources/update-status.ts';
 import { SecretTracker } from '../secrets/secret-tracker.ts';
 import { classifyError, type Problem, TargetProblem } from '../target-problem.ts';
+import { requireOwnName } from './backup-ownership.ts';
 import {
   formatClusterName,
   buildDeclaration,
   type DeclareConfig,
   DECLARED,
   DECLARED_IN,
+  NAMESPACE_UID,
+  TARGET_UID,
 } from './cluster-declaration.ts';
 import { FirstBackups } from './first-backups.ts';
 import { unregisterIfDeleted } from './unregister-deleted.ts';
@@ -35,6 +41,8 @@ interface TargetReconcilerOptions {
   readonly digestKey: string;
   /** Called when another round would change a status. */
   readonly wake: () => void;
+  /** See `RestoreReconciler`. */
+  readonly listPausedClusters?: () => readonly string[] | undefined;
   readonly log: Logger;
 }
 
@@ -102,7 +110,7 @@ export class TargetReconciler {
     });
     const targets = management.targets.all();
     this.#isConnected = targets !== undefined;
-    if (targets === undefined) return;
+    if (targets === undefined || this.#listPausedClusters() === undefined) return;
     const views = await this.#listRegistered(managementId, targets);
     const round: Round = { managementId, views, admitted: new Map(), failures: [] };
     for (const target of targets)
@@ -172,17 +180,29 @@ export class TargetReconciler {
     let view = round.views.get(cluster);
     let missing: readonly string[] = [];
     let problem: Problem | undefined;
+    const isRestoring = this.#listPausedClusters()?.includes(cluster) === true;
     try {
+      const namespaceUid = await this.#identifyNamespace(target, view);
       const declaration = buildDeclaration(config, {
         management: management.name,
         managementId: round.managementId,
         target,
+        namespaceUid,
+        isRestoring,
       });
       this.#admit(round, target);
+      if (view === undefined || (view.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid) {
+        const rule = findRule(config.rules, {
+          management: management.name,
+          namespace: target.metadata.namespace!,
+        });
+        await requireOwnName(this.#options.api, cluster, rule, namespaceUid);
+      }
       const synced = await this.#registrar.sync(target, declaration, view);
       if (synced === undefined) return undefined;
       ({ view, missing } = synced);
-      if (target.spec.suspend !== true) this.#probes.refresh(view, target.metadata.namespace!);
+      if (target.spec.suspend !== true && !isRestoring)
+        this.#probes.refresh(view, target.metadata.namespace!);
     } catch (error) {
       problem = classifyError(error, 'ApiFailed');
     }
@@ -212,6 +232,29 @@ export class TargetReconciler {
         `This namespace has reached its quota of ${quota} clusters. An administrator can raise maxClusters in controller.rules.`,
       );
     admitted.add(this.#clusterName(target));
+  }
+
+  /** Returns undefined if the controller's role is from an earlier release, and cannot read namespaces. */
+  async #identifyNamespace(
+    { metadata }: BackupTarget,
+    view: ClusterView | undefined,
+  ): Promise<string | undefined> {
+    const known = view?.labels[TARGET_UID] === metadata.uid ? view?.labels[NAMESPACE_UID] : undefined;
+    try {
+      return (
+        known ??
+        (await this.#options.management.kube.find<KubeObject>(namespacePath(metadata.namespace!)))?.metadata
+          .uid
+      );
+    } catch (error) {
+      if (hasKubeStatus(error, 403)) return undefined;
+      throw classifyError(error, 'KubernetesFailed');
+    }
+  }
+
+  #listPausedClusters(): readonly string[] | undefined {
+    const { listPausedClusters = () => [] } = this.#options;
+    return listPausedClusters();
   }
 
   #admittedIn({ admitted }: Round, { metadata }: BackupTarget): Set<string> {

@@ -71,6 +71,7 @@ describe('a configuration', () => {
         secrets: [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `etcd-kloset-declared-${number}`),
         secretsFolder: 'declared',
         clusterDomain: 'cluster.local',
+        bindRoles: [],
         restores: { enabled: false, imagePullSecrets: [], jobMemory: '1Gi' },
       },
       ops: { host: '127.0.0.1', port: 9464, requiredStores: [] },

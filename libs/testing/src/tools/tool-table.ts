@@ -91,6 +91,14 @@ export const TOOLS = {
     ],
     howToGetIt: 'Put kube-controller-manager 1.34 or later on PATH, or install micromamba or Go.',
   },
+  'kube-scheduler': {
+    programs: ['kube-scheduler'],
+    sources: [
+      { kind: 'path', version: { args: ['--version'], pattern: /^Kubernetes v1\.3[4-9]\./ } },
+      { kind: 'conda', package: 'kubernetes-server=1.34' },
+    ],
+    howToGetIt: 'Put kube-scheduler 1.34 or later on PATH, or install micromamba.',
+  },
   restic: {
     programs: ['restic'],
     sources: [{ kind: 'path' }, { kind: 'debian', suite: 'trixie', packages: ['restic'] }],

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { findEtcdContainer, isUnresolved } from '@etcd-kloset/hosts';
-import { type Claim, type Container, type StatefulSet } from '../../kube/workloads.ts';
+import { type Claim, type Container, listPodNames, type StatefulSet } from '../../kube/workloads.ts';
 import { type RestoreSpec } from '../../resources/restore-run.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 
@@ -24,15 +24,12 @@ type Overrides = Pick<RestoreSpec['into'], 'dataDir' | 'peerUrl'>;
  * @throws RestoreFailure
  */
 export function listEtcdMembers(set: StatefulSet, overrides: Overrides): EtcdMember[] {
-  const { replicas, ordinals } = set.spec;
-  if (replicas === 0) {
+  if (set.spec.replicas === 0) {
     throw unsupportedFailure(
       `The StatefulSet ${set.metadata.name} has no replicas. Scale it to the number of members; its pods need not be healthy.`,
     );
   }
-  const members = Array.from({ length: replicas }, (_, index) =>
-    describeMember(set, `${set.metadata.name}-${(ordinals?.start ?? 0) + index}`, overrides),
-  );
+  const members = listPodNames(set).map((pod) => describeMember(set, pod, overrides));
   const isUnique = (values: readonly string[]): boolean => new Set(values).size === values.length;
   if (!isUnique(members.map(({ name }) => name)) || !isUnique(members.flatMap(({ peerUrls }) => peerUrls)))
     throw unsupportedFailure(

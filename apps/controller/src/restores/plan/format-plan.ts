@@ -1,9 +1,12 @@
 import { APPROVED_BY, APPROVED_PLAN, type Plan, type RestoreRun } from '../../resources/restore-run.ts';
 import { nameSpareClaim } from '../steps/volume-steps.ts';
+import { formatLocation } from '../placement.ts';
+
+const APPROVAL_HEADING = 'To approve it:';
 
 /** Formats a plan for the person who approves it. */
-export function formatPlan({ metadata }: RestoreRun, plan: Omit<Plan, 'summary' | 'pod'>): string {
-  const { id, point, destination, warnings } = plan;
+export function formatPlan({ metadata }: RestoreRun, plan: Omit<Plan, 'summary'>): string {
+  const { id, point, destination, warnings, users, changes, pod } = plan;
   const { volumes, tenant, pauses, clients } = destination;
   const written = point.writtenAt === undefined ? '' : `, written at ${point.writtenAt}`;
   const rows = [
@@ -22,26 +25,57 @@ export function formatPlan({ metadata }: RestoreRun, plan: Omit<Plan, 'summary' 
             'Into',
             `new volumes of the StatefulSet ${volumes.statefulSet.name}, from revision ${point.revision + point.bumpRevision} on`,
           ],
-          ...volumes.members.map(({ name, peerUrls }) => ['Member', `${name} at ${peerUrls.join(',')}`]),
+          ...volumes.members.map(({ name, peerUrls, nodes, claim, volume }) => [
+            'Member',
+            `${name} at ${peerUrls.join(',')}` +
+              (nodes === undefined ? '' : ` on ${formatLocation(nodes)}`) +
+              (volume === undefined ? '' : `; ${volume} is kept as ${nameSpareClaim(plan, claim, 'before')}`),
+          ]),
+          ['Files', describeFiles(pod)],
         ]),
-    ...pauses.map(({ object }) => ['Pause', object]),
-    ...clients.map(({ kind, namespace, name, replicas }) => [
-      'Stop',
-      `${kind} ${namespace}/${name} (replicas: ${replicas})`,
-    ]),
-    ...(volumes?.members ?? []).flatMap(({ claim, volume }) =>
-      volume === undefined
-        ? []
-        : [['Keep', `the volume ${volume} as the claim ${nameSpareClaim(plan, claim, 'before')}`]],
-    ),
+    ...(users === undefined ? [] : [['Users', users.summary]]),
+    ...(changes === undefined
+      ? []
+      : [
+          [
+            'Keys',
+            `${changes.created} to create, ${changes.overwritten} to overwrite, ${changes.deleted} to delete`,
+          ],
+        ]),
+    // Each list is one line, because a shared etcd can have hundreds of tenants.
+    ...(pauses.length === 0 ? [] : [['Pause', pauses.map(({ object }) => object).join(', ')]]),
+    ...(clients.length === 0
+      ? []
+      : [
+          [
+            'Stop',
+            clients
+              .map(
+                ({ kind, namespace, name, replicas }) =>
+                  `${kind} ${namespace}/${name} (replicas: ${replicas})`,
+              )
+              .join(', '),
+          ],
+        ]),
     ...warnings.map((warning) => ['Warning', warning]),
   ];
   return [
     `Plan ${id}`,
     ...rows.map(([label, text]) => `  ${label!.padEnd(8)} ${text!}`),
-    'To approve it:',
+    APPROVAL_HEADING,
     `  kubectl --namespace ${metadata.namespace!} annotate --overwrite restorerun/${metadata.name} ${APPROVED_PLAN}=${id} \\`,
     `    ${APPROVED_BY}="$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`,
     '',
   ].join('\n');
+}
+
+export function removeApprovalCommand(summary: string): string {
+  return summary.slice(0, summary.lastIndexOf(APPROVAL_HEADING));
+}
+
+function describeFiles({ securityContext: { runAsUser } = {} }: Plan['pod']): string {
+  if (runAsUser === undefined) return "private to the pod's fsGroup";
+  return runAsUser === 0
+    ? 'private to root; if etcd runs as another user, set runAsUser in the StatefulSet'
+    : `private to the user ${runAsUser}`;
 }

@@ -19,17 +19,14 @@ export async function chooseJobPod(
   { config, kube }: RestoreEnvironment,
   run: RestoreRun,
   draft: Omit<Plan, 'pod'>,
-  { set, member }: Partial<InspectedVolumes>,
+  inspected: Partial<InspectedVolumes>,
 ): Promise<JobPod> {
   const namespace = run.metadata.namespace!;
-  const template = set?.spec.template.spec;
+  const template = inspected.set?.spec.template.spec;
   const { nodeSelector, tolerations, imagePullSecrets, affinity } = template ?? {};
   const members = draft.destination.volumes?.members ?? [];
   let refusal: unknown;
-  for (const securityContext of listCandidateSecurityContexts({
-    ...template?.securityContext,
-    ...member?.container.securityContext,
-  })) {
+  for (const securityContext of listCandidateSecurityContexts(identifyEtcd(inspected))) {
     const pod = { securityContext, nodeSelector, tolerations, imagePullSecrets, affinity };
     const context = { config, run, plan: { ...draft, pod } };
     const job = buildJob(
@@ -57,22 +54,43 @@ export async function chooseJobPod(
   throw unsupportedFailure(`A dry run of the restore's Jobs failed. ${describeError(refusal)}`);
 }
 
+/** Returns the ids of etcd's process, or undefined for a tenant. A running pod shows those that the platform or the image chose. */
+function identifyEtcd({ set, member, pods = [] }: Partial<InspectedVolumes>): SecurityContext | undefined {
+  if (set === undefined || member === undefined) return undefined;
+  const { name } = member.container;
+  const declared = { ...set.spec.template.spec.securityContext, ...member.container.securityContext };
+  const observed = pods.map(({ spec, status }): SecurityContext => {
+    const user = status?.containerStatuses?.find((each) => each.name === name)?.user?.linux;
+    const container = spec.containers.find((each) => each.name === name);
+    return {
+      runAsUser: user?.uid,
+      runAsGroup: user?.gid,
+      ...spec.securityContext,
+      ...container?.securityContext,
+    };
+  });
+  return { ...observed.find(({ runAsUser }) => runAsUser !== undefined), ...declared };
+}
+
 /**
- * The Jobs run as etcd's user, unless that is root or unknown. They then run as the image's user, and need a group that may write
- * to the volume, except where the platform assigns all ids itself, as OpenShift does.
+ * The Jobs run as etcd's user, so that the files are private to it. An etcd without any ids runs as root, as etcd's own images do.
+ * Otherwise the Jobs run as the image's user, and share the files with the pod's group. The last candidate has no ids, for platforms
+ * that assign them, as OpenShift does.
  */
-function listCandidateSecurityContexts({
-  runAsUser,
-  runAsGroup,
-  fsGroup,
-  supplementalGroups,
-  seLinuxOptions,
-}: SecurityContext): SecurityContext[] {
-  const own = {
-    fsGroup,
-    supplementalGroups,
-    seLinuxOptions,
-    ...((runAsUser ?? 0) !== 0 && { runAsUser, runAsGroup }),
-  };
-  return fsGroup === undefined ? [{ ...own, fsGroup: runAsGroup ?? IMAGE_USER }, own] : [own];
+function listCandidateSecurityContexts(etcd: SecurityContext | undefined): SecurityContext[] {
+  const { runAsUser, runAsGroup, runAsNonRoot, fsGroup, supplementalGroups, seLinuxOptions } = etcd ?? {};
+  const isUnknown = etcd !== undefined && runAsUser === undefined && fsGroup === undefined;
+  if (isUnknown && runAsNonRoot === true) {
+    throw unsupportedFailure(
+      "etcd's user id is unknown, so it could not read the restored files. Set runAsUser or fsGroup in the StatefulSet's securityContext.",
+    );
+  }
+  const groups = { fsGroup, supplementalGroups, seLinuxOptions };
+  const own = (runAsUser ?? 0) === 0 ? groups : { ...groups, runAsUser, runAsGroup };
+  return [
+    ...(isUnknown || runAsUser === 0 ? [{ ...groups, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }] : []),
+    // A user other than root needs a group that may write to a new volume.
+    ...(fsGroup === undefined ? [{ ...own, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
+    own,
+  ];
 }

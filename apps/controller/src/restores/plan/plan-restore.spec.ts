@@ -31,6 +31,10 @@ const listClients = ({ destination }: Plan): string[] =>
   destination.clients.map(({ namespace, name }) => `${namespace}/${name}`);
 
 const SHOP = { tenantControlPlane: { namespace: 'tenants', name: 'shop' } };
+const preStop = (...command: string[]): Partial<Container> => ({
+  lifecycle: { preStop: { exec: { command } } },
+});
+const BITNAMI_HOOK = preStop('/opt/bitnami/scripts/etcd/prestop.sh');
 const QUORUM_PROBE = { readinessProbe: { httpGet: { path: '/health' } } };
 
 describe('the members in a plan', () => {
@@ -173,6 +177,35 @@ describe('planning', () => {
       patch(ETCD, { spec: { persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } } }),
       'would delete its claims',
     ],
+    [
+      'Bitnami’s hook that removes a member',
+      withContainer(BITNAMI_HOOK),
+      'removeMemberOnContainerTermination',
+    ],
+    [
+      'a sidecar that removes a member',
+      withPod({
+        containers: [FLAG_CONTAINER, { name: 'sidecar', ...preStop('etcdctl', 'member', 'remove') }],
+      }),
+      'preStop hook',
+    ],
+    [
+      'a pod that still has such a hook',
+      patch(objectPath('Pod', NAMESPACE, 'etcd-1'), {
+        spec: { containers: [{ name: 'etcd', ...BITNAMI_HOOK }] },
+      }),
+      'The pod etcd-1 still has',
+    ],
+    [
+      'Bitnami’s own disaster recovery',
+      withContainer({ env: [...FLAG_CONTAINER.env!, { name: 'ETCD_DISASTER_RECOVERY', value: 'yes' }] }),
+      'disasterRecovery.enabled',
+    ],
+    [
+      'an unknown user other than root',
+      withPod({ securityContext: { runAsNonRoot: true } }),
+      'user id is unknown',
+    ],
     ['members that wait for each other', withContainer(QUORUM_PROBE), 'podManagementPolicy: Parallel'],
     [
       'members that cannot resolve each other',
@@ -261,6 +294,14 @@ describe('planning', () => {
     expect(await findRefusal(addEtcd, withContainer(probes))).toBe('The run was planned.');
   });
 
+  it('accepts hooks that only sleep, or that belong to an unrelated sidecar', async () => {
+    const containers = [
+      { ...FLAG_CONTAINER, ...preStop('/bin/sh', '-c', 'sleep 5') },
+      { name: 'proxy', ...preStop('drain') },
+    ];
+    expect(await findRefusal(addEtcd, withPod({ containers }))).toBe('The run was planned.');
+  });
+
   it('uses HyperShift’s own credentials after the BackupTarget is gone', async () => {
     const { destination } = await planRun(addHyperShift, { change: (kube) => kube.delete(TARGET) });
     expect(destination.connection.tls).toMatchObject({ cert: { secretName: 'etcd-client-tls' } });
@@ -297,13 +338,30 @@ describe('the identity of the Jobs', () => {
     expect(await admit(given)).toEqual({ runAsUser: 1001, fsGroup: 2000, shares: false });
   });
 
-  it('is the image’s user if etcd runs as root', async () => {
-    const given = withPod({ securityContext: { runAsUser: 0 } });
-    expect(await admit(given)).toEqual({ fsGroup: 65532, shares: true });
+  it.each([{}, { runAsUser: 0 }])(
+    'is root for an etcd with %j, and keeps the files private',
+    async (securityContext) => {
+      expect(await admit(withPod({ securityContext }))).toEqual({ runAsUser: 0, shares: false });
+    },
+  );
+
+  it('is the user that a running member reports', async () => {
+    const containerStatuses = [{ name: 'etcd', user: { linux: { uid: 65_000, gid: 65_001 } } }];
+    const given = patch(objectPath('Pod', NAMESPACE, 'etcd-2'), { status: { containerStatuses } });
+    expect(await admit(given)).toEqual({ runAsUser: 65_000, fsGroup: 65_001, shares: false });
+  });
+
+  it('shares the files with the pod’s group if only that is known', async () => {
+    expect(await admit(withPod({ securityContext: { fsGroup: 2000 } }))).toEqual({
+      fsGroup: 2000,
+      shares: true,
+    });
   });
 
   it('has no ids where the platform assigns them, as OpenShift does', async () => {
-    expect(await admit({}, (pod) => pod.securityContext?.fsGroup === undefined)).toEqual({ shares: true });
+    expect(
+      await admit({}, ({ securityContext: ids }) => (ids?.fsGroup ?? ids?.runAsUser) === undefined),
+    ).toEqual({ shares: true });
   });
 
   it('must be accepted by admission', async () => {

@@ -1,4 +1,8 @@
 import { hash } from 'node:crypto';
+import { type ControllerConfig } from '@etcd-kloset/platform';
+import { type RestorePlanView } from '../../api/kloset-api.ts';
+import { type KubeObject } from '../../kube/kube-object.ts';
+import { namespacePath } from '../../kube/workloads.ts';
 import { resourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import {
@@ -8,16 +12,20 @@ import {
   type RestoreRun,
 } from '../../resources/restore-run.ts';
 import { readCredentials } from '../../secrets/read-secrets.ts';
+import { findOtherOwner, formatInheritAdvice, mayInherit } from '../../targets/backup-ownership.ts';
 import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
 import { findRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
+import { formatList } from '../steps/workload-steps.ts';
 import { chooseJobPod } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
+import { chooseUsers, requireAcceptedUsers } from '../choose-users.ts';
 import { inspectTenant } from './tenant-destination.ts';
 import { type InspectedVolumes, inspectVolumes } from './volumes-destination.ts';
 
+type Rule = ControllerConfig['rules'][number];
 type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<InspectedVolumes>;
 
 /**
@@ -27,7 +35,8 @@ type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<In
  * @throws RestoreFailure; TargetProblem; ApiProblem; ControllerError
  */
 export async function planRestore(environment: RestoreEnvironment, run: RestoreRun): Promise<Plan> {
-  const stores = requireRestoresAllowed(environment, run);
+  const rule = requireRestoresAllowed(environment, run);
+  const { stores } = rule;
   const inspected = await inspectDestination(environment, run);
   const { destination } = inspected;
   await readCredentials(environment.kube, {
@@ -37,43 +46,86 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
 
   const { from } = run.spec;
   const earlier = run.status?.plan;
-  const wanted = earlier?.point ?? {
+  const requested = earlier?.point ?? {
     ...from,
     store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
   };
-  const { warnings, ...resolved } = await environment.api.planRestore(wanted.snapshot, {
-    ...{ cluster: wanted.cluster, store: wanted.store, revision: wanted.revision },
+  const isTenant = destination.tenant !== undefined;
+  const view = await environment.api.planRestore(requested.snapshot, {
+    cluster: requested.cluster,
+    store: requested.store,
+    revision: requested.revision,
     time: earlier === undefined ? from.time : undefined,
     prefix: destination.tenant?.prefix,
     aboveRevision: findStartRevision(destination),
+    into: destination.tenant?.cluster ?? destination.clusters?.[0],
+    users: isTenant ? undefined : chooseUsers(run),
   });
+  const { warnings, changes, labels: _labels, authentication: _authentication, ...resolved } = view;
   requireAllowedStore(resolved.store, stores);
+  const inherited = await requireOwnSnapshot(environment, run, rule, view);
+  const users = isTenant ? undefined : requireAcceptedUsers(view);
   const point: RestorePoint = { ...resolved, writtenAt: earlier?.point.writtenAt ?? resolved.writtenAt };
   const identity = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
   const id = hash('sha256', JSON.stringify(identity)).slice(0, 12);
   const draft = {
-    ...{ id, point, destination },
+    id,
+    point,
+    destination,
+    changes,
+    users: users && { live: users.live, summary: users.summary },
     warnings: [
       ...new Set([
         ...(earlier?.id === id ? earlier.warnings : []),
+        ...inherited,
         ...warnings,
+        ...(users?.warnings ?? []),
+        ...warnAboutNewerTenants(inspected, point),
         ...inspected.warnings,
         ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
       ]),
     ],
   };
   const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspected);
-  return { ...draft, pod, summary: formatPlan(run, draft) };
+  return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }) };
 }
 
 const NO_CLIENTS =
   'no client is stopped: stop the API servers yourself before you approve, or list them in into.clients';
 
-/** @returns the stores that the namespace may read */
+/** @returns a warning for the approver if an administrator has allowed a snapshot that is not the namespace's own */
+async function requireOwnSnapshot(
+  { kube }: RestoreEnvironment,
+  run: RestoreRun,
+  rule: Rule,
+  view: RestorePlanView,
+): Promise<string[]> {
+  const namespace = await kube.get<KubeObject>(namespacePath(run.metadata.namespace!));
+  const { uid } = namespace.metadata;
+  const reason = findOtherOwner(view, rule, namespace);
+  if (reason === undefined) return [];
+  if (mayInherit(rule, uid)) return [`the snapshot ${reason}; an administrator has allowed that`];
+  throw notAllowedFailure(
+    `The snapshot ${view.snapshot} ${reason}, so it may not be restored here. ${formatInheritAdvice(uid)}`,
+  );
+}
+
+function warnAboutNewerTenants(
+  { tenants = [] }: Inspected,
+  { writtenAt, snapshotTime }: RestorePoint,
+): string[] {
+  const newer = tenants
+    .filter(({ metadata }) => Date.parse(metadata.creationTimestamp!) > Date.parse(writtenAt ?? snapshotTime))
+    .map(({ metadata }) => `${metadata.namespace!}/${metadata.name}`);
+  return newer.length === 0
+    ? []
+    : [`these tenants may be newer than the restore point, and then start empty: ${formatList(newer)}`];
+}
+
 function requireRestoresAllowed(
   { config, management }: RestoreEnvironment,
   { metadata, spec: { from } }: RestoreRun,
-): readonly string[] {
+): Rule {
   const namespace = metadata.namespace!;
   const rule = findRule(config.rules, { management, namespace });
   if (!rule.allowRestores)
@@ -87,7 +139,7 @@ function requireRestoresAllowed(
     );
   }
   if (from.store !== undefined) requireAllowedStore(from.store, rule.stores);
-  return rule.stores;
+  return rule;
 }
 
 function requireAllowedStore(store: string, allowed: readonly string[]): void {
@@ -99,9 +151,10 @@ function requireAllowedStore(store: string, allowed: readonly string[]): void {
 
 /** @throws RestoreFailure; TargetProblem; ControllerError */
 export async function inspectDestination(
-  { config, kube, management }: RestoreEnvironment,
+  environment: RestoreEnvironment,
   run: RestoreRun,
 ): Promise<Inspected> {
+  const { config, kube, management } = environment;
   const { from, into } = run.spec;
   const name = into.target ?? parseClusterName(from.cluster, management)!.name;
   const path = resourcePath('backuptargets', {
@@ -111,7 +164,7 @@ export async function inspectDestination(
   const target = await kube.find<BackupTarget>(path);
   if (target === undefined && into.target !== undefined)
     throw unsupportedFailure(`The BackupTarget ${name} does not exist in this namespace.`);
-  if (into.statefulSet !== undefined) return inspectVolumes(kube, run, target);
+  if (into.statefulSet !== undefined) return inspectVolumes(environment, run, target);
   if (target === undefined) {
     throw unsupportedFailure(
       'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
@@ -119,7 +172,7 @@ export async function inspectDestination(
   }
   // This also checks the target's endpoints and store against the rule.
   const { cluster } = buildDeclaration(config, { management, managementId: '', target });
-  return { destination: await inspectTenant(kube, run, target, cluster), warnings: [] };
+  return inspectTenant(kube, run, target, cluster);
 }
 
 /** The revision at which an earlier restore started this etcd. The store does not know it until the next backup. */

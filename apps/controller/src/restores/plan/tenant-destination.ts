@@ -4,7 +4,6 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type RestoreRun } from '../../resources/restore-run.ts';
 import { planKamajiTenantRestore } from '../../products/kamaji.ts';
-import { unsupportedFailure } from '../../restore-failure.ts';
 import { mergeClients, readListedClients } from './etcd-clients.ts';
 import { chooseCredentials } from './choose-credentials.ts';
 
@@ -17,23 +16,22 @@ import { chooseCredentials } from './choose-credentials.ts';
 export async function inspectTenant(
   kube: KubeRequests,
   { metadata, spec: { into } }: RestoreRun,
-  { spec: target, metadata: { name } }: BackupTarget,
+  { spec: target }: BackupTarget,
   cluster: string,
-): Promise<Destination> {
+): Promise<{ readonly destination: Destination; readonly warnings: readonly string[] }> {
   const namespace = metadata.namespace!;
+  const hosts = target.endpoints.map((endpoint) => parseEndpoint(endpoint).host);
+  const isTargetEndpoint = (endpoint: string): boolean => hosts.includes(parseEndpoint(endpoint).host);
   const kamaji =
     into.tenantControlPlane &&
-    (await planKamajiTenantRestore(kube, namespace, into.tenantControlPlane, KINDS.kamaji.find));
-  const hosts = target.endpoints.map((endpoint) => parseEndpoint(endpoint).host);
-  if (
-    kamaji !== undefined &&
-    !kamaji.endpoints.some((endpoint) => hosts.includes(parseEndpoint(endpoint).host))
-  ) {
-    throw unsupportedFailure(
-      `The BackupTarget ${name} has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.`,
-    );
-  }
-  return {
+    (await planKamajiTenantRestore(
+      kube,
+      namespace,
+      into.tenantControlPlane,
+      isTargetEndpoint,
+      KINDS.kamaji.find,
+    ));
+  const destination = {
     connection: { endpoints: target.endpoints, ...chooseCredentials(into, target) },
     pauses: kamaji?.pauses ?? [],
     clients: mergeClients(
@@ -42,4 +40,5 @@ export async function inspectTenant(
     ),
     tenant: { prefix: kamaji?.prefix ?? into.prefix!, cluster, store: target.store },
   };
+  return { destination, warnings: kamaji?.warnings ?? [] };
 }

@@ -4,19 +4,24 @@ import {
   type Claim,
   objectPath,
   type Pod,
-  type Probe,
   type Service,
   type StatefulSet,
   type Volume,
   volumePath,
 } from '../../kube/workloads.ts';
+import { resourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type MemberPlan, type RestoreRun } from '../../resources/restore-run.ts';
 import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
+import { formatClusterName } from '../../targets/cluster-declaration.ts';
+import { type RestoreEnvironment } from '../restore-environment.ts';
+import { VOLUME_VERSION } from '../steps/bind-volume.ts';
 import { createEndpointMatcher, findEtcdClients, mergeClients, readListedClients } from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
 import { chooseCredentials } from './choose-credentials.ts';
+import { Placement } from '../placement.ts';
+import { requireRestartable } from './require-restartable.ts';
 
 /** Labels and annotations with which GitOps tools mark the objects that they manage. */
 const GITOPS_KEYS =
@@ -30,6 +35,8 @@ export interface InspectedVolumes {
   readonly warnings: readonly string[];
   readonly set: StatefulSet;
   readonly member: EtcdMember;
+  readonly pods: readonly Pod[];
+  readonly tenants: ProductSteps['tenants'];
 }
 
 /**
@@ -38,10 +45,14 @@ export interface InspectedVolumes {
  * @throws RestoreFailure; ControllerError
  */
 export async function inspectVolumes(
-  kube: KubeRequests,
-  { metadata, spec: { into } }: RestoreRun,
+  { kube, management }: RestoreEnvironment,
+  run: RestoreRun,
   target: BackupTarget | undefined,
 ): Promise<InspectedVolumes> {
+  const {
+    metadata,
+    spec: { into },
+  } = run;
   const [namespace, name] = [metadata.namespace!, into.statefulSet!];
   const set = await kube.find<StatefulSet>(objectPath('StatefulSet', namespace, name));
   if (set === undefined)
@@ -52,7 +63,9 @@ export async function inspectVolumes(
   const isOwnEndpoint = createEndpointMatcher(set, services);
   const product = await planProductSteps(kube, set, isOwnEndpoint);
   const members = listEtcdMembers(set, into);
-  requireRestartable(set, members[0]!, services);
+  const allPods = (await kube.list<Pod>(objectPath('Pod', namespace))).items;
+  const pods = allPods.filter((pod) => findOwner(pod)?.uid === set.metadata.uid);
+  requireRestartable(set, members[0]!, services, pods);
 
   const listed = await readListedClients(kube, namespace, into.clients ?? []);
   const detected = into.clients === undefined ? await findEtcdClients(kube, set, isOwnEndpoint) : [];
@@ -63,24 +76,42 @@ export async function inspectVolumes(
     throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
   const planned: MemberPlan[] = [];
   for (const member of members) planned.push(await planMember(kube, set, member));
-  await requireExclusiveClaims(kube, set, planned);
+  requireExclusiveClaims(
+    allPods.filter((pod) => !pods.includes(pod)),
+    planned,
+  );
+  const targets = await findTargets(kube, run, target, isOwnEndpoint);
 
-  const { tls, auth } = chooseCredentials(into, target?.spec ?? product?.credentials);
+  const { tls, auth } = chooseCredentials(into, (targets[0] ?? target)?.spec ?? product?.credentials);
   const { uid, generation, labels, annotations } = set.metadata;
   const statefulSet = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
   const isGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
   return {
-    ...{ set, member: members[0]! },
+    set,
+    member: members[0]!,
+    pods,
+    tenants: product?.tenants,
     destination: {
       connection: { endpoints: members.map(({ clientUrl }) => clientUrl), tls, auth },
-      ...{ pauses: product?.pauses ?? [], clients },
-      volumes: { statefulSet, uid: uid!, generation: generation!, members: planned },
+      pauses: product?.pauses ?? [],
+      clients,
+      clusters: targets.map((each) => formatClusterName(management, each.metadata)),
+      expectsAuthentication: auth !== undefined || product?.tenants !== undefined,
+      volumes: {
+        statefulSet,
+        uid: uid!,
+        generation: generation!,
+        members: await placeMembers(kube, set, planned),
+      },
     },
-    warnings: isGitOps
-      ? [
-          'Argo CD or Flux manages the StatefulSet: suspend it first, or it may scale etcd up during the restore',
-        ]
-      : [],
+    warnings: [
+      ...(product?.warnings ?? []),
+      ...(isGitOps
+        ? [
+            'Argo CD or Flux manages the StatefulSet: suspend it first, or it may scale etcd up during the restore',
+          ]
+        : []),
+    ],
   };
 }
 
@@ -102,36 +133,64 @@ async function planProductSteps(
   );
 }
 
-/** Scaling to zero must keep the claims, and the members must be able to start together again, also for a rollback. */
-function requireRestartable(
-  { spec }: StatefulSet,
-  { container }: EtcdMember,
-  services: readonly Service[],
-): void {
-  if (spec.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete') {
+/**
+ * Keeps each member in the zone or on the node of its present volume. A member whose volume cannot be reached any more moves.
+ *
+ * @throws RestoreFailure if the members could not all start
+ */
+async function placeMembers(
+  kube: KubeRequests,
+  set: StatefulSet,
+  members: readonly MemberPlan[],
+): Promise<MemberPlan[]> {
+  const placement = await Placement.read(kube, set);
+  const stays = ({ volume, nodes }: MemberPlan): boolean =>
+    volume !== undefined && placement.isReachable(nodes);
+  const locations = members.map((member) => (stays(member) ? member.nodes : undefined));
+  for (const [index, member] of members.entries())
+    if (!stays(member)) locations[index] = placement.relocate(locations);
+  const obstacle = placement.findObstacle(locations);
+  if (obstacle !== undefined) {
     throw unsupportedFailure(
-      'Stopping etcd would delete its claims. Set persistentVolumeClaimRetentionPolicy.whenScaled of the StatefulSet to Retain.',
+      `The restored cluster could not start, because ${obstacle}. Add a node, relax the rule, or scale the StatefulSet down.`,
     );
   }
-  if (spec.replicas === 1 || ![container.readinessProbe, container.startupProbe].some(mayNeedQuorum)) return;
-  const problem = "etcd's probes may need a quorum, so a stopped cluster might never start again.";
-  if (spec.podManagementPolicy !== 'Parallel') {
-    throw unsupportedFailure(
-      `${problem} Recreate the StatefulSet with podManagementPolicy: Parallel; \`kubectl delete --cascade=orphan\` keeps its pods.`,
-    );
-  }
-  if (
-    services.find(({ metadata }) => metadata.name === spec.serviceName)?.spec.publishNotReadyAddresses !==
-    true
-  )
-    throw unsupportedFailure(
-      `${problem} Set publishNotReadyAddresses: true on the Service ${spec.serviceName ?? ''}.`,
-    );
+  const placed: MemberPlan[] = [];
+  for (const [index, member] of members.entries())
+    placed.push({ ...member, nodes: (await followsPod(kube, member)) ? locations[index] : undefined });
+  return placed;
 }
 
-function mayNeedQuorum(probe: Probe | undefined): boolean {
-  if (probe === undefined || probe.tcpSocket !== undefined) return false;
-  return !/livez|serializable=true/.test(probe.httpGet?.path ?? '');
+/** Whether a new volume is created where its first pod runs. Otherwise the pod has to follow the volume. */
+async function followsPod(
+  kube: KubeRequests,
+  { claimSpec: { storageClassName } }: MemberPlan,
+): Promise<boolean> {
+  if (storageClassName === undefined || storageClassName === '') return storageClassName === undefined;
+  const path = `/apis/storage.k8s.io/v1/storageclasses/${encodeURIComponent(storageClassName)}`;
+  return (
+    (await kube.find<{ volumeBindingMode?: string }>(path))?.volumeBindingMode === 'WaitForFirstConsumer'
+  );
+}
+
+/**
+ * Lists the BackupTargets that back this etcd up. The run's own target comes first, unless it is only the default and
+ * its Services belong to another etcd.
+ */
+async function findTargets(
+  kube: KubeRequests,
+  { metadata: { namespace }, spec: { into } }: RestoreRun,
+  target: BackupTarget | undefined,
+  isOwnEndpoint: (endpoint: string) => boolean,
+): Promise<BackupTarget[]> {
+  const { items } = await kube.list<BackupTarget>(resourcePath('backuptargets', { namespace }));
+  const matches = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
+  const isOther = (each: BackupTarget): boolean =>
+    into.target === undefined &&
+    !matches(each) &&
+    each.spec.endpoints.every((endpoint) => /\.svc\b/.test(endpoint));
+  const others = items.filter((each) => each.metadata.uid !== target?.metadata.uid && matches(each));
+  return target === undefined || isOther(target) ? others : [target, ...others];
 }
 
 async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMember): Promise<MemberPlan> {
@@ -154,24 +213,22 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
     ...{ volume: own?.metadata.name, nodes: own?.spec.nodeAffinity?.required?.nodeSelectorTerms },
     claimLabels: { ...metadata.labels, ...set.spec.selector.matchLabels },
     claimAnnotations: Object.fromEntries(
-      Object.entries(metadata.annotations ?? {}).filter(([key]) => !BINDING_ANNOTATIONS.test(key)),
+      Object.entries(metadata.annotations ?? {}).filter(
+        ([key]) => !BINDING_ANNOTATIONS.test(key) && key !== VOLUME_VERSION,
+      ),
     ),
     claimSpec: { accessModes, resources, storageClassName, volumeAttributesClassName, selector },
   };
 }
 
 /** Kubernetes does not delete a claim while any pod mounts it, which would block the swap while etcd is down. */
-async function requireExclusiveClaims(
-  kube: KubeRequests,
-  set: StatefulSet,
-  members: readonly MemberPlan[],
-): Promise<void> {
+function requireExclusiveClaims(otherPods: readonly Pod[], members: readonly MemberPlan[]): void {
   const claims = members.map(({ claim }) => claim);
-  for (const pod of (await kube.list<Pod>(objectPath('Pod', set.metadata.namespace!))).items) {
+  for (const pod of otherPods) {
     const claim = pod.spec.volumes
       ?.map((each) => each.persistentVolumeClaim?.claimName ?? '')
       .find((each) => claims.includes(each));
-    if (claim !== undefined && findOwner(pod)?.uid !== set.metadata.uid)
+    if (claim !== undefined)
       throw unsupportedFailure(
         `The pod ${pod.metadata.name} also mounts the claim ${claim}. Delete that pod first.`,
       );

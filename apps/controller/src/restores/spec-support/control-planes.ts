@@ -1,5 +1,5 @@
 /* Control planes for tests. Their names, flags and variables are those that the products use. */
-import { type Container, namespacedPath, objectPath } from '../../kube/workloads.ts';
+import { type Container, namespacedPath, namespacePath, objectPath } from '../../kube/workloads.ts';
 import { resourcePath } from '../../resources/api-group.ts';
 import { type MemoryKube } from './memory-kube.ts';
 
@@ -70,9 +70,22 @@ export function addSecret(kube: MemoryKube, name: string, ...keys: string[]): vo
   kube.apply(objectPath('Secret', NAMESPACE, name), { data });
 }
 
+export const nodePath = (name: string): string => `/api/v1/nodes/${name}`;
+
+/** Adds or changes the node `node-a1`, for example, in the zone `a`. */
+export function setNode(kube: MemoryKube, name: string, ready = 'True'): void {
+  const labels = { 'kubernetes.io/hostname': name, 'topology.kubernetes.io/zone': name['node-'.length] };
+  kube.apply(nodePath(name), {
+    metadata: { labels },
+    status: { conditions: [{ type: 'Ready', status: ready }] },
+  });
+}
+
 /** Adds a StatefulSet of three members without an operator, its Service and its BackupTarget. */
 export function addEtcd(kube: MemoryKube): void {
   const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '8Gi' } } };
+  kube.apply(namespacePath(NAMESPACE), {});
+  for (const zone of 'abc') setNode(kube, `node-${zone}1`);
   kube.apply(ETCD, buildWorkload('etcd', 3, [FLAG_CONTAINER]));
   kube.apply(ETCD, {
     spec: { serviceName: 'etcd', volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec }] },

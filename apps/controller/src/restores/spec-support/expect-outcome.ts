@@ -18,20 +18,22 @@ export function expectOutcome(
   code?: string,
   scenario = '',
 ): void {
-  const { kube, run, isTenant } = cluster;
+  const { kube, run } = cluster;
   const { status, metadata } = run;
   const { replicas } = kube.read<Workload>(cluster.client)!.spec;
   cluster.settle();
   const spare = { Restored: 'before', RolledBack: 'restore' } as const;
-  const wasSwapped = status?.steps?.some(({ name }) => name === 'SwapVolumes') === true;
+  const wasSwapped = cluster.steps.includes('SwapVolumes');
   const role = wasSwapped ? spare[outcome as keyof typeof spare] : undefined;
   const volumes = kube.entries<Volume>('persistentvolumes').map(([, volume]) => volume);
+  const wasChanged = cluster.steps.includes('StopEtcd') || cluster.steps.includes('WriteKeys');
   expect({
     scenario,
+    finalBackup: cluster.api.backups.get('final-backup'),
     violations: [...cluster.violations],
     status: [status?.phase, status?.outcome, status?.error?.code],
     ...{ data: cluster.data, replicas, finalizers: metadata.finalizers ?? [] },
-    paused: [cluster.isPaused, isTenant ? {} : kube.read<{ spec: object }>(HOSTED_CLUSTER)!.spec],
+    paused: [cluster.isPaused, kube.read<{ spec: object }>(HOSTED_CLUSTER)?.spec ?? {}],
     members: MEMBERS.map((member) => kube.read<Pod>(objectPath('Pod', NAMESPACE, member))?.status?.phase),
     leftovers: ['jobs', 'leases', 'secrets']
       .flatMap((resource) => kube.entries(resource))
@@ -45,6 +47,7 @@ export function expectOutcome(
       .map(({ spec, status: state }) => `${state!.phase!} ${spec.persistentVolumeReclaimPolicy}`),
   }).toEqual({
     scenario,
+    finalBackup: wasChanged ? cluster.data : undefined,
     violations: [],
     status: [code === undefined ? 'Complete' : 'Failed', outcome, code],
     ...{ data: outcome === 'Restored' ? 'restored' : 'old', replicas: 2, finalizers: [] },

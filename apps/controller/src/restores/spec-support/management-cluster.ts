@@ -1,10 +1,21 @@
 import { type RestoreTask } from '@etcd-kloset/kubernetes';
 import { type ControllerConfig, type Logger } from '@etcd-kloset/platform';
-import { objectPath, type Pod, volumePath, type Workload } from '../../kube/workloads.ts';
+import { objectPath, type Pod, type Volume, volumePath, type Workload } from '../../kube/workloads.ts';
 import { resourcePath } from '../../resources/api-group.ts';
 import { APPROVED_BY, APPROVED_PLAN, type RestoreRun } from '../../resources/restore-run.ts';
 import { driveRestore } from '../drive-restore.ts';
-import { addHyperShift, addKamaji, CONTROL_PLANE, ETCD, NAMESPACE, tenantPath } from './control-planes.ts';
+import { expandStatus, publishStatus } from '../published-status.ts';
+import { listPausedClusters } from '../step-order.ts';
+import {
+  addDeployment,
+  addEtcd,
+  addHyperShift,
+  addKamaji,
+  CONTROL_PLANE,
+  ETCD,
+  NAMESPACE,
+  tenantPath,
+} from './control-planes.ts';
 import { readMountedClaim, runControllers } from './memory-controllers.ts';
 import { type Interceptor, MemoryKube } from './memory-kube.ts';
 import { FakeRestoreApi } from './restore-api.ts';
@@ -12,7 +23,14 @@ import { FakeRestoreApi } from './restore-api.ts';
 export const MEMBERS = ['etcd-0', 'etcd-1', 'etcd-2'];
 export const runPath = (name = 'undo'): string => resourcePath('restoreruns', { namespace: NAMESPACE, name });
 
-const RULE = { labels: {}, maxClusters: 250, retentions: [], allowedEndpoints: [], allowRestores: true };
+const RULE = {
+  labels: {},
+  maxClusters: 250,
+  retentions: [],
+  allowedEndpoints: [],
+  allowRestores: true,
+  inheritBackups: [],
+};
 export function buildConfig(rule: Partial<ControllerConfig['rules'][number]> = {}): ControllerConfig {
   return {
     ...{ apiUrl: 'http://api.test', clusterDomain: 'cluster.local' },
@@ -55,14 +73,19 @@ export class ManagementCluster {
   isDisturbed = false;
   /** The last saved state of the run, which may have been deleted since. */
   run!: RestoreRun;
+  /** The names of all steps that the run has started. */
+  steps: readonly string[] = [];
   readonly #precious = new Set<string>();
   #isVerified = false;
   #checkedVersion = 0;
   #hasServedRestoredData = false;
 
-  constructor(product: 'HyperShift' | 'Kamaji') {
+  constructor(product: 'HyperShift' | 'Kamaji' | 'StatefulSet') {
     this.isTenant = product === 'Kamaji';
-    (this.isTenant ? addKamaji : addHyperShift)(this.kube);
+    ({ HyperShift: addHyperShift, Kamaji: addKamaji, StatefulSet: addEtcd })[product](this.kube);
+    if (product === 'StatefulSet') addDeployment(this.kube, NAMESPACE, 'kube-apiserver', 'https://etcd:2379');
+    this.api.readData = () => this.data;
+    this.api.isPaused = (cluster) => listPausedClusters(this.run).includes(cluster);
     this.client = this.isTenant
       ? objectPath('Deployment', 'tenants', 'shop')
       : objectPath('Deployment', NAMESPACE, 'kube-apiserver');
@@ -76,7 +99,7 @@ export class ManagementCluster {
   get isPaused(): boolean {
     return this.isTenant
       ? this.kube.read(tenantPath('shop'))!.metadata.annotations?.['kamaji.clastix.io/paused'] === 'true'
-      : this.kube.read<{ spec: { pausedUntil?: string } }>(CONTROL_PLANE)!.spec.pausedUntil === 'true';
+      : this.kube.read<{ spec: { pausedUntil?: string } }>(CONTROL_PLANE)?.spec.pausedUntil === 'true';
   }
 
   /** The data that the client would see. */
@@ -110,12 +133,12 @@ export class ManagementCluster {
     this.kube.delete(path);
   }
 
-  createRun(name = 'undo'): void {
+  createRun(name = 'undo', fields: RestoreRun['spec']['into'] = {}): void {
     const tenantControlPlane = { namespace: 'tenants', name: 'shop' };
     const into = this.isTenant ? { tenantControlPlane } : { statefulSet: 'etcd' };
     const spec = {
       from: { cluster: `${NAMESPACE}.etcd`, snapshot: 'latest' },
-      into,
+      into: { ...into, ...fields },
       stepTimeoutSeconds: 900,
     };
     this.run = this.kube.apply(runPath(name), { spec });
@@ -128,17 +151,19 @@ export class ManagementCluster {
   }
 
   /** Creates a run, lets the controller plan it, and approves the plan. */
-  async startRun(name = 'undo'): Promise<void> {
-    this.createRun(name);
+  async startRun(name = 'undo', into: RestoreRun['spec']['into'] = {}): Promise<void> {
+    this.createRun(name, into);
     await this.drive({ name });
     this.approve(name);
   }
 
   /** Moves the start of the current step into the distant past. */
   expireStep(): void {
-    const { steps = [] } = this.kube.read<RestoreRun>(runPath())!.status!;
-    const current = { ...steps.at(-1)!, startedAt: new Date(0).toISOString() };
-    this.kube.apply(runPath(), { status: { steps: steps.with(-1, current) } });
+    const status = expandStatus(this.kube.read<RestoreRun>(runPath())!).status!;
+    const current = { ...status.steps!.at(-1)!, startedAt: new Date(0).toISOString() };
+    this.kube.apply(runPath(), {
+      status: publishStatus({ ...status, steps: status.steps!.with(-1, current) }),
+    });
   }
 
   /**
@@ -153,7 +178,8 @@ export class ManagementCluster {
       const sendAndCheck = (): unknown => {
         abort.signal.throwIfAborted();
         const answer = send();
-        if (request.path.startsWith(path) && !request.isDryRun) this.run = (answer ?? this.run) as RestoreRun;
+        if (request.path.startsWith(path) && !request.isDryRun)
+          this.#observe(answer as RestoreRun | undefined);
         if (request.isWrite) this.#afterWrite(request.path);
         return answer;
       };
@@ -163,7 +189,7 @@ export class ManagementCluster {
           if (++rounds > MAX_ROUNDS) throw new Error(`The run is stuck: ${this.run.status?.message ?? ''}`);
           this.tick();
           const run = this.kube.read<RestoreRun>(path);
-          if (run !== undefined && until?.(run) === true) throw new Killed();
+          if (run !== undefined && until?.(expandStatus(run)) === true) throw new Killed();
         }
         return await (intercept === undefined ? sendAndCheck() : intercept(request, sendAndCheck));
       } catch (error) {
@@ -190,15 +216,22 @@ export class ManagementCluster {
 
   /** Runs the product's operator and Kubernetes' controllers once. */
   tick(): void {
+    const hasOperator = this.isTenant || this.kube.read(CONTROL_PLANE) !== undefined;
     for (const [path, replicas] of [
       [this.client, 2],
       [ETCD, 3],
     ] as const) {
-      if (!this.isPaused && this.kube.read<Workload>(path)!.spec.replicas !== replicas)
+      if (hasOperator && !this.isPaused && this.kube.read<Workload>(path)!.spec.replicas !== replicas)
         this.kube.apply(path, { spec: { replicas } });
     }
     runControllers(this.kube, (task, pod) => this.#runJob(task, pod));
     if (this.contents.size > 0) this.#checkInvariants();
+  }
+
+  #observe(run: RestoreRun | undefined): void {
+    if (run === undefined) return;
+    this.run = expandStatus(run);
+    if (run.status?.state !== undefined) this.steps = this.run.status!.steps!.map(({ name }) => name);
   }
 
   #afterWrite(path: string): void {
@@ -256,6 +289,13 @@ export class ManagementCluster {
     for (const volume of this.#precious)
       check(this.kube.read(volumePath(volume)) !== undefined, `The volume ${volume} was destroyed.`);
     check(this.isDisturbed || summarize(running) !== 'mixed', 'The members run on different data.');
+    for (const [path, { spec }] of this.kube.entries<Volume>('persistentvolumes'))
+      check(spec.claimRef?.uid !== undefined, `Any claim with the right name could take ${path}.`);
+    const mayBeDiscarded = running.some(([, data]) => data?.startsWith('restored')) && !this.#isVerified;
+    check(
+      !mayBeDiscarded || this.run.status?.finishedAt !== undefined || this.api.isPaused(`${NAMESPACE}.etcd`),
+      'Backups run on data that is not verified.',
+    );
 
     const { data } = this;
     const { namespace = '', name } = this.kube.read(this.client)!.metadata;

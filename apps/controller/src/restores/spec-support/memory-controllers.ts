@@ -22,6 +22,9 @@ export type JobRunner = (task: RestoreTask, pod: Pod) => 'Complete' | 'Failed' |
 /** Keeps a deleted pod for one more round, as its grace period would. */
 const KUBELET = 'test/kubelet';
 
+/** A pod with this label is not ready, and ends only if it is deleted without a grace period. */
+export const STUCK = 'test/stuck';
+
 /** Runs Kubernetes' controllers for pods, workloads, Jobs and storage once. Each makes at most one change per object. */
 export function runControllers(kube: MemoryKube, runJob: JobRunner): void {
   reconcileVolumes(kube);
@@ -64,26 +67,25 @@ function reconcileClaims(kube: MemoryKube): void {
       continue;
     }
     if (claim.status?.phase === 'Bound') continue;
-    // A claim gets the volume that it names, else one that is reserved for its name, else a new one.
-    const reserved = kube
-      .entries<Volume>('persistentvolumes')
-      .filter(([, { spec }]) => spec.claimRef?.namespace === namespace && spec.claimRef?.name === name)
-      .filter(([, { spec }]) => spec.claimRef?.uid === undefined)
-      .map(([, { metadata }]) => metadata.name);
-    const volumeName = claim.spec.volumeName ?? reserved[0] ?? `pv-${uid!}`;
-    const isReserved = reserved.includes(volumeName);
-    if (claim.spec.volumeName !== undefined && !isReserved) continue;
-    const provisioned = { persistentVolumeReclaimPolicy: 'Delete', storageClassName: 'fast' };
-    kube.apply(volumePath(volumeName), {
-      spec: { ...(!isReserved && provisioned), claimRef: { namespace, name, uid } },
-    });
-    kube.apply(path, { spec: { volumeName }, status: { phase: 'Bound' } });
+    // A claim gets the volume that it names, if that names the claim in return. Otherwise it gets a new one.
+    const { volumeName = `pv-${uid!}` } = claim.spec;
+    if (claim.spec.volumeName === undefined) {
+      const spec = {
+        persistentVolumeReclaimPolicy: 'Delete',
+        storageClassName: 'fast',
+        claimRef: { namespace, name, uid },
+      };
+      kube.apply(volumePath(volumeName), { spec });
+    }
+    if (kube.read<Volume>(volumePath(volumeName))?.spec.claimRef?.uid === uid)
+      kube.apply(path, { spec: { volumeName }, status: { phase: 'Bound' } });
   }
 }
 
 function reconcilePods(kube: MemoryKube): void {
   for (const [path, pod] of kube.entries<Pod>('pods')) {
     const { deletionTimestamp } = pod.metadata;
+    if (pod.metadata.labels?.[STUCK] !== undefined) continue;
     if (deletionTimestamp !== undefined) kube.apply(path, { metadata: { finalizers: [] } });
     else if (pod.status === undefined) {
       if (findClaimName(pod) === undefined || readMountedClaim(kube, pod)?.status?.phase === 'Bound')
@@ -102,7 +104,10 @@ function createPod(kube: MemoryKube, path: string, owner: KubeObject, pod: objec
 function reconcileStatefulSet(kube: MemoryKube, path: string, set: StatefulSet): void {
   const { namespace = '', name, generation } = set.metadata;
   const { replicas, template, volumeClaimTemplates: [claimTemplate] = [] } = set.spec;
-  for (let index = 0; index < 3; index++) {
+  const isStuck = (index: number): boolean =>
+    kube.read(objectPath('Pod', namespace, `${name}-${index}`))?.metadata.labels?.[STUCK] !== undefined;
+  const isBlocked = set.spec.podManagementPolicy !== 'Parallel' && [0, 1, 2].some(isStuck);
+  for (let index = 0; index < 3 && !isBlocked; index++) {
     const podPath = objectPath('Pod', namespace, `${name}-${index}`);
     if (index >= replicas) kube.delete(podPath);
     if (index >= replicas || kube.terminatingNamespaces.has(namespace)) continue;
@@ -147,7 +152,8 @@ function reconcileJob(kube: MemoryKube, path: string, job: JobWithTemplate, runJ
   }
   const type = pod.status?.phase === 'Running' ? runJob(readTask(pod), pod) : undefined;
   if (type === undefined) return;
-  const terminated = type === 'Complete' ? { exitCode: 0 } : { exitCode: 1, message: 'the disk is full' };
+  const terminated =
+    type === 'Complete' ? { exitCode: 0, message: 'done' } : { exitCode: 1, message: 'the disk is full' };
   const phase = type === 'Complete' ? 'Succeeded' : 'Failed';
   kube.apply(podPath, { status: { phase, containerStatuses: [{ state: { terminated } }] } });
   kube.apply(path, { status: { conditions: [{ type, status: 'True' }] } });

@@ -25,6 +25,7 @@ interface Stored extends KubeObject {
 interface DeleteOptions {
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
   readonly propagationPolicy?: string;
+  readonly gracePeriodSeconds?: number;
 }
 
 /** An API server in memory, with resource versions, merge patches, finalizers and dry runs. Objects are never changed in place. */
@@ -58,7 +59,8 @@ export class MemoryKube {
     return this.#store(path, mergePatch(base, patch) as Stored, before) as Item;
   }
 
-  delete(path: string, { propagationPolicy }: DeleteOptions = {}): void {
+  delete(path: string, { propagationPolicy, gracePeriodSeconds }: DeleteOptions = {}): void {
+    if (gracePeriodSeconds === 0) this.#resourceOf(path).delete(path);
     const metadata = this.read(path)?.metadata;
     if (metadata === undefined || metadata.deletionTimestamp !== undefined) return;
     const finalizers = propagationPolicy === 'Foreground' ? ['foregroundDeletion'] : metadata.finalizers;

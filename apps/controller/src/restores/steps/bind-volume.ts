@@ -1,12 +1,20 @@
 /*
  * Moves PersistentVolumes between claims of one namespace.
  *
- * Invariant: a claim is deleted only after its volume has the reclaim policy Retain, so no data is ever deleted here.
+ * Invariants:
+ * - A claim is deleted only after its volume has the reclaim policy Retain, so no data is ever deleted here.
+ * - A volume always refers to a claim by its UID. A reference by name alone would outlast the namespace, and give the volume to
+ *   the next namespace of that name.
  */
+import { hasKubeStatus } from '../../errors.ts';
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type Claim, type ClaimSpec, objectPath, type Volume, volumePath } from '../../kube/workloads.ts';
+import { GROUP } from '../../resources/api-group.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
-import { done, type StepResult, waiting } from './step.ts';
+import { done, type StepContext, type StepResult, waiting } from './step.ts';
+
+/** Changing this annotation makes Kubernetes look at a pending claim at once, instead of within 15 seconds. */
+export const VOLUME_VERSION = `${GROUP}/volume-version`;
 
 export interface ClaimManifest {
   readonly metadata: Pick<Claim['metadata'], 'name' | 'labels' | 'annotations'>;
@@ -15,12 +23,11 @@ export interface ClaimManifest {
 
 /** Makes the next change towards binding the volume to a claim with this manifest, whichever claims and volumes are bound now. */
 export async function bindVolume(
-  kube: KubeRequests,
-  namespace: string,
+  { kube, namespace, status }: StepContext,
   volumeName: string,
-  wanted: ClaimManifest,
+  manifest: ClaimManifest,
 ): Promise<StepResult> {
-  const { name } = wanted.metadata;
+  const { name } = manifest.metadata;
   const volume = await kube.get<Volume>(volumePath(volumeName));
   const { claimRef, storageClassName = '' } = volume.spec;
   if (claimRef !== undefined && claimRef.namespace !== namespace)
@@ -38,32 +45,46 @@ export async function bindVolume(
     isRight ? undefined : claim,
     holder?.spec.volumeName === volumeName ? holder : undefined,
   ].filter((each) => each !== undefined);
+  const stray = blocking.find(
+    ({ spec }) => spec.volumeName !== undefined && !listVolumes(status).includes(spec.volumeName),
+  );
+  if (stray !== undefined) {
+    const strayVolumes = [...(status.strayVolumes ?? []), stray.spec.volumeName!];
+    return waiting(`The claim ${stray.metadata.name} has another volume than planned.`, { strayVolumes });
+  }
   for (const each of blocking) await releaseClaim(kube, each);
   if (blocking[0] !== undefined)
     return waiting(`Waiting until the claim ${blocking[0].metadata.name} is deleted.`);
 
-  const pending = waiting(`Binding the volume ${volumeName} to the claim ${name}.`);
-  if (claimRef?.name !== name || (claimRef.uid !== undefined && claimRef.uid !== claim?.metadata.uid)) {
-    await reserveVolume(kube, namespace, volumeName, name);
-    return pending;
+  const claims = objectPath('PersistentVolumeClaim', namespace);
+  const spec = { ...manifest.spec, selector: undefined, storageClassName, volumeName };
+  const { metadata, status: state } = claim ?? (await kube.create<Claim>(claims, { ...manifest, spec }));
+  const { resourceVersion } = volume.metadata;
+  if (claimRef?.uid !== metadata.uid) {
+    await kube
+      .patch(volumePath(volumeName), {
+        metadata: { resourceVersion },
+        spec: { claimRef: { namespace, name, uid: metadata.uid, resourceVersion: null } },
+      })
+      .catch((error: unknown) => {
+        if (!hasKubeStatus(error, 409)) throw error;
+      });
+  } else if (state?.phase === 'Bound') {
+    if (volume.status?.phase === 'Bound') return done('');
+  } else if (metadata.annotations?.[VOLUME_VERSION] !== resourceVersion) {
+    await kube.patch(`${claims}/${name}`, {
+      metadata: { annotations: { [VOLUME_VERSION]: resourceVersion } },
+    });
   }
-  if (claim === undefined) {
-    const spec = { ...wanted.spec, selector: undefined, storageClassName, volumeName };
-    await kube.create(objectPath('PersistentVolumeClaim', namespace), { ...wanted, spec });
-  }
-  return claim?.status?.phase === 'Bound' && volume.status?.phase === 'Bound' ? done('') : pending;
+  return waiting(`Binding the volume ${volumeName} to the claim ${name}.`);
 }
 
-/** A reference without a UID reserves the volume for the next claim of that name. */
-export async function reserveVolume(
-  kube: KubeRequests,
-  namespace: string,
-  volumeName: string,
-  name: string,
-): Promise<void> {
-  await kube.patch(volumePath(volumeName), {
-    spec: { claimRef: { namespace, name, uid: null, resourceVersion: null } },
-  });
+/** Lists every volume that the run has seen. */
+export function listVolumes({ volumes = [], strayVolumes = [] }: StepContext['status']): string[] {
+  return [
+    ...volumes.flatMap(({ old, restored }) => [old?.name ?? [], restored.name].flat()),
+    ...strayVolumes,
+  ];
 }
 
 /** Deletes a claim and keeps its volume. */

@@ -3,6 +3,7 @@ import { type Job, objectPath, type Pod } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import { buildJob, buildOwnedMetadata, type JobDescription, nameJob, RUN_LABEL } from '../job-manifest.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
+import { forceOutIfStuck } from './end-pods.ts';
 import { done, type StepContext, type StepResult, waiting } from './step.ts';
 
 const EXPIRES_AT = `${GROUP}/expires-at`;
@@ -81,7 +82,7 @@ function describePodStatus(pod: Pod | undefined): string {
 }
 
 /** Deletes the run's Jobs and their tickets. It is done when their pods are gone, so that they write and mount nothing any more. */
-export async function removeJobs({ kube, namespace, run }: StepContext): Promise<StepResult> {
+export async function removeJobs({ kube, namespace, run, plan }: StepContext): Promise<StepResult> {
   const selector = `${RUN_LABEL}=${run.metadata.uid!}`;
   const jobs = (await kube.list<Job>(objectPath('Job', namespace), selector)).items;
   for (const { metadata } of jobs) {
@@ -91,7 +92,10 @@ export async function removeJobs({ kube, namespace, run }: StepContext): Promise
         propagationPolicy: 'Foreground',
       });
   }
-  const [remaining] = [...(await kube.list<Pod>(objectPath('Pod', namespace), selector)).items, ...jobs];
+  const pods = (await kube.list<Pod>(objectPath('Pod', namespace), selector)).items;
+  // A tenant's Job that survived on a lost node could still write keys.
+  if (plan.destination.tenant === undefined) for (const pod of pods) await forceOutIfStuck(kube, pod);
+  const [remaining] = [...pods, ...jobs];
   return remaining === undefined
     ? done('The Jobs are deleted.')
     : waiting(`Waiting until ${remaining.metadata.name} is deleted.`);

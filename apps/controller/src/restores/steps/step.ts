@@ -12,7 +12,19 @@ export interface StepResult {
   /** The step's result, or what it waits for. */
   readonly message: string;
   /** Facts that later steps need. They are saved before anything else happens. */
-  readonly record?: Pick<RestoreStatus, 'volumes' | 'safetyBackup' | 'outcome'>;
+  readonly record?: Pick<
+    RestoreStatus,
+    | 'volumes'
+    | 'strayVolumes'
+    | 'releasedVolumes'
+    | 'usersBackup'
+    | 'usersFrom'
+    | 'safetyBackup'
+    | 'finalBackup'
+    | 'outcome'
+    | 'error'
+  >;
+  readonly isWarning?: boolean;
 }
 
 /**
@@ -25,6 +37,16 @@ export type Step = (context: StepContext) => Promise<StepResult>;
 
 export function done(message: string, record?: StepResult['record']): StepResult {
   return { isDone: true, message, record };
+}
+
+/** Ends a step that did not get its result, although the run can go on. */
+export function warned(message: string, record?: StepResult['record']): StepResult {
+  return { isDone: true, isWarning: true, message, record };
+}
+
+/** Returns how long the current step has been running. */
+export function measureStepMs({ status }: StepContext): number {
+  return Date.now() - Date.parse(status.steps!.at(-1)!.startedAt);
 }
 
 export function waiting(message: string, record?: StepResult['record']): StepResult {

@@ -1,4 +1,4 @@
-import { type Claim, objectPath, type Volume, volumePath } from '../../kube/workloads.ts';
+import { type Claim, objectPath, type StatefulSet, type Volume, volumePath } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import {
   type MemberPlan,
@@ -13,12 +13,14 @@ import {
   type PlanContext,
   VOLUME_MOUNT,
 } from '../job-manifest.ts';
+import { type Location, Placement } from '../placement.ts';
+import { chooseUsers } from '../choose-users.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
 import {
   bindVolume,
   type ClaimManifest,
+  listVolumes,
   releaseClaim,
-  reserveVolume,
   setReclaimPolicy,
 } from './bind-volume.ts';
 import { removeJobs, runJob } from './run-job.ts';
@@ -41,13 +43,22 @@ export function nameSpareClaim({ id }: Pick<Plan, 'id'>, claim: string, role: 'r
   return `${claim}-${role}-${id.slice(0, 6)}`;
 }
 
+/** The labels by which an operator selects the spare claims of one run. */
+function labelSpareClaim({ id }: Plan, role: 'restore' | 'before'): Record<string, string> {
+  return { [`${GROUP}/plan`]: id, [`${GROUP}/data`]: role };
+}
+
 /** The claim has no owner and none of the member's labels, so that no controller or GitOps tool deletes it. */
 export function buildNewClaim(plan: Plan, { claim, claimAnnotations, claimSpec }: MemberPlan): ClaimManifest {
   const annotations = Object.entries(claimAnnotations).filter(
     ([key]) => !key.startsWith('argocd.argoproj.io/'),
   );
   return {
-    metadata: { name: nameSpareClaim(plan, claim, 'restore'), annotations: Object.fromEntries(annotations) },
+    metadata: {
+      name: nameSpareClaim(plan, claim, 'restore'),
+      labels: labelSpareClaim(plan, 'restore'),
+      annotations: Object.fromEntries(annotations),
+    },
     spec: claimSpec,
   };
 }
@@ -71,9 +82,10 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
     task: {
       ...{ task: 'fill-volume', source: describeTicketSource(context), etcd: describeEtcdAccess(context) },
       ...{ ...buildInitialClusterSettings(plan), name, bumpRevision, dataDir: `${VOLUME_MOUNT}/${dataDir}` },
+      users: chooseUsers(context.run),
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
-    download: { cluster, store, snapshot, revision },
+    download: { cluster, store, snapshot, revision, usersFrom: context.run.status?.usersFrom },
     volume: { claim: nameSpareClaim(plan, claim, 'restore'), nodes },
   };
 }
@@ -118,6 +130,25 @@ async function recordVolumes(context: StepContext, { claim, volume }: MemberPlan
   };
 }
 
+/** Compares the places of the new volumes with those of the old ones, and with the members' scheduling rules. */
+export const checkZones: Step = async ({ kube, namespace, plan, status }) => {
+  const set = await kube.get<StatefulSet>(
+    objectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
+  );
+  const locate = async ({ name }: RecordedVolume): Promise<Location> =>
+    (await kube.find<Volume>(volumePath(name)))?.spec.nodeAffinity?.required?.nodeSelectorTerms;
+  const old = await settleAll(status.volumes!.flatMap((each) => each.old ?? []).map(locate));
+  const restored = await settleAll(status.volumes!.map((each) => locate(each.restored)));
+  const placement = await Placement.read(kube, set);
+  const problem = placement.findObstacle(restored) ?? placement.findLostSpread(old, restored);
+  if (problem === undefined)
+    return done('The members can start on the new volumes, which are as spread as the old ones.');
+  throw new RestoreFailure(
+    'restore-run.wrong-zone',
+    `The new volumes are in the wrong places: ${problem}. The storage class needs volumeBindingMode WaitForFirstConsumer, and space in each zone.`,
+  );
+};
+
 /** Protects all volumes from deletion, and removes the pods that still mount the new ones. */
 export const retainVolumes: Step = async (context) => {
   for (const { old, restored } of context.status.volumes!) {
@@ -132,7 +163,7 @@ export const swapVolumes: Step = (context) =>
   moveVolumesWhileStopped(context, 'The members have the new volumes.', (member, { restored }) => {
     const { revision, bumpRevision } = context.plan.point;
     const claim = buildMemberClaim(member, { [START_REVISION]: String(revision + bumpRevision) });
-    return bindVolume(context.kube, context.namespace, restored.name, claim);
+    return bindVolume(context, restored.name, claim);
   });
 
 export const putBackVolumes: Step = (context) =>
@@ -140,19 +171,11 @@ export const putBackVolumes: Step = (context) =>
     context,
     'The members have their old volumes.',
     async (member, { old, restored }) => {
-      if (old !== undefined)
-        return bindVolume(context.kube, context.namespace, old.name, buildMemberClaim(member));
-      // Even a mere reservation must end, or the StatefulSet's next claim would get the restored volume.
-      const claimRef = (await context.kube.find<Volume>(volumePath(restored.name)))?.spec.claimRef;
+      if (old !== undefined) return bindVolume(context, old.name, buildMemberClaim(member));
       const claim = await readClaim(context, member.claim);
-      if (claim?.spec.volumeName === restored.name) {
-        await releaseClaim(context.kube, claim);
-        return waiting(`Waiting until the claim ${member.claim} is deleted.`);
-      }
-      if (claimRef?.namespace !== context.namespace || claimRef.name !== member.claim) return done('');
-      const spare = nameSpareClaim(context.plan, member.claim, 'restore');
-      await reserveVolume(context.kube, context.namespace, restored.name, spare);
-      return waiting(`Taking the volume ${restored.name} from the claim ${member.claim}.`);
+      if (claim?.spec.volumeName !== restored.name) return done('');
+      await releaseClaim(context.kube, claim);
+      return waiting(`Waiting until the claim ${member.claim} is deleted.`);
     },
   );
 
@@ -187,14 +210,18 @@ export const verifyCluster: Step = async (context) => {
 /** Binds the volumes that etcd no longer uses to spare claims, and gives all volumes their reclaim policies back. */
 export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
   return async (context) => {
-    const { kube, namespace, plan } = context;
+    const { plan } = context;
+    const role = unused === 'old' ? 'before' : 'restore';
     const kept: string[] = [];
     const results = await forEachMember(context, async ({ claim, claimSpec }, volumes) => {
       const volume = volumes[unused];
       if (volume === undefined) return done('');
-      const name = nameSpareClaim(plan, claim, unused === 'old' ? 'before' : 'restore');
+      const name = nameSpareClaim(plan, claim, role);
       kept.push(name);
-      return bindVolume(kube, namespace, volume.name, { metadata: { name }, spec: claimSpec });
+      return bindVolume(context, volume.name, {
+        metadata: { name, labels: labelSpareClaim(plan, role) },
+        spec: claimSpec,
+      });
     });
     const result = combineResults(
       results,
@@ -206,6 +233,17 @@ export function keepUnusedVolumes(unused: 'old' | 'restored'): Step {
     return result;
   };
 }
+
+/** Records the volumes that are left without a claim, because nothing else would ever delete them. */
+export const findReleasedVolumes: Step = async ({ kube, namespace, status }) => {
+  const released: string[] = [];
+  for (const name of listVolumes(status)) {
+    const volume = await kube.find<Volume>(volumePath(name));
+    if (volume?.spec.claimRef?.namespace === namespace && volume.status?.phase !== 'Bound')
+      released.push(name);
+  }
+  return done('', { releasedVolumes: released.length === 0 ? undefined : released });
+};
 
 /** For a restore that ends before the swap: deletes the new claims, which etcd has never used. */
 export const discardNewVolumes: Step = async (context) => {

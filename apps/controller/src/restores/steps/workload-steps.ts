@@ -2,6 +2,7 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { formatSelector, objectPath, type Pod, type Workload } from '../../kube/workloads.ts';
 import { type Pause, type Scalable } from '../../resources/restore-run.ts';
 import { findOwner } from '../../products/product-steps.ts';
+import { deletePod, forceOutIfStuck, isStranded } from './end-pods.ts';
 import { combineResults, done, settleAll, type Step, type StepResult, waiting } from './step.ts';
 
 export const pauseOperator: Step = async ({ kube, plan: { destination } }) => {
@@ -15,27 +16,31 @@ export const resumeOperator: Step = async ({ kube, plan: { destination } }) => {
 };
 
 export const stopClients: Step = async ({ kube, plan: { destination } }) => {
-  const results = await settleAll(destination.clients.map((client) => stopWorkload(kube, client)));
+  const results = await settleAll(destination.clients.map((client) => stopWorkload(kube, client, 'client')));
   return combineResults(results, describeWorkloads('Stopped', destination.clients));
 };
 
-/** A rollback does not wait for the clients, because the old cluster may have been broken to begin with. */
-export const startClients: Step = async ({ kube, run, status, plan: { destination } }) => {
-  const waits = status.phase === 'Running' && run.metadata.deletionTimestamp === undefined;
-  const results = await settleAll(
-    destination.clients.map(async (client) => {
-      const workload = await scaleWorkload(kube, client, client.replicas);
-      const isServing =
-        workload === undefined || client.replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
-      return isServing || !waits
-        ? done('')
-        : waiting(`No pod of the ${client.kind} ${client.name} is ready.`);
-    }),
-  );
-  return combineResults(results, describeWorkloads('Started', destination.clients));
+export const startClients: Step = async ({ kube, plan: { destination } }) => {
+  await settleAll(destination.clients.map((client) => scaleWorkload(kube, client, client.replicas)));
+  return done(describeWorkloads('Started', destination.clients));
 };
 
-export const stopEtcd: Step = ({ kube, plan }) => stopWorkload(kube, plan.destination.volumes!.statefulSet);
+/** It comes after the operator is resumed, because a client may need the operator to recreate its etcd user. */
+export const awaitClients: Step = async ({ kube, run, plan: { destination } }) => {
+  if (run.metadata.deletionTimestamp !== undefined)
+    return done('The run was deleted, so it does not wait for the clients.');
+  const results = await settleAll(
+    destination.clients.map(async ({ kind, namespace, name, replicas }) => {
+      const workload = await kube.find<Workload>(objectPath(kind, namespace, name));
+      const isServing = workload === undefined || replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
+      return isServing ? done('') : waiting(`No pod of the ${kind} ${name} is ready.`);
+    }),
+  );
+  return combineResults(results, 'The clients are ready.');
+};
+
+export const stopEtcd: Step = ({ kube, plan }) =>
+  stopWorkload(kube, plan.destination.volumes!.statefulSet, 'etcd');
 
 export const startEtcd: Step = async ({ kube, plan }) => {
   const { statefulSet } = plan.destination.volumes!;
@@ -43,8 +48,15 @@ export const startEtcd: Step = async ({ kube, plan }) => {
   return done(describeWorkloads('Started', [statefulSet]));
 };
 
-/** Done when the workload's controller has seen that it has no replicas, and its last pod has ended. */
-async function stopWorkload(kube: KubeRequests, scalable: Scalable): Promise<StepResult> {
+/**
+ * Done when the workload's controller has seen that it has no replicas, and its last pod has ended. A member's pod must be gone,
+ * because it holds its claim. A client's pod on a lost node is left to Kubernetes.
+ */
+async function stopWorkload(
+  kube: KubeRequests,
+  scalable: Scalable,
+  role: 'etcd' | 'client',
+): Promise<StepResult> {
   const { kind, namespace, name } = scalable;
   const workload = await scaleWorkload(kube, scalable, 0);
   if (workload === undefined) return done(`The ${kind} ${name} no longer exists.`);
@@ -52,16 +64,21 @@ async function stopWorkload(kube: KubeRequests, scalable: Scalable): Promise<Ste
   if (spec.replicas !== 0 || (status?.observedGeneration ?? 0) < metadata.generation!)
     return waiting(`Stopping the ${kind} ${name}.`);
   const { items } = await kube.list<Pod>(objectPath('Pod', namespace), formatSelector(spec.selector));
-  const running = items.find((pod) => {
+  const pods = items.filter((pod) => {
     const owner = findOwner(pod);
     if (kind === 'StatefulSet') return owner?.uid === metadata.uid;
     const hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
     return owner?.name === `${name}-${pod.metadata.labels?.['pod-template-hash'] ?? ''}` && !hasEnded;
   });
-  if (running === undefined) return done(describeWorkloads('Stopped', [scalable]));
-  return waiting(
-    `Waiting for the pod ${running.metadata.name} to end. If its node is lost, delete the pod with --force.`,
-  );
+  const remaining: string[] = [];
+  for (const pod of pods) {
+    // With `OrderedReady`, Kubernetes deletes no pod while another one is unhealthy.
+    if (kind === 'StatefulSet' && pod.metadata.deletionTimestamp === undefined) await deletePod(kube, pod);
+    if (role === 'etcd') await forceOutIfStuck(kube, pod);
+    if (role === 'etcd' || !(await isStranded(kube, pod))) remaining.push(pod.metadata.name);
+  }
+  if (remaining.length === 0) return done(describeWorkloads('Stopped', [scalable]));
+  return waiting(`Waiting for these pods to end: ${formatList(remaining)}.`);
 }
 
 /** @returns the workload as it was before, or undefined if it no longer exists */
@@ -95,13 +112,21 @@ async function setPauseField(
 }
 
 function describePauses(verb: string, pauses: readonly Pause[]): string {
-  return pauses.length === 0
-    ? 'No operator manages this etcd.'
-    : `${verb} ${pauses.map(({ object }) => object).join(', ')}.`;
+  return pauses.length === 0 ? '' : `${verb} ${formatList(pauses.map(({ object }) => object))}.`;
 }
 
 function describeWorkloads(verb: string, workloads: readonly Scalable[]): string {
   return workloads.length === 0
     ? 'The plan has no clients.'
-    : `${verb} ${workloads.map(({ kind, name }) => `${kind} ${name}`).join(', ')}.`;
+    : `${verb} ${formatList(workloads.map(({ kind, name }) => `${kind} ${name}`))}.`;
+}
+
+const MAX_NAMED = 5;
+
+/** A shared etcd can have hundreds of tenants. */
+export function formatList(names: readonly string[]): string {
+  return (
+    names.slice(0, MAX_NAMED).join(', ') +
+    (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '')
+  );
 }

@@ -53,6 +53,14 @@ const rule = z.strictObject({
   allowRestores: boolean().prefault(false).meta({
     description: 'Whether these namespaces may restore their own clusters with a `RestoreRun`.',
   }),
+  inheritBackups: z
+    .array(text({ pattern: /^[0-9a-f-]{36}$/, otherwise: 'is not the UID of a namespace' }))
+    .max(1000)
+    .default([])
+    .meta({
+      description:
+        'The UIDs of namespaces that may use the backups of an earlier namespace with their name, or backups with other `labels`.',
+    }),
   labels: labelsSchema.default({}).meta({
     description: 'Labels that are forced onto every cluster in these namespaces.',
   }),
@@ -117,6 +125,10 @@ export const controllerSchema = z
     namespace: namespaceSchema()
       .optional()
       .meta({ description: 'The namespace of the services. Default: that of the pod.' }),
+    bindRoles: z.array(text()).max(10).prefault([]).meta({
+      description:
+        'ClusterRoles that the controller binds to itself in a namespace that denies it a request. The chart sets this, with a policy that limits the namespaces.',
+    }),
     clusterDomain: text({
       pattern: /^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]*$/,
       otherwise: 'is not a DNS domain',

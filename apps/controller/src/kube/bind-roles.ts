@@ -1,0 +1,37 @@
+import { hasKubeStatus, KubeApiError } from '../errors.ts';
+import { type KubeRequests } from './kube-client.ts';
+import { namespacedPath } from './workloads.ts';
+
+const RBAC = 'rbac.authorization.k8s.io';
+
+/**
+ * Binds ClusterRoles to the controller in one namespace. RBAC cannot grant a permission in all namespaces except the one with the
+ * owner key, so the chart lets the controller do this where an admission policy allows it.
+ *
+ * @returns whether the namespace has any of the bindings now
+ */
+export async function bindRoles(
+  kube: Pick<KubeRequests, 'create'>,
+  roles: readonly string[],
+  namespace: string,
+): Promise<boolean> {
+  const review = await kube.create<{ status: { userInfo: { username: string } } }>(
+    '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    {},
+  );
+  let isBound = false;
+  for (const role of roles) {
+    try {
+      await kube.create(namespacedPath(`/apis/${RBAC}/v1`, 'rolebindings', namespace), {
+        metadata: { name: `${role}-on-demand`, labels: { 'app.kubernetes.io/managed-by': 'etcd-kloset' } },
+        roleRef: { apiGroup: RBAC, kind: 'ClusterRole', name: role },
+        subjects: [{ apiGroup: RBAC, kind: 'User', name: review.status.userInfo.username }],
+      });
+      isBound = true;
+    } catch (error) {
+      if (!(error instanceof KubeApiError) || error.retryable) throw error;
+      isBound ||= hasKubeStatus(error, 409);
+    }
+  }
+  return isBound;
+}

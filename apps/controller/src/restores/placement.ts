@@ -1,0 +1,169 @@
+/*
+ * Decides where the members' new volumes are created. A volume ties its member to a zone or a node for good, so the new volumes
+ * must let all members start, and must survive the same failures as the old ones.
+ */
+import { type KubeRequests } from '../kube/kube-client.ts';
+import {
+  acceptsPod,
+  listSelectedNodes,
+  matchesSelector,
+  matchesTerms,
+  type Node,
+  toleratesTaints,
+} from '../kube/nodes.ts';
+import {
+  type LabelSelector,
+  type NodeSelectorTerm,
+  type Requirement,
+  type StatefulSet,
+} from '../kube/workloads.ts';
+
+const ZONE = 'topology.kubernetes.io/zone';
+export const HOSTNAME = 'kubernetes.io/hostname';
+
+/** The nodes that can reach a volume. Undefined means all nodes. */
+export type Location = readonly NodeSelectorTerm[] | undefined;
+
+/** A rule of the pod template that the scheduler enforces between the members. */
+interface SpreadRule {
+  readonly key: string;
+  readonly name: string;
+  /** @param counts the number of members in each topology domain that has any */
+  readonly allows: (counts: ReadonlyMap<string, number>) => boolean;
+}
+
+export class Placement {
+  /** The nodes on which a member can start now. */
+  readonly #nodes: readonly Node[];
+  readonly #rules: readonly SpreadRule[];
+
+  private constructor(set: StatefulSet, selected: readonly Node[]) {
+    this.#nodes = selected.filter((node) => acceptsPod(node, set.spec.template.spec));
+    this.#rules = listSpreadRules(set, selected);
+  }
+
+  static async read(kube: KubeRequests, set: StatefulSet): Promise<Placement> {
+    return new Placement(set, await listSelectedNodes(kube, set.spec.template.spec));
+  }
+
+  isReachable(location: Location): boolean {
+    return this.#nodes.some((node) => matchesTerms(node, location));
+  }
+
+  /** Chooses the place for a member that has no reachable volume: the zone with the fewest members, and a node without one. */
+  relocate(others: readonly Location[]): Location {
+    let candidates = this.#nodes;
+    const matchExpressions: Requirement[] = [];
+    const narrow = (requirement: Requirement): void => {
+      const remaining = candidates.filter((node) =>
+        matchesTerms(node, [{ matchExpressions: [requirement] }]),
+      );
+      if (remaining.length === 0) return;
+      candidates = remaining;
+      matchExpressions.push(requirement);
+    };
+    const hosts = this.#listFixedDomains(others, HOSTNAME);
+    if (hosts.length > 0) narrow({ key: HOSTNAME, operator: 'NotIn', values: hosts });
+    for (const key of new Set([...this.#rules.map((rule) => rule.key), ZONE])) {
+      const taken = this.#listFixedDomains(others, key);
+      const count = (domain: string): number => taken.filter((each) => each === domain).length;
+      const [emptiest] = listDomains(candidates, key).sort((a, b) => count(a) - count(b));
+      if (key !== HOSTNAME && emptiest !== undefined) narrow({ key, operator: 'In', values: [emptiest] });
+    }
+    return matchExpressions.length === 0 ? undefined : [{ matchExpressions }];
+  }
+
+  /** Returns why the scheduler could not start all members on volumes in these places. */
+  findObstacle(locations: readonly Location[]): string | undefined {
+    if (!locations.every((location) => this.isReachable(location)))
+      return 'a member would have no node that is ready and accepts it';
+    const broken = this.#rules.find(({ key, allows }) => {
+      const counts = new Map<string, number>();
+      const count = (domain: string): number => counts.get(domain) ?? 0;
+      const choices = locations.map((location) => this.#listReachableDomains(location, key));
+      // The members with the fewest choices are placed first.
+      for (const domains of choices.sort((a, b) => a.length - b.length)) {
+        const [emptiest] = domains.sort((a, b) => count(a) - count(b));
+        if (emptiest !== undefined) counts.set(emptiest, count(emptiest) + 1);
+      }
+      return !allows(counts);
+    });
+    return (
+      broken && `the members' ${broken.name} for ${broken.key} cannot be met on the nodes that are ready`
+    );
+  }
+
+  /** Returns how the new volumes are less spread than those old ones that can still be reached. */
+  findLostSpread(old: readonly Location[], restored: readonly Location[]): string | undefined {
+    for (const key of [ZONE, HOSTNAME]) {
+      const [before, after] = [old, restored].map((each) => this.#listFixedDomains(each, key)) as [
+        string[],
+        string[],
+      ];
+      if (after.length === restored.length && new Set(after).size < new Set(before).size)
+        return `they have ${key} ${after.join(', ')}, and the old ones have ${before.join(', ')}`;
+    }
+    return undefined;
+  }
+
+  /** Lists the domain of each volume that can be reached from only one. */
+  #listFixedDomains(locations: readonly Location[], key: string): string[] {
+    return locations.flatMap((location) => {
+      const domains = location === undefined ? [] : this.#listReachableDomains(location, key);
+      return domains.length === 1 ? domains : [];
+    });
+  }
+
+  #listReachableDomains(location: Location, key: string): string[] {
+    return listDomains(
+      this.#nodes.filter((node) => matchesTerms(node, location)),
+      key,
+    );
+  }
+}
+
+/** Describes a location for people, such as `topology.kubernetes.io/zone=b`. */
+export function formatLocation(location: Location): string {
+  const values = (location ?? [])
+    .flatMap(({ matchExpressions = [], matchFields = [] }) => [...matchExpressions, ...matchFields])
+    .flatMap(({ key, operator, values: names = [] }) =>
+      operator === 'In' ? [`${key}=${names.join(',')}`] : [],
+    );
+  return values.join(' ') || 'any node';
+}
+
+function listDomains(nodes: readonly Node[], key: string): string[] {
+  return [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[key] ?? []))].sort();
+}
+
+function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly Node[]): SpreadRule[] {
+  const { affinity, topologySpreadConstraints = [] } = template.spec;
+  const selectsMembers = ({ labelSelector }: { readonly labelSelector?: LabelSelector }): boolean =>
+    labelSelector !== undefined && matchesSelector(template.metadata?.labels, labelSelector);
+  const antiAffinity = (affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
+    .filter(selectsMembers)
+    .map(({ topologyKey }): SpreadRule => ({
+      key: topologyKey,
+      name: 'required anti-affinity',
+      allows: (counts) => Math.max(...counts.values()) <= 1,
+    }));
+  const constraints = topologySpreadConstraints
+    .filter((each) => each.whenUnsatisfiable === 'DoNotSchedule' && selectsMembers(each))
+    .map(({ topologyKey, maxSkew, minDomains = 1, nodeTaintsPolicy }): SpreadRule => {
+      // By default, a zone still counts when all of its nodes are lost.
+      const counted = nodes.filter(
+        (node) => nodeTaintsPolicy !== 'Honor' || toleratesTaints(node, template.spec),
+      );
+      const domains = listDomains(counted, topologyKey);
+      return {
+        key: topologyKey,
+        name: 'topology spread constraint',
+        allows(counts) {
+          const least =
+            domains.length < minDomains ? 0 : Math.min(...domains.map((each) => counts.get(each) ?? 0));
+          return Math.max(...counts.values()) - least <= maxSkew;
+        },
+      };
+    });
+  return [...antiAffinity, ...constraints];
+}

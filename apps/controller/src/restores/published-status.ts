@@ -1,0 +1,66 @@
+/*
+ * `kubectl describe` prints every field of a status on a line of its own, and a run needs some 300. So the status shows what an
+ * operator reads. What only the controller needs is compressed into the field `state`, and only while the run is active.
+ */
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { isRestoreActive, type RestoreRun, type RestoreStatus } from '../resources/restore-run.ts';
+
+export function publishStatus(status: RestoreStatus): RestoreStatus {
+  const {
+    plan,
+    steps,
+    volumes,
+    safetyBackup,
+    usersBackup,
+    usersFrom,
+    finalBackup,
+    strayVolumes,
+    state: _,
+    ...rest
+  } = status;
+  const { destination, pod, users, changes: _changes, ...shownPlan } = plan ?? {};
+  const hidden = {
+    plan: { destination, pod, users },
+    steps,
+    volumes,
+    safetyBackup,
+    usersBackup,
+    usersFrom,
+    finalBackup,
+    strayVolumes,
+  };
+  // A refusal takes the place of the plan, so that one command waits for either and prints it.
+  const refusal = status.error && { summary: `Refused: ${status.error.message}\n` };
+  const failed = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
+  const published = {
+    ...rest,
+    plan: plan === undefined ? refusal : shownPlan,
+    steps:
+      steps &&
+      [...new Set([...failed, steps.at(-1)!])].map(
+        ({ hasFailed: _failed, isWarning: _warning, ...step }) => step,
+      ),
+    volumes: volumes?.map(({ claim, old, restored }) => ({
+      claim,
+      old: old && { name: old.name },
+      restored: { name: restored.name },
+    })),
+    safetyBackup: safetyBackup?.snapshot && {
+      snapshot: safetyBackup.snapshot,
+      proof: safetyBackup.proof,
+      pinnedUntil: safetyBackup.pinnedUntil,
+    },
+    state: isRestoreActive({ status }) ? gzipSync(JSON.stringify(hidden)).toString('base64') : undefined,
+  };
+  return JSON.parse(JSON.stringify(published)) as RestoreStatus;
+}
+
+/** The inverse of {@link publishStatus} for an active run. A run of an earlier release has all fields in its status. */
+export function expandStatus(run: RestoreRun): RestoreRun {
+  const { status } = run;
+  if (status?.state === undefined) return run;
+  const hidden = JSON.parse(
+    gunzipSync(Buffer.from(status.state, 'base64')).toString(),
+  ) as Required<RestoreStatus>;
+  return { ...run, status: { ...status, ...hidden, plan: { ...status.plan, ...hidden.plan } } };
+}

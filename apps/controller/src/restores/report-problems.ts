@@ -1,0 +1,121 @@
+import { isDeepStrictEqual } from 'node:util';
+import { clusterDefinitionSchema } from '@etcd-kloset/platform';
+import { type RestoreApi, type ReportedProblem } from '../api/kloset-api.ts';
+import { interleaveByNamespace } from '../namespace-fairness.ts';
+import { isRestoreActive, type RestoreRun } from '../resources/restore-run.ts';
+import { formatClusterName, parseClusterName } from '../targets/cluster-declaration.ts';
+import { isBlocked } from './drive-restore.ts';
+
+/** The API's limits. */
+const MAX_ITEMS = 200;
+const MAX_CAUSE = 2000;
+/** The report is repeated, because Redis may have lost it. */
+const RENEW_MS = 60_000;
+/** A step that times out gets this long to start its rollback. */
+const OVERDUE_MS = 60_000;
+const BLOCKED_MS = 5 * 60_000;
+
+/** Returns a function that puts the runs that need attention into the API's list of open problems. */
+export function createProblemReporter(
+  api: Pick<RestoreApi, 'reportProblems'>,
+  management: string | undefined,
+): (runs: readonly RestoreRun[]) => Promise<void> {
+  const source = management === undefined ? 'restore-runs' : `restore-runs.${management}`;
+  let last: { readonly items: readonly ReportedProblem[]; readonly at: number } | undefined;
+  return async (runs) => {
+    const items = listRunProblems(runs, management);
+    if (last !== undefined && isDeepStrictEqual(items, last.items) && performance.now() - last.at < RENEW_MS)
+      return;
+    await api.reportProblems(source, items);
+    last = { items, at: performance.now() };
+  };
+}
+
+/** Namespaces take turns, newest run first, so that the runs of one cannot fill the report. */
+export function listRunProblems(
+  runs: readonly RestoreRun[],
+  management: string | undefined,
+): ReportedProblem[] {
+  const newestFirst = runs.toSorted((a, b) =>
+    b.metadata.creationTimestamp!.localeCompare(a.metadata.creationTimestamp!),
+  );
+  const found = newestFirst.flatMap((run) => {
+    const problem = findStuck(run) ?? findFailure(run, runs);
+    return problem === undefined ? [] : [{ run, problem }];
+  });
+  return interleaveByNamespace(found, ({ run }) => run.metadata.namespace!)
+    .slice(0, MAX_ITEMS)
+    .map(({ run: { metadata, spec }, problem }) => {
+      const { namespace = '', name } = metadata;
+      const source = parseClusterName(spec.from.cluster, management);
+      // A run may name any cluster, and must not raise a problem for another namespace's.
+      const target = spec.into.target ?? (source?.namespace === namespace ? source.name : undefined);
+      const cluster = formatClusterName(management, { namespace, name: target ?? '' });
+      return {
+        ...problem,
+        subject: `${namespace}/${name}`,
+        cluster:
+          target !== undefined && clusterDefinitionSchema.shape.name.safeParse(cluster).success
+            ? cluster
+            : undefined,
+        cause: `The RestoreRun ${namespace}/${name} ${problem.cause}`.slice(0, MAX_CAUSE),
+        remedy: `Read \`kubectl --namespace ${namespace} describe restorerun ${name}\`. ${problem.remedy}`,
+      };
+    });
+}
+
+type Finding = Omit<ReportedProblem, 'subject' | 'cluster'>;
+
+/** An active run is reported ahead of its deadline, so that the problem also opens if the controller dies while etcd is stopped. */
+function findStuck(run: RestoreRun): Finding | undefined {
+  const { metadata, spec, status } = run;
+  const after = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
+  const step = status?.steps?.at(-1);
+  if (isRestoreActive(run) && step !== undefined) {
+    return {
+      code: 'restore.stuck',
+      severity: 'critical',
+      since: after(step.startedAt, spec.stepTimeoutSeconds * 1000 + OVERDUE_MS),
+      cause: `has not finished the step ${step.name} in time, so etcd or its clients may be stopped.`,
+      remedy: 'Its message says what it waits for. Also check that the controller is running.',
+    };
+  }
+  if (!isBlocked(run)) return undefined;
+  return {
+    code: 'restore.stuck',
+    since: after(metadata.creationTimestamp!, BLOCKED_MS),
+    cause: `cannot start. ${status?.message ?? 'The log of the controller says why.'}`,
+    remedy: 'Fix the cause, or delete the run.',
+  };
+}
+
+function findFailure(
+  { metadata, spec, status }: RestoreRun,
+  runs: readonly RestoreRun[],
+): Finding | undefined {
+  if (status?.phase !== 'Failed' || status.finishedAt === undefined) return undefined;
+  const { finishedAt, approval, outcome, message = '' } = status;
+  const identify = ({ statefulSet, prefix, tenantControlPlane }: RestoreRun['spec']['into']): unknown[] => [
+    statefulSet,
+    prefix,
+    tenantControlPlane,
+  ];
+  // A refused run may have misspelled its destination.
+  const isSuperseded = runs.some(
+    (other) =>
+      other.metadata.namespace === metadata.namespace &&
+      other.status?.phase === 'Complete' &&
+      other.status.finishedAt! > finishedAt &&
+      (approval === undefined || isDeepStrictEqual(identify(other.spec.into), identify(spec.into))),
+  );
+  if (isSuperseded) return undefined;
+  const remedy = 'The problem closes when a later run completes, or when you delete this one.';
+  return approval === undefined
+    ? { code: 'restore.refused', since: finishedAt, cause: `was refused. ${message}`, remedy }
+    : {
+        code: 'restore.failed',
+        since: finishedAt,
+        cause: `failed with the outcome ${outcome!}. ${message}`,
+        remedy,
+      };
+}

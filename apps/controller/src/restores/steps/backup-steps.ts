@@ -1,0 +1,245 @@
+/* The backups around a restore. Afterwards `latest` is the data that is served, and a pinned snapshot has the data from before. */
+import { describeError } from '@etcd-kloset/errors';
+import { isFinalApiError, type JobView } from '../../api/kloset-api.ts';
+import { formatWithAdvice } from '../../errors.ts';
+import { type BackupRecord } from '../../resources/restore-run.ts';
+import { RestoreFailure } from '../../restore-failure.ts';
+import { advanceBackupRun, toFailedStatus } from '../../runs/advance-run.ts';
+import { chooseUsers, requireAcceptedUsers, TURN_OFF_ADVICE } from '../choose-users.ts';
+import { done, measureStepMs, type Step, type StepContext, waiting, warned } from './step.ts';
+
+export const PIN_DAYS = 30;
+/** How long a run waits for the backup services to react. The old volumes protect it without them. */
+const WAIT_MS = 60_000;
+/** While the clients are stopped, the pin is only queued. */
+const QUEUE_PIN_MS = 2000;
+
+interface Progress {
+  readonly backup: BackupRecord;
+  /** Set until the backup has ended. */
+  readonly waitsFor?: string;
+  /** Set while the backup waits for a worker or for another attempt. */
+  readonly isStalled?: boolean;
+}
+
+/** Decides which users the restored cluster gets. A backup captures the live ones, even from one surviving member. */
+export const readUsers: Step = async (context) => {
+  const { api, run, plan, status } = context;
+  const [into] = listClusters(context);
+  const users = chooseUsers(run);
+  const { backup: usersBackup, waitsFor } =
+    into === undefined || users === 'none' || plan.users?.live === 'disabled'
+      ? { backup: undefined, waitsFor: undefined }
+      : await attemptBackup(context, 'users', status.usersBackup);
+  if (waitsFor !== undefined) return waiting(waitsFor, { usersBackup });
+  const { cluster, store, snapshot } = plan.point;
+  const { needsBackup, enabled, live, usersFrom, summary } = requireAcceptedUsers(
+    await api.planRestore(snapshot, { cluster, store, into, users }),
+  );
+  const refuse = (message: string): RestoreFailure =>
+    new RestoreFailure('restore-run.authentication', message);
+  if (needsBackup)
+    throw refuse(
+      `No backup has etcd's current users, so they cannot be kept. ${describeFailure(usersBackup)}`.trim(),
+    );
+  const isUnknown = live === 'unknown' && usersBackup?.snapshot === undefined;
+  if (isUnknown && enabled === false && users !== 'none' && plan.destination.expectsAuthentication === true)
+    throw refuse(
+      `This etcd probably has authentication enabled, but it does not answer, and no backup has its users. ${TURN_OFF_ADVICE}`,
+    );
+  return done(`Users: ${summary}.`, { usersBackup, usersFrom });
+};
+
+/** The BackupTarget reconciler sees that this step has started, and registers the clusters as paused. */
+export const pauseBackups: Step = async (context) => {
+  const { api } = context;
+  const clusters = listClusters(context);
+  let obstacle: string | undefined;
+  try {
+    for (const cluster of clusters) {
+      const view = await api.cluster(cluster).catch(ignoreFinalError);
+      if (view === undefined) continue;
+      if (view.schedule?.paused === false || view.followSeconds !== undefined)
+        obstacle = `${cluster} is not paused yet.`;
+      // A job that retries would otherwise read the restored data before it is verified.
+      else
+        for (const { id } of await api.unfinishedJobs(cluster)) await api.cancel(id).catch(ignoreFinalError);
+    }
+  } catch (error) {
+    obstacle = describeError(error);
+  }
+  if (obstacle === undefined)
+    return done(clusters.length === 0 ? NO_TARGET : `Paused the backups of ${clusters.join(', ')}.`);
+  return measureStepMs(context) < WAIT_MS
+    ? waiting(obstacle)
+    : warned(`Backups could not be paused: ${obstacle}`);
+};
+
+/** Backs etcd up after its clients have stopped. A tenant's rollback needs this snapshot; other runs have the old volumes. */
+export const takeSafetyBackup: Step = async (context) => {
+  const { plan, status } = context;
+  const isTenant = plan.destination.tenant !== undefined;
+  if (listClusters(context).length === 0) return warned(`${NO_TARGET} Only the old volumes keep its data.`);
+  const { backup: safetyBackup, waitsFor } = (await isStillWithoutQuorum(context))
+    ? { backup: status.usersBackup!, waitsFor: undefined }
+    : await (isTenant ? advanceBackup : attemptBackup)(context, 'safety', status.safetyBackup);
+  if (waitsFor !== undefined) return waiting(waitsFor, { safetyBackup });
+  const { snapshot, proof } = safetyBackup;
+  if (isTenant && proof !== 'proven')
+    throw new RestoreFailure(
+      'restore-run.no-backup',
+      `There is no verified backup to roll back to. ${describeFailure(safetyBackup)}`,
+    );
+  if (snapshot === undefined)
+    return warned(`Only the old volumes keep etcd's data. ${describeFailure(safetyBackup)}`, {
+      safetyBackup,
+    });
+  await pin(context, snapshot, QUEUE_PIN_MS).catch(() => undefined);
+  const kind = proof === 'proven' ? 'snapshot' : 'unverified snapshot';
+  return done(`The ${kind} ${snapshot} has the state before the restore.`, { safetyBackup });
+};
+
+/** Such a cluster has accepted no write since the backup of its users, so a second backup would only prolong the outage. */
+async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
+  const {
+    api,
+    plan,
+    status: { usersBackup, safetyBackup },
+  } = context;
+  if (plan.users?.live !== 'unknown' || usersBackup === undefined || safetyBackup !== undefined) return false;
+  if (usersBackup.proof === 'proven') return false;
+  return (await api.probe(listClusters(context)[0]!).catch(() => undefined))?.quorum !== true;
+}
+
+/** Confirms the pin that {@link takeSafetyBackup} has queued. */
+export const pinSafetyBackup: Step = async (context) => {
+  const { safetyBackup } = context.status;
+  if (safetyBackup?.snapshot === undefined) return done('There is no safety backup.');
+  const result = await pin(context, safetyBackup.snapshot).catch((error: unknown) => ({
+    failure: describeError(error),
+  }));
+  if ('pinnedUntil' in result)
+    return done(`Retention keeps it until ${result.pinnedUntil}.`, {
+      safetyBackup: { ...safetyBackup, ...result },
+    });
+  return warned(
+    `Pin the safety backup ${safetyBackup.snapshot} yourself, or retention may forget it: ${result.failure}`,
+  );
+};
+
+/** Starts the backup of the data that is now served, without waiting for it. It also ends the pause of the backups. */
+export const requestBackup: Step = async (context) => {
+  const { api, run, plan, status } = context;
+  const [cluster, ...others] = listClusters(context);
+  if (cluster === undefined) return done(NO_TARGET);
+  try {
+    // After a rollback the members are only starting. A cluster that had no quorum before is not waited for.
+    const isStarting = status.phase === 'RollingBack' && plan.users?.live !== 'unknown';
+    if (isStarting && measureStepMs(context) < WAIT_MS && (await api.probe(cluster)).quorum !== true)
+      return waiting('Waiting until etcd has a quorum again.');
+    const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
+    for (const other of others)
+      await api.backUp(other, `${run.metadata.uid!}-${other}`).catch(ignoreFinalError);
+    return done('Requested a backup.', { finalBackup });
+  } catch (error) {
+    return done(`The backup will be requested again: ${describeError(error)}`);
+  }
+};
+
+export const awaitBackup: Step = async (context) => {
+  const { status } = context;
+  if (listClusters(context).length === 0) return warned(`${NO_TARGET} Create one.`);
+  const {
+    backup: finalBackup,
+    waitsFor,
+    isStalled,
+  } = await advanceBackup(context, 'final', status.finalBackup);
+  // The old cluster may have been broken to begin with. The job keeps retrying after the run.
+  const givesUp = status.phase === 'RollingBack' && isStalled === true && measureStepMs(context) > WAIT_MS;
+  if (waitsFor !== undefined && !givesUp) return waiting(waitsFor, { finalBackup });
+  if (finalBackup.proof === 'proven')
+    return done(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, { finalBackup });
+  const message = `No verified backup has the data that etcd now serves. ${waitsFor ?? describeFailure(finalBackup)}`;
+  return warned(message, { finalBackup, error: status.error ?? { code: 'restore-run.no-backup', message } });
+};
+
+const NO_TARGET = 'No BackupTarget backs this etcd up.';
+
+/** Lists the destination's clusters in the API. The first one gets the run's own backups. */
+function listClusters({ plan: { destination } }: StepContext): readonly string[] {
+  return destination.tenant === undefined ? (destination.clusters ?? []) : [destination.tenant.cluster];
+}
+
+/** Requests a backup or reads its progress, exactly as for a BackupRun. */
+async function advanceBackup(
+  context: StepContext,
+  purpose: string,
+  known: BackupRecord | undefined,
+): Promise<Progress> {
+  if (known?.finishedAt !== undefined) return { backup: known };
+  const { api, run } = context;
+  const now = new Date();
+  let job: JobView | undefined;
+  const { waitsFor = 'The backup is starting.', ...backup } = await advanceBackupRun({
+    api: { ...api, job: async (id) => (job = await api.job(id)) },
+    cluster: listClusters(context)[0]!,
+    now,
+    run: { metadata: { ...run.metadata, uid: `${run.metadata.uid!}-${purpose}` }, spec: {}, status: known },
+  }).catch((error: unknown) => {
+    if (!isFinalApiError(error)) throw error;
+    return toFailedStatus({ phase: 'Failed' }, { code: error.code, message: formatWithAdvice(error) }, now);
+  });
+  if (backup.finishedAt !== undefined) return { backup };
+  return {
+    backup: { ...backup, error: job?.error },
+    waitsFor: `${waitsFor} ${job?.error?.message ?? ''}`.trim(),
+    isStalled: job?.state !== 'running' || job.error !== undefined,
+  };
+}
+
+/** Like {@link advanceBackup}, but it ends at the first failed attempt, because a broken etcd must not delay its restore. */
+async function attemptBackup(
+  context: StepContext,
+  purpose: string,
+  known: BackupRecord | undefined,
+): Promise<Progress> {
+  const progress = await advanceBackup(context, purpose, known).catch((error: unknown): Progress => ({
+    backup: known ?? { phase: 'Pending' },
+    waitsFor: describeError(error),
+    isStalled: true,
+  }));
+  const { backup, waitsFor, isStalled } = progress;
+  // A backup that is running gets half of the step's time, so that it never causes a rollback.
+  const halfMs = context.run.spec.stepTimeoutSeconds * 500;
+  const limitMs = isStalled === true ? Math.min(WAIT_MS, halfMs) : halfMs;
+  if (waitsFor === undefined || (backup.error === undefined && measureStepMs(context) < limitMs))
+    return progress;
+  if (backup.job !== undefined) await context.api.cancel(backup.job).catch(() => undefined);
+  return {
+    backup: toFailedStatus(backup, backup.error ?? { code: 'run.too-late', message: waitsFor }, new Date()),
+  };
+}
+
+/** The expiry follows from the approval, so that a repeated request changes nothing. */
+async function pin(
+  context: StepContext,
+  snapshot: string,
+  timeoutMs?: number,
+): Promise<{ readonly pinnedUntil: string }> {
+  const until = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
+  const { state } = await context.api.pin(snapshot, { cluster: listClusters(context)[0]!, until, timeoutMs });
+  if (state === 'done') return { pinnedUntil: until };
+  throw new Error('The maintenance worker has not applied the pin.');
+}
+
+function describeFailure(backup: BackupRecord | undefined): string {
+  if (backup?.error !== undefined) return `The backup failed: ${formatWithAdvice(backup.error)}`;
+  return backup === undefined || backup.proof === 'proven'
+    ? ''
+    : 'Not all members were available to verify the backup.';
+}
+
+function ignoreFinalError(error: unknown): undefined {
+  if (!isFinalApiError(error)) throw error;
+  return undefined;
+}

@@ -1,0 +1,83 @@
+import { describeError } from '@etcd-kloset/errors';
+import { hasKubeStatus, KubeApiError } from '../../errors.ts';
+import {
+  formatSelector,
+  listPodNames,
+  objectPath,
+  type Pod,
+  type StatefulSet,
+} from '../../kube/workloads.ts';
+import { done, measureStepMs, type Step, waiting, warned } from './step.ts';
+import { startEtcd } from './workload-steps.ts';
+
+/** The time that Kubernetes gets to create all pods by itself. */
+const ORDERED_START_MS = 20_000;
+
+/**
+ * Starts the old members again. With `OrderedReady`, Kubernetes creates no pod after one that is not ready, so a broken first member
+ * would keep the healthy ones down, although they had a quorum before the run. The controller then creates their pods, and the
+ * StatefulSet takes them over.
+ */
+export const restartEtcd: Step = async (context) => {
+  const { kube, namespace, plan } = context;
+  const started = await startEtcd(context);
+  const set = await kube.find<StatefulSet>(
+    objectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
+  );
+  if (set === undefined || set.spec.podManagementPolicy === 'Parallel') return started;
+  const { items } = await kube.list<Pod>(objectPath('Pod', namespace), formatSelector(set.spec.selector));
+  const missing = listPodNames(set).filter((name) => !items.some(({ metadata }) => metadata.name === name));
+  if (missing.length === 0) return started;
+  if (measureStepMs(context) < ORDERED_START_MS)
+    return waiting(`Waiting until the pod ${missing[0]!} is created.`);
+  try {
+    for (const name of missing) await kube.create(objectPath('Pod', namespace), buildMemberPod(set, name));
+  } catch (error) {
+    if (!(error instanceof KubeApiError) || error.retryable || hasKubeStatus(error, 409)) throw error;
+    return warned(
+      `${missing.join(', ')} cannot start until the members before them are ready. ${describeError(error)}`,
+    );
+  }
+  return done(
+    `${started.message} Created ${missing.join(', ')} without waiting for the members before them.`,
+  );
+};
+
+/** Builds the pod as Kubernetes would, except that the controller may not give a pod a service account token. */
+function buildMemberPod({ metadata, spec, status }: StatefulSet, name: string): object {
+  const claims = (spec.volumeClaimTemplates ?? []).map((claim) => ({
+    name: claim.metadata.name,
+    persistentVolumeClaim: { claimName: `${claim.metadata.name}-${name}` },
+  }));
+  const others = (spec.template.spec.volumes ?? []).filter(
+    (volume) => !claims.some((claim) => claim.name === volume.name),
+  );
+  return {
+    metadata: {
+      name,
+      annotations: spec.template.metadata?.annotations,
+      labels: {
+        ...spec.template.metadata?.labels,
+        'statefulset.kubernetes.io/pod-name': name,
+        'apps.kubernetes.io/pod-index': name.slice(metadata.name.length + 1),
+        'controller-revision-hash': status?.updateRevision,
+      },
+      ownerReferences: [
+        {
+          apiVersion: 'apps/v1',
+          kind: 'StatefulSet',
+          name: metadata.name,
+          uid: metadata.uid,
+          controller: true,
+        },
+      ],
+    },
+    spec: {
+      ...spec.template.spec,
+      hostname: name,
+      subdomain: spec.serviceName,
+      automountServiceAccountToken: false,
+      volumes: [...claims, ...others],
+    },
+  };
+}

@@ -1,0 +1,68 @@
+/* Backups are stored under the name of their namespace, and such names are reused. This file decides whose backups they are. */
+import { ApiProblem } from '@etcd-kloset/client';
+import { type ControllerConfig } from '@etcd-kloset/platform';
+import { type KlosetApi } from '../api/kloset-api.ts';
+import { type KubeObject } from '../kube/kube-object.ts';
+import { TargetProblem } from '../target-problem.ts';
+import { NAMESPACE_UID } from './cluster-declaration.ts';
+
+type Rule = Pick<ControllerConfig['rules'][number], 'labels' | 'inheritBackups'>;
+type Labels = Readonly<Record<string, string>>;
+
+/** Returns why a snapshot is not the namespace's own, as the end of a sentence about it. */
+export function findOtherOwner(
+  { labels, snapshotTime }: { readonly labels: Labels; readonly snapshotTime: string },
+  rule: Rule,
+  { metadata }: KubeObject,
+): string | undefined {
+  const uid = labels[NAMESPACE_UID];
+  // A snapshot from an earlier release has no such label.
+  const isEarlier =
+    uid === undefined
+      ? Date.parse(snapshotTime) < Date.parse(metadata.creationTimestamp!)
+      : uid !== metadata.uid;
+  return (
+    findOtherLabel(labels, rule) ?? (isEarlier ? 'belongs to an earlier namespace of this name' : undefined)
+  );
+}
+
+export function mayInherit({ inheritBackups }: Rule, namespaceUid: string | undefined): boolean {
+  return namespaceUid !== undefined && inheritBackups.includes(namespaceUid);
+}
+
+export function formatInheritAdvice(namespaceUid = 'the UID of this namespace'): string {
+  return `An administrator can allow that by adding ${namespaceUid} to inheritBackups of the namespace's rule in controller.rules.`;
+}
+
+/**
+ * A cluster's labels give API keys access to all backups under its name. So a new BackupTarget must not take a name whose backups
+ * were made under a rule with other labels. A namespace that is recreated under the same labels is backed up at once.
+ *
+ * @throws TargetProblem `NameTaken`; ApiProblem
+ */
+export async function requireOwnName(
+  api: Pick<KlosetApi, 'snapshotLabels'>,
+  cluster: string,
+  rule: Rule,
+  namespaceUid: string | undefined,
+): Promise<void> {
+  if (Object.keys(rule.labels).length === 0 || mayInherit(rule, namespaceUid)) return;
+  const labels = await api.snapshotLabels(cluster, 'latest').catch((error: unknown) => {
+    if (error instanceof ApiProblem && error.code === 'snapshot.not-found') return {};
+    throw error;
+  });
+  const reason = findOtherLabel(labels, rule);
+  if (reason === undefined) return;
+  throw new TargetProblem(
+    'NameTaken',
+    `The newest backup of ${cluster} ${reason}. Give the BackupTarget another name, or take those backups over. ${formatInheritAdvice(namespaceUid)}`,
+  );
+}
+
+/** A label that was added to the rule later does not count. The message does not reveal the other team's name. */
+function findOtherLabel(labels: Labels, rule: Rule): string | undefined {
+  const key = Object.keys(rule.labels).find(
+    (each) => Object.hasOwn(labels, each) && labels[each] !== rule.labels[each],
+  );
+  return key && `has another value for the label ${key} than the rule of this namespace`;
+}
