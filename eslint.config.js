@@ -136,6 +136,7 @@ const layers = [
       'layer:base',
       'layer:storage',
       'layer:kloset',
+      'layer:backup',
       'layer:client',
       'layer:platform',
       'layer:testing',

@@ -1,4 +1,6 @@
-import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { newApiKey } from '@etcd-kloset/platform';
 import {
@@ -12,6 +14,7 @@ import {
   run,
   temporaryFolder,
 } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { makeServicesStore } from '../e2e/support/services/test-store.ts';
 import { parseObjects } from './support/chart.ts';
@@ -40,6 +43,27 @@ const POD = `
   wait $!
 `;
 
+const INSTALLER = inRepository('apps/installer/dist/main.js');
+
+/** Runs the program of the container host-files until it has written its file. */
+async function collectHostFiles(keyFile: string): Promise<void> {
+  const output = at('etc/host-files/files.json');
+  mkdirSync(path.dirname(output));
+  const options = [
+    `--root=${at('host')}`,
+    '--cluster=kubernetes',
+    `--key-file=${keyFile}`,
+    `--output=${output}`,
+  ];
+  const collector = spawn(process.execPath, [INSTALLER, 'host-files', ...options], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const exit = once(collector, 'exit');
+  await pollUntil(() => existsSync(output) || collector.exitCode !== null);
+  collector.kill();
+  expect(await exit).toEqual([0, null]);
+}
+
 const tools = Promise.all([requireEtcd('3.5'), requireRedis(), provideTool('helm')]);
 await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis]) => {
   needs('root', 'mount', { program: 'ip' }).it(
@@ -63,6 +87,8 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
       cpSync(client.cert, at('etc/kubeadm/healthcheck-client.crt'));
       cpSync(client.key, at('etc/kubeadm/healthcheck-client.key'));
       cpSync(process.execPath, at('node'));
+      cpSync(certificates.ca, at('host/etc/kubernetes/pki/ca.crt'));
+      await collectHostFiles(store.writerKeyFile);
       // The kubelet gives Secrets and volumes to the fsGroup.
       chmodSync(folder, 0o755);
       await run('chown', ['-R', `0:${USER}`, at('etc')]);
@@ -95,9 +121,15 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
           return (await run('nsenter', [`--target=${pod.pid}`, '--net', process.execPath, ...args], { env }))
             .stdout;
         };
-        const installer = inRepository('apps/installer/dist/main.js');
-        expect(await runInPod(installer, 'smoke-test', '--cluster=kubernetes')).toMatch(
-          /^ok +Backup of kubernetes/m,
+        const output = await runInPod(
+          INSTALLER,
+          'smoke-test',
+          '--cluster=kubernetes',
+          '--kubeadm-cluster=kubernetes',
+        );
+        expect(output).toMatch(/^ok +Backup of kubernetes.*\nok +Host files of kubernetes: 1 file/m);
+        expect(output).toContain(
+          `etcd-kloset recover latest --ssh default --store ${at('var/lib/store')} --store-id `,
         );
         expect(
           await runInPod('--print', "fetch('http://[::1]:9464/readyz').then((r) => r.status)"),

@@ -1,7 +1,7 @@
 import { describeWith, helmTemplate, provideTool } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { parseObjects } from './support/chart.ts';
-import { type KubeObject, mayReach } from './support/kube-object.ts';
+import { type Container, type KubeObject, mayReach } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { listPods, type Pod } from './support/pods.ts';
 import { text } from './support/repository.ts';
@@ -66,6 +66,35 @@ await describeWith(
       const [, preStop] = findPod(objects, 'api').spec.containers[0]!.lifecycle!.preStop!.exec!.command!;
       const args = findPod(objects, 'smoke-test').spec.containers[0]!.args!;
       expect(Number(/--delay=(\d+)/.exec(args.join(' '))![1])).toBeGreaterThan(Number(preStop));
+    });
+
+    it.each([
+      [true, 'api'],
+      [false, 'snapshot-worker'],
+    ])(
+      "gives the node's folders only to the collector of host files (allInOne: %s)",
+      async (enabled, service) => {
+        const all = await render({ kubeadm: { enabled: true }, allInOne: { enabled } });
+        const mountsHostFolder = ({ volumeMounts = [] }: Container): boolean =>
+          volumeMounts.some(({ name }) => name.startsWith('host-folder-'));
+        expect(
+          findPod(all, service)
+            .spec.containers.filter(mountsHostFolder)
+            .map(({ name }) => name),
+        ).toEqual(['host-files']);
+        expect(findPod(all, service).spec.containers.at(-1)!.volumeMounts).toContainEqual({
+          name: 'empty',
+          mountPath: '/host/var/lib/kubelet/pods',
+          readOnly: true,
+        });
+        expect(JSON.stringify(all).match(/"path":"\/etc\/kubernetes"/g)).toHaveLength(1);
+        expect(findPod(all, 'smoke-test').spec.containers[0]!.args).toContain('--kubeadm-cluster=kubernetes');
+      },
+    );
+
+    it('collects no host files if kubeadm.hostFolders is empty', async () => {
+      const all = await render({ kubeadm: { enabled: true, hostFolders: [] } });
+      expect(JSON.stringify(all)).not.toMatch(/host-files|hostFiles|--kubeadm-cluster/);
     });
 
     it('renames the job when its immutable pod template changes', async () => {

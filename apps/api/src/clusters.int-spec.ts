@@ -1,6 +1,7 @@
 import { keys } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { call, until } from './spec-support/call.ts';
+import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
@@ -74,6 +75,48 @@ await describeWith(requireRedis(), 'clusters over the API', (program) => {
     await call(api, 'deleteCluster', 204, { params });
     expect((await call(api, 'readCluster', 404, { params })).body.code).toBe('cluster.unknown');
     expect((await call(api, 'deleteCluster', 404, { params })).body.code).toBe('cluster.unknown');
+  });
+
+  it('have a warning until a snapshot has the files of a control-plane host', async () => {
+    const params = { cluster: 'kubeadm' };
+    const ofKubeadm = {
+      etcd: {
+        members: [{ id: '1', name: 'cp1', learner: false, peerUrls: ['https://10.0.0.1:2380'] }],
+        alarms: [],
+      },
+      kubernetes: { keys: 1, encrypted: [] },
+    };
+    const caKey = {
+      name: 'etc/kubernetes/pki/ca.key',
+      size: 0,
+      mode: 0o600,
+      sha256: '',
+      chunks: [],
+      wholePath: true,
+    };
+    const readWarningsAt = async (id: string | undefined): Promise<string[]> => {
+      const { body } = await until(
+        () => call(api, 'readCluster', 200, { params }),
+        ({ body }) => body.status.newest?.id === id,
+      );
+      return body.status.health.warnings.map(({ code }) => code);
+    };
+    await call(api, 'putCluster', 201, { params, body: definition });
+    const now = Date.now();
+    const [first] = await putRecords(store, 'kubeadm', [{ time: new Date(now), ...ofKubeadm }]);
+    await until(
+      () => readWarningsAt(first),
+      (codes) => codes.includes('host-files.missing'),
+    );
+    const [, latest] = await putRecords(store, 'kubeadm', [
+      { time: new Date(now + 1), ...ofKubeadm, attachments: [caKey] },
+      { time: new Date(now + 2), ...ofKubeadm },
+    ]);
+    await until(
+      () => readWarningsAt(latest),
+      (codes) => !codes.includes('host-files.missing'),
+    );
+    await call(api, 'deleteCluster', 204, { params });
   });
 
   it('cannot be created twice', async () => {

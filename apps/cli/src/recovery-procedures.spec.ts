@@ -2,7 +2,12 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { buildInspectCommands } from '@etcd-kloset/inspect';
-import { DISTRIBUTIONS, listRecoveryProcedures, type StoreDescription } from '@etcd-kloset/restore';
+import {
+  DISTRIBUTIONS,
+  formatRecoverySheet,
+  listRecoveryProcedures,
+  type StoreDescription,
+} from '@etcd-kloset/restore';
 import { findInvalidCommands } from './testing/printed-commands.ts';
 
 /** The store that the manual's examples use. */
@@ -46,6 +51,9 @@ describe('the commands that the API suggests', () => {
   const all = [
     ...ways.flatMap(({ ways }) => ways.flatMap(({ steps }) => steps.map(({ command }) => command))),
     ...Object.values(look),
+    ...[true, false].map((hasIdentity) =>
+      formatRecoverySheet({ ...store, hasIdentity }, "it's prod").replaceAll(/^ +/gm, ''),
+    ),
   ];
   const own = [...new Set(splitLines(all).filter((line) => line.startsWith('etcd-kloset ')))];
 

@@ -1,4 +1,4 @@
-/* The two jobs of the Helm chart: `installer setup` and `installer smoke-test`. The chart's templates pass the options. */
+/* The helper containers of the Helm chart: `installer setup`, `smoke-test` and `host-files`. The chart's templates pass the options. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from '@etcd-kloset/client';
@@ -17,23 +17,35 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
     await setUp(args, env, await openPodSecrets(env), log);
     return 0;
   }
+  if (command === 'host-files') return (await import('./collect-host-files.ts')).collectHostFiles(args, log);
   const { API_URL: url, API_KEY: key } = env;
   if (command !== 'smoke-test' || url === undefined || key === undefined)
     throw new InstallerError(
       'installer.usage',
-      'Run `installer setup`, or `installer smoke-test` with API_URL and API_KEY.',
+      'Run `installer setup`, `installer host-files`, or `installer smoke-test` with API_URL and API_KEY.',
     );
   const list = { type: 'string', multiple: true } as const;
   const {
     cluster = [],
     webhook = [],
     delay = '0',
+    'kubeadm-cluster': kubeadmCluster,
   } = parseArgs({
     args,
-    options: { cluster: list, webhook: list, delay: { type: 'string' } },
+    options: {
+      cluster: list,
+      webhook: list,
+      delay: { type: 'string' },
+      'kubeadm-cluster': { type: 'string' },
+    },
   }).values;
   await sleep(Number(delay) * 1000);
-  return (await runSmokeTest(createClient({ url, key }), { clusters: cluster, webhooks: webhook, log }))
+  return (await runSmokeTest(createClient({ url, key }), {
+    clusters: cluster,
+    kubeadmCluster,
+    webhooks: webhook,
+    log,
+  }))
     ? 0
     : 1;
 }

@@ -11,26 +11,46 @@ const committed = (proof: string): object => ({
 async function runWithJob(
   states: object[],
   retryTimeoutMs = Infinity,
-): Promise<[passed: boolean, lastLine: string]> {
+  attachments?: readonly string[],
+): Promise<[passed: boolean, output: string]> {
   const fetch = (request: Request | URL | string): Promise<Response> => {
-    const isJob = (request as Request).url.includes('/jobs/');
-    return Promise.resolve(Response.json(isJob ? states.shift() : { job: { id: 'j1' } }));
+    const { url } = request as Request;
+    const other = {
+      job: { id: 'j1' },
+      sheet: 'The sheet',
+      attachments: attachments?.map((name) => ({ name })),
+    };
+    return Promise.resolve(Response.json(url.includes('/jobs/') ? states.shift() : other));
   };
   const lines: string[] = [];
   const options = {
     clusters: ['prod'],
+    kubeadmCluster: attachments && 'prod',
     webhooks: [],
     retryTimeoutMs,
     log: (line: string) => void lines.push(line),
   };
-  return [await runSmokeTest(createClient({ url: 'http://api.invalid', fetch }), options), lines.at(-1)!];
+  return [
+    await runSmokeTest(createClient({ url: 'http://api.invalid', fetch }), options),
+    lines.slice(1).join('\n'),
+  ];
 }
 
 describe('the smoke test', () => {
   it('passes when a retry yields a verified backup', async () => {
     expect(await runWithJob([{ state: 'delayed', error }, committed('proven')])).toEqual([
       true,
-      'ok      Backup of prod: snapshot s1, revision 7, proof: proven',
+      'ok      Backup of prod: snapshot s1, revision 7, proof: proven\n\nThe sheet',
+    ]);
+  });
+
+  it.each([
+    [['etc/kubernetes/pki/ca.key'], true, /^ok +Host files of prod: 1 file/m],
+    [['notes.txt'], false, /^FAILED +Host files of prod: .*kubeadm\.hostFolders/m],
+  ])('checks that a kubeadm backup with %j has host files', async (attachments, passes, line) => {
+    expect(await runWithJob([committed('proven')], Infinity, attachments)).toEqual([
+      passes,
+      expect.stringMatching(line),
     ]);
   });
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiProblem, bodyOf, type KlosetClient } from '@etcd-kloset/client';
+import { plural } from '@etcd-kloset/errors';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
@@ -8,6 +9,8 @@ const RETRY_TIMEOUT_MS = 60_000;
 
 export interface SmokeTest {
   readonly clusters: readonly string[];
+  /** The cluster whose backup must have the files of a kubeadm host. */
+  readonly kubeadmCluster?: string | undefined;
   readonly webhooks: readonly string[];
   readonly log: (line: string) => void;
   /** How long a backup may keep failing before the test reports its error. */
@@ -20,34 +23,48 @@ interface Outcome {
 }
 
 /**
- * Backs up each cluster and sends a test notification to each webhook, and logs one line for each.
+ * Backs up each cluster and sends a test notification to each webhook, and logs one line for each. Then logs the
+ * recovery sheet of each cluster that has a backup.
  *
  * @returns whether every backup was verified and every notification was delivered
  */
 export async function runSmokeTest(
   client: KlosetClient,
-  { clusters, webhooks, log, retryTimeoutMs = RETRY_TIMEOUT_MS }: SmokeTest,
+  { clusters, kubeadmCluster, webhooks, log, retryTimeoutMs = RETRY_TIMEOUT_MS }: SmokeTest,
 ): Promise<boolean> {
   await waitForApi(client);
   log('ok      The API accepts the admin key.');
   if (clusters.length === 0) log('skipped No backup was tested, because the configuration has no cluster.');
-  const checks = [
-    ...clusters.map((name) => ({
-      subject: `Backup of ${name}`,
-      run: () => testClusterBackup(client, name, retryTimeoutMs),
-    })),
-    ...webhooks.map((name) => ({
-      subject: `Notification to ${name}`,
-      run: () => testWebhookDelivery(client, name),
-    })),
-  ];
   let allPassed = true;
-  for (const { subject, run } of checks) {
-    const { passed, detail } = await run();
+  const report = (subject: string, { passed, detail }: Outcome): void => {
     log(`${passed ? 'ok     ' : 'FAILED '} ${subject}: ${detail}`);
     allPassed &&= passed;
+  };
+  const sheets: string[] = [];
+  for (const cluster of clusters) {
+    const { snapshot, ...outcome } = await testClusterBackup(client, cluster, retryTimeoutMs);
+    report(`Backup of ${cluster}`, outcome);
+    if (snapshot === undefined) continue;
+    const params = { path: { snapshot }, query: { cluster } };
+    if (cluster === kubeadmCluster) {
+      const { attachments } = await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }));
+      report(`Host files of ${cluster}`, checkHostFiles(attachments.map(({ name }) => name)));
+    }
+    sheets.push((await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params }))).sheet);
   }
+  for (const name of webhooks) report(`Notification to ${name}`, await testWebhookDelivery(client, name));
+  for (const sheet of sheets) log(`\n${sheet}`);
   return allPassed;
+}
+
+function checkHostFiles(names: readonly string[]): Outcome {
+  return names.some((name) => name.startsWith('etc/kubernetes/pki/'))
+    ? { passed: true, detail: `${plural(names.length, 'file')}, with the certificate authorities` }
+    : {
+        passed: false,
+        detail:
+          'the backup has none, so lost hosts could not be replaced. The log of the container host-files names the cause. If a folder is missing, add it to kubeadm.hostFolders.',
+      };
 }
 
 /** A new pod cannot connect until the Service and the network policies know about it. */
@@ -67,7 +84,7 @@ async function testClusterBackup(
   client: KlosetClient,
   cluster: string,
   retryTimeoutMs: number,
-): Promise<Outcome> {
+): Promise<Outcome & { readonly snapshot?: string }> {
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );
@@ -79,6 +96,7 @@ async function testClusterBackup(
     if (state === 'committed') {
       const { snapshot, revision, proof } = result!;
       return {
+        snapshot,
         passed: proof === 'proven',
         detail: `snapshot ${snapshot}, revision ${revision}, proof: ${proof}`,
       };

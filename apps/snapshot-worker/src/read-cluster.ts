@@ -1,6 +1,11 @@
 import { addChild, emitOnce } from '@etcd-kloset/jobs/internal';
 import { clusterByName } from '@etcd-kloset/kloset';
-import { draftSnapshot, type MakeSink, type SnapshotDraft } from '@etcd-kloset/backup';
+import {
+  draftSnapshot,
+  type MakeSink,
+  readCollectedHostFiles,
+  type SnapshotDraft,
+} from '@etcd-kloset/backup';
 import {
   activeTraceparent,
   resolveAttachments,
@@ -87,13 +92,18 @@ async function buildDraft(
   const of = { cluster: definition.name, store: definition.store };
   const { limits, secrets } = config;
   const { credentials, attachments } = await registry.readSecrets(definition);
+  const warn = (sentence: string): void => log.warn(sentence);
+  const hostFiles =
+    definition.hostFiles === undefined
+      ? []
+      : await readCollectedHostFiles(definition.hostFiles, ring, definition.name, warn);
   return await draftSnapshot({
     store,
     ring,
     cluster: definition.name,
     connection: await resolveConnection(definition, secrets.folder, {
       credentials,
-      onWarning: (sentence) => log.warn(sentence),
+      onWarning: warn,
     }),
     proof: definition.proof,
     isFollowed: definition.followSeconds !== undefined,
@@ -104,14 +114,14 @@ async function buildDraft(
     fullEveryMs: definition.fullEverySeconds && definition.fullEverySeconds * 1000,
     labels: { ...definition.labels, ...job.data.labels },
     attach: await resolveAttachments(definition, secrets.folder),
-    encryptedAttachments: attachments,
+    encryptedAttachments: [...attachments, ...hostFiles],
     spoolFolder: limits.spoolFolder,
     spoolBytes: limits.spoolBytes,
     stallTimeoutMs: limits.stallTimeout,
     signal,
     progress: (now) => progress.observe(now),
     note: (sentence) => log.debug(sentence),
-    warn: (sentence) => log.warn(sentence),
+    warn,
     makeSink:
       job.data.sealsItself === true
         ? (threads, cluster) => createInProcessSink(cluster, threads, progress)

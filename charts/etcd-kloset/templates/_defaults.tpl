@@ -38,6 +38,10 @@ so every template includes this first. Including it again changes nothing.
 {{- if $values.kubeadm.enabled }}
 {{- include "etcd-kloset.setDefault" (list $config "clusters" dict) }}
 {{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $values.kubeadm.cluster) }}
+{{- include "etcd-kloset.setDefault" (list $values.kubeadm "hostFolders" (list "/etc/kubernetes" "/var/lib/kubelet")) }}
+{{- if $values.kubeadm.hostFolders }}
+{{- include "etcd-kloset.setDefault" (list (get $config.clusters $values.kubeadm.name) "hostFiles" "/etc/etcd-kloset/host-files/files.json") }}
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -18,6 +18,7 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $hasKeeperKey := or (eq .service "store-keeper") (and $isAllInOne $all.storeKeeper.enabled) }}
 {{- $hasOwnerKey := or (eq .service "drill-worker") (and $isAllInOne $all.drillWorker.enabled) (and (eq .service "api") $all.ownerKey.mountInApi) }}
 {{- $hasNodeCertificates := and $all.kubeadm.enabled $readsClusters }}
+{{- $collectsHostFiles := and $all.kubeadm.enabled $all.kubeadm.hostFolders (or $isAllInOne (eq .service "snapshot-worker")) }}
 {{- $redisTlsFiles := list }}
 {{- range pick ($all.config.redis.tls | default dict) "caFile" "certFile" "keyFile" }}
 {{- if eq (dir .) "/etc/etcd-kloset/redis" }}{{ $redisTlsFiles = append $redisTlsFiles (base .) }}{{ end }}
@@ -148,6 +149,9 @@ spec:
             {{- if $hasNodeCertificates }}
             - { name: kubeadm, mountPath: /etc/etcd-kloset/kubeadm, readOnly: true }
             {{- end }}
+            {{- if $collectsHostFiles }}
+            - { name: host-files, mountPath: /etc/etcd-kloset/host-files, readOnly: true }
+            {{- end }}
             {{- if $hasKeeperKey }}
             - { name: keeper, mountPath: /etc/etcd-kloset/keeper, readOnly: true }
             {{- end }}
@@ -185,6 +189,9 @@ spec:
         {{- if $hasNodeCertificates }}
         {{- include "etcd-kloset.kubeadmContainer" . | nindent 8 }}
         {{- end }}
+        {{- if $collectsHostFiles }}
+        {{- include "etcd-kloset.hostFilesContainer" . | nindent 8 }}
+        {{- end }}
       # defaultMode 288 is octal 0440.
       volumes:
         {{- if and $all.persistence.enabled (not $isController) }}
@@ -203,6 +210,9 @@ spec:
         {{- end }}
         {{- if $hasNodeCertificates }}
         {{- include "etcd-kloset.kubeadmVolumes" . | nindent 8 }}
+        {{- end }}
+        {{- if $collectsHostFiles }}
+        {{- include "etcd-kloset.hostFilesVolumes" . | nindent 8 }}
         {{- end }}
         {{- if $hasKeeperKey }}
         - { name: keeper, secret: { secretName: {{ $all.keeperKey.existingSecret }}, defaultMode: 288 } }

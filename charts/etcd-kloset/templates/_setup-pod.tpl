@@ -46,7 +46,7 @@ spec:
       securityContext:
         {{- toYaml $all.securityContext | nindent 8 }}
       resources:
-        requests: { cpu: 50m, memory: 96Mi, ephemeral-storage: 16Mi }
+        requests: { cpu: 50m, memory: 64Mi, ephemeral-storage: 16Mi }
         limits: { memory: 512Mi, ephemeral-storage: 64Mi }
       volumeMounts:
         - { name: config, mountPath: /etc/etcd-kloset/etcd-kloset.yaml, subPath: etcd-kloset.yaml, readOnly: true }

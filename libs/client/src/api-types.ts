@@ -1412,8 +1412,6 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
-      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. */
-      newCluster?: boolean;
     };
     CheckRun: {
       clusters: number;
@@ -5546,6 +5544,8 @@ export interface components {
       /** @description Notes to read before starting. */
       remarks: string[];
       revision: number;
+      /** @description The recovery sheet of the cluster: one page of text to keep outside the cluster. It contains no secret. */
+      sheet: string;
       /**
        * @description The id of a snapshot.
        * @example 20261124t193145123z-9f86d081
@@ -5775,7 +5775,7 @@ export interface components {
       keep: boolean;
       /** @enum {string} */
       proof: 'proven' | 'mismatch' | 'unproven';
-      /** @description Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added. */
+      /** @description Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added. */
       reasons: string[];
       revision: number;
       /**
@@ -7976,7 +7976,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
+      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -73,6 +73,8 @@ export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { type Handover, buildDistributionProcedure } from './instructions/distribution-procedures.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
+export { describeStore } from './instructions/describe-store.ts';
+export { formatRecoverySheet } from './instructions/recovery-sheet.ts';
 export { buildRestoreRunManifest } from './instructions/restore-run-manifest.ts';
 export {
   type RestorePointChoice,

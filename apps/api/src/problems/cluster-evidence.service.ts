@@ -26,6 +26,7 @@ import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
+import { HostFilesEvidence } from './host-files-evidence.ts';
 
 /** A store that hangs must not block a request or a round of the monitor. */
 export const STORE_TIMEOUT_MS = 5000;
@@ -52,6 +53,7 @@ export class ClusterEvidenceService {
   });
   /** Finding the longest interval of a schedule takes milliseconds. */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
+  readonly #hostFiles = new HostFilesEvidence();
 
   async read(
     cluster: RegisteredCluster,
@@ -82,6 +84,11 @@ export class ClusterEvidenceService {
       cluster,
       deletion && massDeletionToken(deletion),
       previous,
+    );
+    const hostFiles = await this.#hostFiles.read(
+      `${store} ${name}`,
+      newest && getSnapshotEvidence(newest),
+      () => this.#open(cluster),
     );
     const takenAt = restorable && Date.parse(restorable.time);
     return {
@@ -126,7 +133,9 @@ export class ClusterEvidenceService {
       acknowledged,
       ...maintenance,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
+      hostFilesProblem: hostFiles?.problem,
       undecided: [
+        ...(hostFiles === undefined ? (['host-files.missing'] as const) : []),
         // Redis has only the last deletion.
         'etcd.mass-deletion',
         ...(state?.measures === undefined ? MEASURED : []),

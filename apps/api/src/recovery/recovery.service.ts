@@ -1,17 +1,16 @@
 import { hostname } from 'node:os';
-import { fileURLToPath } from 'node:url';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { buildInspectCommands } from '@etcd-kloset/inspect';
-import { epochOfKeyFile, readRecipientKinds, labelOfKeyFile, readKeyFiles } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type OpenedStore, type Principal, hasRole } from '@etcd-kloset/platform';
 import {
   type StoreDescription,
+  describeStore,
   detectDistribution,
+  formatRecoverySheet,
   encryptionNotes,
   listRecoveryProcedures,
   findNameAmbiguity,
 } from '@etcd-kloset/restore';
-import { toPortableAddress, type Storage } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST, decodeQueryBytes } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -49,7 +48,7 @@ export class RecoveryService {
       (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
     const ambiguity = await findNameAmbiguity(base);
     const missing = await findMissingObjectsWarning(point.cluster, id);
-    const { description, view } = await describeStore(opened, caller);
+    const { description, view } = await describeStoreForCaller(opened, caller);
     const seen = detectDistribution(summary);
     const { distribution = seen.distribution, host } = query;
     const reference = time === undefined ? id : snapshot;
@@ -69,6 +68,7 @@ export class RecoveryService {
       certain: query.distribution !== undefined || seen.isCertain,
       hosts,
       ways,
+      sheet: formatRecoverySheet(description, cluster, hosts.map(({ name }) => name).sort()),
       remarks: [...listStorePlaceholderHints(view), ...encryptionNotes(summary)],
     };
     return recoverySchema.parse(recovery);
@@ -99,7 +99,7 @@ export class RecoveryService {
         ? snapshot
         : (await this.restorePoints.find(caller, { ...query, snapshot })).snapshot;
     const found = await this.finder.find(caller, base, query);
-    const { description, view } = await describeStore(
+    const { description, view } = await describeStoreForCaller(
       await this.boot.stores.open(found.store, 'read'),
       caller,
     );
@@ -128,42 +128,19 @@ export class RecoveryService {
  * Describes a store for the generated commands and for the response. Only operators and administrators see
  * its address.
  */
-async function describeStore(
-  { config, store, storage }: OpenedStore,
+async function describeStoreForCaller(
+  { config, store }: OpenedStore,
   caller: Principal,
 ): Promise<{ readonly description: StoreDescription; readonly view: RecoveryStoreView }> {
   const { name, kind } = config;
-  const keys = await listOwnerKeys(storage);
-  const hasIdentity = keys.length === 0 || keys.some(({ opensWith }) => opensWith === 'identity');
-  const description = { id: store.id, kind, hasIdentity };
+  const description = await describeStore(store);
+  const { id, hasIdentity, address, ownerKeys = [] } = description;
   if (!hasRole(caller, 'operator'))
-    return { description: { ...description, address: undefined }, view: { name, kind } };
-  const address = kind === 'local' ? toFolderPath(config.url) : toPortableAddress(storage.url);
-  const endpoint = storage.server?.isOverridden === true ? storage.server.endpoint : undefined;
+    return { description: { id, kind, hasIdentity, address: undefined }, view: { name, kind } };
   return {
-    description: { ...description, address, endpoint },
-    view: { name, kind, address, keys, ...(kind === 'local' && { machine: hostname() }) },
+    description,
+    view: { name, kind, address, keys: [...ownerKeys], ...(kind === 'local' && { machine: hostname() }) },
   };
-}
-
-/** The store's owner keys. An unreadable key list must not block a recovery, so it yields an empty list. */
-async function listOwnerKeys(storage: Storage): Promise<NonNullable<RecoveryStoreView['keys']>> {
-  try {
-    return (await readKeyFiles(storage)).flatMap((file) => {
-      const name = labelOfKeyFile(file.name);
-      if (name === undefined || epochOfKeyFile(file.name) !== undefined) return [];
-      return [
-        { name, opensWith: readRecipientKinds(file).includes('passphrase') ? 'passphrase' : 'identity' },
-      ];
-    });
-  } catch (error) {
-    if (!isKlosetError(error)) throw error;
-    return [];
-  }
-}
-
-function toFolderPath(url: string): string {
-  return /^file:/i.test(url) ? fileURLToPath(url) : url;
 }
 
 function listStorePlaceholderHints({ address, machine }: RecoveryStoreView): string[] {

@@ -17,6 +17,8 @@ export interface MadeUpSnapshot {
   readonly labels?: SnapshotSummary['labels'];
   readonly warnings?: SnapshotSummary['warnings'];
   readonly etcd?: SnapshotSummary['etcd'];
+  readonly kubernetes?: SnapshotSummary['kubernetes'];
+  readonly attachments?: SnapshotSummary['attachments'];
   readonly revision?: number;
   readonly opaqueReason?: string;
 }

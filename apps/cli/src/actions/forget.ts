@@ -215,6 +215,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   pinned: 'pinned',
   'not-copied': 'not copied yet',
   followed: 'base of the change log',
+  'host-files': 'newest host files',
   'ended-keys': 'made with a replaced key',
   unreadable: 'unreadable',
 };

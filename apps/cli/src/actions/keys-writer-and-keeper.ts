@@ -11,6 +11,7 @@ import {
   type Store,
   describeRole,
 } from '@etcd-kloset/kloset';
+import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import path from 'node:path';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type keysKeeperOptions, type keysWriterOptions } from '../commands/keys.ts';
@@ -40,7 +41,7 @@ async function writeNewKey(
   { options, sourceOf, environment, report, signal }: IssueInvocation,
   make: (bundle: MasterBundle, store: Store) => Credential | Promise<Credential>,
 ): Promise<0> {
-  const credential = await withStorage(
+  const { credential, description } = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
@@ -51,13 +52,14 @@ async function writeNewKey(
       const use = { given: options, sourceOf, environment, report, signal };
       const bundle = await openOwnerBundle(store, use);
       await requireNewestEpoch(store, bundle);
-      return make(bundle, store);
+      return { credential: await make(bundle, store), description: await describeStore(store) };
     },
   );
   const file = path.resolve(options.output);
   await writeCredentialFile(file, credential);
   const cluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
+  const sheet = cluster === undefined ? undefined : formatRecoverySheet(description, cluster);
   report.done(
     {
       role: credential.role,
@@ -65,9 +67,11 @@ async function writeNewKey(
       cluster: cluster ?? null,
       epoch: credential.current,
       file,
+      recoverySheet: sheet ?? null,
     },
     () =>
-      `wrote a ${describeRole(credential.role)} key for ${cluster === undefined ? 'all clusters' : `the cluster ${cluster}`} to ${file}`,
+      `wrote a ${describeRole(credential.role)} key for ${cluster === undefined ? 'all clusters' : `the cluster ${cluster}`} to ${file}` +
+      (sheet === undefined ? '' : `\n\n${sheet}`),
   );
   return 0;
 }

@@ -6,6 +6,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'newest-proven': 'newest verified',
   'not-copied': 'awaiting replication',
   followed: 'base for the change log',
+  'host-files': 'newest host files',
   'close-together': 'frequent backups',
   'ended-keys': 'retired key',
   within: 'within the keep period',

@@ -9,13 +9,17 @@ import {
   requireWithinSizeLimit,
 } from '@etcd-kloset/pipeline';
 
+/** A file that `encryptForOwner` encrypted for this store and cluster. */
+export interface EncryptedAttachment extends Partial<Pick<AttachmentFile, 'mode' | 'wholePath' | 'linkTo'>> {
+  readonly name: string;
+  readonly encrypted: Uint8Array;
+}
+
 /** The files to store with a snapshot. */
 export interface AttachOptions {
   /** Files and folders, stored under their base names. */
   readonly attach?: readonly string[] | undefined;
-  /** Files that `encryptForOwner` encrypted for this store and cluster. */
-  readonly encryptedAttachments?:
-    readonly { readonly name: string; readonly encrypted: Uint8Array }[] | undefined;
+  readonly encryptedAttachments?: readonly EncryptedAttachment[] | undefined;
   /** Attaches the files that a restore on a new host of this distribution needs, under their full paths. */
   readonly attachPreset?: AttachPreset | undefined;
   /** Where the host's root file system is mounted. Default: `/`. */
@@ -32,8 +36,11 @@ export async function readAttachedFiles(
     const odd = suspiciousAttachmentWarning(each);
     if (odd !== undefined) warn?.(odd);
   }
-  for (const { name, encrypted } of encryptedAttachments)
-    named.push({ name, bytes: encrypted, mode: 0o600, encrypted: true });
+  for (const { name, encrypted, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
+    if (named.some((file) => file.name === name))
+      throw badAttachmentError(`two attachments are called ${name}`);
+    named.push({ name, bytes: encrypted, mode, wholePath, linkTo, encrypted: true });
+  }
   if (attachPreset === undefined) return named;
   const { readPresetFiles } = await import('./preset-files.ts');
   const { files, missing, warnings } = await readPresetFiles(attachPreset, attachRoot);

@@ -8,6 +8,7 @@ import {
   type MaintenanceEvidence,
   type MassDeletionEvidence,
 } from './evidence.ts';
+import { describeHostFilesProblem } from './host-files.ts';
 import { asSentence, type Finding, formatList } from './problem.ts';
 
 const DAY_MS = 86_400_000;
@@ -162,7 +163,7 @@ export function* findMaintenanceProblems(
 }
 
 function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
-  const { policy, backups, lacksHostFiles } = cluster;
+  const { policy, backups, hostFilesProblem } = cluster;
   const expiresAt = cluster.certificateExpiresAt ?? backups?.latest?.certificateExpiresAt;
   if (expiresAt !== undefined && Date.parse(expiresAt) - +now < CERTIFICATE_WARNING_MS)
     yield {
@@ -171,13 +172,7 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',
     };
-  if (lacksHostFiles === true)
-    yield {
-      code: 'host-files.missing',
-      cause:
-        'No backup has the certificate authority and the manifests of this kubeadm cluster, so lost hosts cannot be replaced.',
-      remedy: 'Take a backup with `--attach-preset kubeadm` on a control-plane host.',
-    };
+  if (hostFilesProblem !== undefined) yield describeHostFilesProblem(hostFilesProblem);
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

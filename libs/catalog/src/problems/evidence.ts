@@ -1,4 +1,5 @@
 import { isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type HostFilesProblem, needsHostFiles } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
 
@@ -49,7 +50,7 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly acknowledged?: readonly string[] | undefined;
   /** When the client certificate expires. Default: that of the latest snapshot. */
   readonly certificateExpiresAt?: string | undefined;
-  readonly lacksHostFiles?: boolean | undefined;
+  readonly hostFilesProblem?: HostFilesProblem | undefined;
 }
 
 /** What the operator expects of a cluster. */
@@ -115,6 +116,7 @@ export interface MassDeletionEvidence {
 export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 'proof' | 'insteadOf'> {
   readonly isImport: boolean;
   readonly alarms: readonly string[];
+  readonly needsHostFiles?: boolean | undefined;
   readonly certificateExpiresAt?: string | undefined;
   readonly database?: DatabaseUsage | undefined;
 }
@@ -134,6 +136,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     proof,
     insteadOf,
     isImport: isCompleteImport(summary),
+    needsHostFiles: needsHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
   };
 }

@@ -11,6 +11,7 @@ export {
   selectProblems,
   toHealthDocument,
 } from './health.ts';
+export { type HostFilesSearch, searchHostFiles } from './host-files.ts';
 export { type Incident, listIncidents } from './link-causes.ts';
 export { listProblems } from './list-problems.ts';
 export {

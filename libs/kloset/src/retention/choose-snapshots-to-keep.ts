@@ -33,6 +33,8 @@ export type KeepReason =
   | 'not-copied'
   /** It is a base snapshot of the change log. */
   | 'followed'
+  /** It has the newest copy of the host files, and no other reason keeps it. */
+  | 'host-files'
   /** It was written with retired keys and needs an operator's review. */
   | 'ended-keys'
   | 'unreadable';

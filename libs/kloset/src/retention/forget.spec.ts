@@ -91,6 +91,20 @@ describe('planForget', () => {
     ]);
   });
 
+  it('keeps the newest complete snapshot that has host files', async () => {
+    const file = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
+    const withFiles = await hourly([0, 1, 2], { attachments: [{ ...file, wholePath: true }] });
+    await putMarker(cluster, 'incomplete', withFiles[2]!, {}, new Date());
+    const [, newest] = await hourly([3, 4], { attachments: [file] });
+    const { decisions } = await plan({ last: 1 });
+    expect(
+      decisions.flatMap(({ snapshot, keep, reasons }) => (keep ? [[snapshot.id, reasons]] : [])),
+    ).toEqual([
+      [withFiles[1], ['host-files']],
+      [newest, ['newest', 'newest-proven', 'last']],
+    ]);
+  });
+
   it('considers only snapshots with the given labels', async () => {
     await hourly([0, 1]);
     const labelled = await hourly([2, 3, 4], { labels: { team: 'a' } });

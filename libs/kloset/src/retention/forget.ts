@@ -4,6 +4,7 @@ import { isBackdatedId } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { detectLateArrival } from '../keys/late-writes-with-retired-keys.ts';
+import { hasHostFiles } from '../snapshots/host-files.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
 import {
   isPinned,
@@ -32,7 +33,8 @@ import {
  *
  * Invariants:
  * - Whatever the rules say, retention keeps the newest snapshot, the newest verified snapshot, pinned
- *   snapshots, snapshots that still have to be replicated, and the base snapshots of the change log.
+ *   snapshots, snapshots that still have to be replicated, the newest copy of the host files, and the base
+ *   snapshots of the change log.
  * - Unreadable snapshots and snapshots written with retired keys are kept, and they do not count towards any
  *   rule.
  * - Snapshots that an attacker adds with a writer key cannot displace real ones (see choose-snapshots-to-keep.ts).
@@ -136,6 +138,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   );
   const whole = present.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
+  const withHostFiles = present.findLast(({ worth, summary }) => worth > 0 && hasHostFiles(summary));
+  if (withHostFiles !== undefined && !isKept(withHostFiles.id))
+    reasonsById.set(withHostFiles.id, ['host-files']);
   for (const id of await findRequiredBaseSnapshots(
     cluster,
     whole.map(({ summary }) => summary),

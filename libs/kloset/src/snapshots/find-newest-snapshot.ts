@@ -7,6 +7,8 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 export interface SnapshotSearch {
   /** A snapshot id. Only older snapshots are searched. */
   readonly before?: string | undefined;
+  /** A snapshot id. Only newer snapshots are searched. */
+  readonly after?: string | undefined;
   /** How many snapshots are searched. Each costs a request. Default: 100. */
   readonly limit?: number;
 }
@@ -15,11 +17,11 @@ export interface SnapshotSearch {
 export async function findNewestSnapshot(
   cluster: Cluster,
   matches: (summary: SnapshotSummary) => boolean,
-  { before, limit = 100 }: SnapshotSearch = {},
+  { before, after = '', limit = 100 }: SnapshotSearch = {},
 ): Promise<SnapshotSummary | undefined> {
   const { snapshots } = await listClusterObjects(cluster);
   const newestFirst = snapshots
-    .filter((id) => (before === undefined || id < before) && !isBackdatedId(id))
+    .filter((id) => id > after && (before === undefined || id < before) && !isBackdatedId(id))
     .slice(-limit)
     .reverse();
   for await (const { result } of mapInOrder(newestFirst, 4, (id) => readSummaryIfIntact(cluster, id))) {

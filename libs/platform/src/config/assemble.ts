@@ -213,6 +213,7 @@ function toClusterDefinition(
     requireProof: cluster.requireProof,
     fullEverySeconds: mapIfDefined(fullEvery, (ms) => Math.round(ms / 1000)),
     attach: cluster.attach?.map(absolute),
+    hostFiles: mapIfDefined(cluster.hostFiles, absolute),
     retention: mapIfDefined(cluster.retention, toRulesOrKeepAll),
     origin: 'configuration',
   };

@@ -39,6 +39,8 @@ export interface ClusterDefinition {
    * `secrets.folder`.
    */
   readonly attach: readonly string[] | undefined;
+  /** The output of a `HostFileCollector`, to attach to each snapshot. Only the configuration file can set it. */
+  readonly hostFiles?: string | undefined;
   /** Which credentials and attachments are stored, encrypted, beside the definition. */
   readonly storedSecrets?: StoredSecrets | undefined;
   /** A client's own text, by which it recognizes the credentials that it sent. */

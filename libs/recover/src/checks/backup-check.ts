@@ -24,13 +24,18 @@ export async function checkBackups(
   }
   if (etcdClusterId === undefined)
     return { name, status: 'skipped', detail: 'etcd did not report its cluster id' };
+  let isBackedUpByChart = false;
   try {
     const { snapshots } = await listClusterObjects(cluster);
     for (const id of snapshots
       .filter((each) => !isBackdatedId(each))
       .slice(-NEWEST)
       .reverse()) {
-      const { etcd, time, proof } = await readSummary(cluster, id);
+      const { etcd, time, proof, attachments } = await readSummary(cluster, id);
+      // Only the chart encrypts host files before it attaches them.
+      isBackedUpByChart ||= attachments.some(
+        ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
+      );
       if (etcd.clusterId !== etcdClusterId || proof === 'mismatch') continue;
       return {
         name,
@@ -44,13 +49,23 @@ export async function checkBackups(
     return { name, status: 'failed', detail: `the store cannot be read: ${describeError(error)}`, remedy };
   }
   const detail = 'the store has no usable snapshot of this etcd cluster yet';
-  return units.length > 0
-    ? { name, status: 'failed', detail, remedy: `Read the log of ${formatNameList(units)} (\`journalctl\`).` }
-    : {
-        name,
-        status: 'warning',
-        detail: `${detail}, and no backup timer is active on the checked hosts`,
-        remedy:
-          'If another machine or a CronJob makes the backups, start one now. Otherwise install the timer again.',
-      };
+  if (units.length > 0)
+    return {
+      name,
+      status: 'failed',
+      detail,
+      remedy: `Read the log of ${formatNameList(units)} (\`journalctl\`).`,
+    };
+  if (isBackedUpByChart) {
+    const remedy =
+      'The Helm chart resumes its backups when its pods run again. To confirm that, run `helm test etcd-kloset --namespace etcd-kloset --logs` with your release and namespace.';
+    return { name, status: 'warning', detail, remedy };
+  }
+  return {
+    name,
+    status: 'warning',
+    detail: `${detail}, and no backup timer is active on the checked hosts`,
+    remedy:
+      'If the services, a CronJob or another machine make the backups, start one now. If these hosts had the timer, install it again.',
+  };
 }

@@ -1,7 +1,10 @@
 import { chooseNewMembers } from './choose-members.ts';
 
 const member = (name: string, more = {}) => ({
-  ...{ id: name, name, learner: false, peerUrls: [`https://${name}:2380`] },
+  id: name,
+  name,
+  learner: false,
+  peerUrls: [`https://${name}:2380`],
   ...more,
 });
 const host = { name: 'a', peerUrls: ['https://new-address:2380'] };

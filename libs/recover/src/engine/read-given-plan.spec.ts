@@ -3,8 +3,16 @@ import { serializePlan, type RecoveryPlan } from '../recovery-plan.ts';
 import { requirePlanNotYetUsed } from './read-given-plan.ts';
 
 const plan: RecoveryPlan = {
-  ...{ store: 's', cluster: 'c', snapshot: '1', revision: 1, isEarlier: false, bumpRevision: 0, token: 't' },
-  ...{ madeAt: 'x', madeOn: 'a', members: new Map([['a', ['http://a:2380']]]) },
+  store: 's',
+  cluster: 'c',
+  snapshot: '1',
+  revision: 1,
+  isEarlier: false,
+  bumpRevision: 0,
+  token: 't',
+  madeAt: 'x',
+  madeOn: 'a',
+  members: new Map([['a', ['http://a:2380']]]),
 };
 const last = (state: Journal['state'], done: readonly string[], token = 't'): Journal =>
   ({ state, done, plan: serializePlan({ ...plan, token }) }) as unknown as Journal;

@@ -9,8 +9,15 @@ import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
 import { type Journal } from './journal.ts';
 
 const PLAN = {
-  ...{ store: 's', cluster: 'c', snapshot: '1', revision: 1, isEarlier: false, bumpRevision: 0, token: 't' },
-  ...{ madeAt: 'x', madeOn: 'a' },
+  store: 's',
+  cluster: 'c',
+  snapshot: '1',
+  revision: 1,
+  isEarlier: false,
+  bumpRevision: 0,
+  token: 't',
+  madeAt: 'x',
+  madeOn: 'a',
 };
 
 let server: Server;

@@ -1,3 +1,4 @@
+import { shellCommand } from '@etcd-kloset/errors';
 import { type StorageKind } from '@etcd-kloset/storage/backends';
 
 /** Describes a store for commands that will run on other machines. */
@@ -10,6 +11,13 @@ export interface StoreDescription {
   readonly endpoint?: string | undefined;
   /** Whether any owner has an age identity. Otherwise all owners use passphrases. */
   readonly hasIdentity: boolean;
+  readonly ownerKeys?: readonly OwnerKeyDescription[] | undefined;
+}
+
+export interface OwnerKeyDescription {
+  /** The label that `keys list` shows. */
+  readonly name: string;
+  readonly opensWith: 'identity' | 'passphrase';
 }
 
 /**
@@ -39,4 +47,19 @@ export interface RestorePointChoice {
 export function restorePointArguments({ revision, time }: RestorePointChoice): readonly string[] {
   if (time !== undefined) return ['--time', time === 'now' ? time : time.toISOString()];
   return revision === undefined ? [] : ['--revision', String(revision)];
+}
+
+const SIGN_IN = {
+  local: [],
+  s3: ['export AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…'],
+  azblob: ['export AZURE_STORAGE_KEY=…'],
+  sftp: [],
+} as const;
+
+/** The shell commands that give another machine access to a store. The user fills in each `…`. */
+export function listSignInCommands({ kind, endpoint }: StoreDescription): string[] {
+  return [
+    ...SIGN_IN[kind],
+    ...(endpoint === undefined ? [] : [shellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),
+  ];
 }

@@ -8,6 +8,7 @@ import {
   type HandoverStep,
 } from './distribution-procedures.ts';
 import {
+  listSignInCommands,
   type RestorePointChoice,
   restorePointArguments,
   storeDescriptionArguments,
@@ -145,28 +146,13 @@ const ARCHIVE = [
   'export PATH=$PATH:/opt/etcd-kloset',
 ];
 
-const SIGN_IN = {
-  local: [],
-  s3: ['export AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…'],
-  azblob: ['export AZURE_STORAGE_KEY=…'],
-  sftp: [],
-} as const;
-
-function preparationSteps(
-  { kind, endpoint, hasIdentity }: StoreDescription,
-  { snapshots }: Commands,
-  on: RecoveryStep['on'],
-): Step[] {
-  const key = hasIdentity ? 'identity.txt' : 'the file passphrase';
+function preparationSteps(store: StoreDescription, { snapshots }: Commands, on: RecoveryStep['on']): Step[] {
+  const key = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
   return [
     {
       title: 'Install the program and copy the key',
       on,
-      command: [
-        ...ARCHIVE,
-        ...SIGN_IN[kind],
-        ...(endpoint === undefined ? [] : [shellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),
-      ].join('\n'),
+      command: [...ARCHIVE, ...listSignInCommands(store)].join('\n'),
       next: `Run this as root, in a folder with the program archive and ${key} (the owner key). A host that took backups already has the program.`,
     },
     {

@@ -95,6 +95,10 @@ export const recoverySchema = z
       )
       .meta({ description: 'Alternative recovery procedures. The usual one comes first.' }),
     remarks: z.array(z.string()).meta({ description: 'Notes to read before starting.' }),
+    sheet: z.string().meta({
+      description:
+        'The recovery sheet of the cluster: one page of text to keep outside the cluster. It contains no secret.',
+    }),
   })
   .meta({ id: 'Recovery' });
 export type RecoveryView = z.infer<typeof recoverySchema>;

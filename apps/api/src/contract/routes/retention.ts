@@ -39,7 +39,7 @@ const decisionSchema = z
     keep: z.boolean().meta({ description: 'False if the next prune removes the snapshot.' }),
     reasons: z.array(z.string()).meta({
       description:
-        'Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added.',
+        'Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added.',
     }),
   })
   .meta({ id: 'RetentionDecision' });

@@ -1,0 +1,34 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { HostFileCollector } from '@etcd-kloset/backup';
+import { createCredentialRing, readCredentialFile } from '@etcd-kloset/kloset';
+import { InstallerError } from './errors.ts';
+
+/** Short, so that a snapshot has the encryption key that its Secrets were just rewritten with. */
+const INTERVAL_MS = 10_000;
+
+/** Keeps the files of this kubeadm node ready for the snapshot worker in the same pod, until the process ends. */
+export async function collectHostFiles(args: string[], log: (line: string) => void): Promise<never> {
+  const text = { type: 'string' } as const;
+  const { values } = parseArgs({
+    args,
+    options: { root: text, cluster: text, 'key-file': text, output: text },
+  });
+  const { root, cluster, 'key-file': keyFile, output } = values;
+  if (root === undefined || cluster === undefined || keyFile === undefined || output === undefined)
+    throw new InstallerError('installer.usage', '--root, --cluster, --key-file and --output are required.');
+  const collector = new HostFileCollector({
+    preset: 'kubeadm',
+    root,
+    cluster,
+    openKeyRing: async () => createCredentialRing((await readCredentialFile(keyFile)).credential),
+    outputFile: output,
+    log,
+  });
+  // Process 1 of a container ignores a signal that has no handler.
+  process.once('SIGTERM', () => process.exit(0));
+  for (;;) {
+    await collector.collect();
+    await sleep(INTERVAL_MS);
+  }
+}

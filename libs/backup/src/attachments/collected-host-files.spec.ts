@@ -1,0 +1,93 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import {
+  createCredentialRing,
+  createMasterBundle,
+  decryptForOwner,
+  issueWriterCredential,
+  ownerRing,
+} from '@etcd-kloset/kloset';
+import { HostFileCollector, readCollectedHostFiles } from './collected-host-files.ts';
+import { type EncryptedAttachment } from './read-attachments.ts';
+
+const bundle = createMasterBundle();
+const writer = createCredentialRing(issueWriterCredential(bundle));
+const CA_KEY = 'etc/kubernetes/pki/ca.key';
+
+let root: string;
+let outputFile: string;
+let collector: HostFileCollector;
+let warnings: string[];
+beforeEach(() => {
+  root = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-collector-'));
+  outputFile = path.join(root, 'files.json');
+  warnings = [];
+  mkdirSync(path.join(root, 'etc/kubernetes/pki'), { recursive: true });
+  writeFileSync(path.join(root, CA_KEY), 'the private key', { mode: 0o600 });
+  const openKeyRing = () => Promise.resolve(writer);
+  collector = new HostFileCollector({
+    preset: 'kubeadm',
+    root,
+    cluster: 'prod',
+    openKeyRing,
+    outputFile,
+    log: () => undefined,
+  });
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+const read = (cluster = 'prod'): Promise<EncryptedAttachment[]> =>
+  readCollectedHostFiles(outputFile, writer, cluster, (warning) => warnings.push(warning));
+const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = ownerRing(bundle)): string =>
+  Buffer.from(decryptForOwner(ring, ring.clusterIdOf('prod'), encrypted, name)).toString();
+
+describe('collected host files', () => {
+  it('keep their paths, modes and links, and only the owner can decrypt them', async () => {
+    symlinkSync('ca.key', path.join(root, 'etc/kubernetes/pki/link.key'));
+    await collector.collect();
+    const files = await read();
+    expect(files).toMatchObject([
+      { name: CA_KEY, mode: 0o600, wholePath: true },
+      { name: 'etc/kubernetes/pki/link.key', linkTo: 'ca.key' },
+    ]);
+    expect(decrypt(files[0]!)).toBe('the private key');
+    expect(() => decrypt(files[0]!, writer)).toThrow(
+      expect.objectContaining({ code: 'key.needs-owner' }) as Error,
+    );
+  });
+
+  it('are encrypted again only after a change, so that snapshots share them', async () => {
+    await collector.collect();
+    const first = readFileSync(outputFile, 'utf8');
+    await collector.collect();
+    expect(readFileSync(outputFile, 'utf8')).toBe(first);
+    writeFileSync(path.join(root, CA_KEY), 'a new key');
+    await collector.collect();
+    expect((await read()).map((file) => decrypt(file))).toEqual(['a new key']);
+  });
+
+  it('are replaced by a warning with the cause while they cannot be read', async () => {
+    await collector.collect();
+    rmSync(path.join(root, CA_KEY));
+    await collector.collect();
+    expect(await read()).toEqual([]);
+    expect(warnings).toEqual([expect.stringMatching(/no host files: this is not a control-plane host/)]);
+    writeFileSync(path.join(root, CA_KEY), 'the private key', { mode: 0o600 });
+    await collector.collect();
+    expect(await read()).toHaveLength(1);
+  });
+
+  it('are left out with a warning if the file is missing, malformed or for another cluster', async () => {
+    expect(await read()).toEqual([]);
+    writeFileSync(outputFile, '{}');
+    expect(await read()).toEqual([]);
+    await collector.collect();
+    expect(await read('staging')).toEqual([]);
+    expect(warnings).toEqual([
+      expect.stringContaining('ENOENT'),
+      expect.stringContaining('another format'),
+      expect.stringContaining('another store or cluster'),
+    ]);
+  });
+});

@@ -1,0 +1,117 @@
+/*
+ * Hands a host's files from a process that may read them to a service that may not. The collector encrypts each file for
+ * the store's owner, so the service attaches the private keys of the certificate authorities without seeing them.
+ */
+import { hash } from 'node:crypto';
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import * as z from 'zod';
+import { describeError } from '@etcd-kloset/errors';
+import { encryptForOwner, type KeyRing } from '@etcd-kloset/kloset';
+import { type AttachPreset } from '@etcd-kloset/pipeline';
+import { type EncryptedAttachment } from './read-attachments.ts';
+
+const collectionSchema = z.union([
+  z.object({ error: z.string() }),
+  z.object({
+    store: z.string(),
+    clusterId: z.string(),
+    files: z.array(
+      z.object({ name: z.string(), mode: z.int(), linkTo: z.string().optional(), base64: z.base64() }),
+    ),
+  }),
+]);
+
+type Collection = z.infer<typeof collectionSchema>;
+
+export interface CollectorOptions {
+  readonly preset: AttachPreset;
+  /** Where the host's root file system is mounted. */
+  readonly root: string;
+  readonly cluster: string;
+  /** Called for each collection, so that a replaced key takes effect. */
+  readonly openKeyRing: () => Promise<KeyRing>;
+  readonly outputFile: string;
+  readonly log: (line: string) => void;
+}
+
+/** Keeps a file up to date with the encrypted files of a preset, or with the reason why they cannot be read. */
+export class HostFileCollector {
+  readonly #options: CollectorOptions;
+  /** Identifies what the output file holds. Encrypting unchanged files again would store them again. */
+  #fingerprint: string | undefined;
+
+  constructor(options: CollectorOptions) {
+    this.#options = options;
+  }
+
+  async collect(): Promise<void> {
+    const { preset, root, cluster, openKeyRing, log } = this.#options;
+    try {
+      const ring = await openKeyRing();
+      const { readPresetFiles } = await import('./preset-files.ts');
+      const { files, warnings } = await readPresetFiles(preset, root);
+      const contents = files.map(({ name, mode, linkTo, bytes }) => [
+        name,
+        mode,
+        linkTo,
+        hash('sha256', bytes),
+      ]);
+      const fingerprint = JSON.stringify([ring.store, ring.epoch, contents]);
+      if (fingerprint === this.#fingerprint) return;
+      const clusterId = ring.clusterIdOf(cluster);
+      const encryptedFiles = files.map(({ name, mode, linkTo, bytes }) => {
+        const base64 = Buffer.from(encryptForOwner(ring, clusterId, bytes)).toString('base64');
+        return { name, mode, linkTo, base64 };
+      });
+      await this.#write({ store: ring.store, clusterId, files: encryptedFiles }, fingerprint);
+      warnings.forEach((warning) => log(warning));
+      log(`Collected ${files.length} host files.`);
+    } catch (cause) {
+      const error = describeError(cause);
+      if (error === this.#fingerprint) return;
+      await this.#write({ error }, error);
+      log(`The host files cannot be collected: ${error}`);
+    }
+  }
+
+  async #write(collection: Collection, fingerprint: string): Promise<void> {
+    const { outputFile } = this.#options;
+    await writeFile(`${outputFile}.new`, JSON.stringify(collection));
+    await rename(`${outputFile}.new`, outputFile);
+    this.#fingerprint = fingerprint;
+  }
+}
+
+/** Reads what a collector wrote. A failure is only a warning, because a snapshot without host files is better than none. */
+export async function readCollectedHostFiles(
+  file: string,
+  ring: KeyRing,
+  cluster: string,
+  warn: (sentence: string) => void,
+): Promise<EncryptedAttachment[]> {
+  const collection = await readCollection(file);
+  if ('error' in collection) {
+    warn(`This snapshot has no host files: ${collection.error}`);
+    return [];
+  }
+  if (collection.store !== ring.store || collection.clusterId !== ring.clusterIdOf(cluster)) {
+    warn(`This snapshot has no host files: those in ${file} are encrypted for another store or cluster.`);
+    return [];
+  }
+  return collection.files.map(({ name, mode, linkTo, base64 }) => ({
+    name,
+    mode,
+    linkTo,
+    wholePath: true,
+    encrypted: Buffer.from(base64, 'base64'),
+  }));
+}
+
+async function readCollection(file: string): Promise<Collection> {
+  try {
+    return collectionSchema.parse(JSON.parse(await readFile(file, 'utf8')));
+  } catch (error) {
+    const { code = 'it has another format' } = error as NodeJS.ErrnoException;
+    return { error: `${file} cannot be read (${code}).` };
+  }
+}

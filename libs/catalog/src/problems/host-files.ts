@@ -1,0 +1,91 @@
+/* Decides whether the store has the files that a new control-plane host needs besides etcd's data. */
+import { isIP } from 'node:net';
+import {
+  type Cluster,
+  findNewestSnapshot,
+  hasHostFiles,
+  ignoreObjectError,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+import { isKubernetesSnapshot } from '@etcd-kloset/pipeline';
+import { type Finding } from './problem.ts';
+
+type Summary = Pick<SnapshotSummary, 'attachments' | 'etcd' | 'kubernetes'>;
+
+/** `outdated`: the data is encrypted with a key that was not in use when the files were attached. */
+export type HostFilesProblem = 'missing' | 'outdated';
+
+/** A certificate authority or Talos' machine configuration that the operator attached without a preset. */
+const OWN_CHOICE = /(^|\/)(ca\.key|controlplane\.yaml)$/;
+
+/**
+ * Whether a snapshot comes from control-plane hosts, but has none of their files. The members of a hosted control plane,
+ * which has no hosts to replace, are known by DNS names instead of the hosts' addresses.
+ */
+export function needsHostFiles(summary: Summary): boolean {
+  return (
+    isKubernetesSnapshot(summary) &&
+    summary.etcd.members.some(({ peerUrls }) => peerUrls.some(isPeerUrlOfHost)) &&
+    !hasHostFiles(summary) &&
+    !summary.attachments.some(({ name }) => OWN_CHOICE.test(name))
+  );
+}
+
+function isPeerUrlOfHost(url: string): boolean {
+  return isIP(/^https:\/\/\[?([^\]]+)\]?:2380$/.exec(url)?.[1] ?? '') !== 0;
+}
+
+/** @param withFiles the newest snapshot that has host files */
+export function findHostFilesProblem(
+  latest: Summary | undefined,
+  withFiles: Pick<Summary, 'kubernetes'> | undefined,
+): HostFilesProblem | undefined {
+  if (latest === undefined || !needsHostFiles(latest)) return undefined;
+  if (withFiles === undefined) return 'missing';
+  const coveredKeys = listEncryptionKeys(withFiles);
+  return listEncryptionKeys(latest).every((key) => coveredKeys.includes(key)) ? undefined : 'outdated';
+}
+
+function listEncryptionKeys({ kubernetes }: Pick<Summary, 'kubernetes'>): string[] {
+  return kubernetes?.encrypted.map(({ provider, key }) => `${provider} ${key}`) ?? [];
+}
+
+export function describeHostFilesProblem(problem: HostFilesProblem): Finding {
+  return {
+    code: 'host-files.missing',
+    cause:
+      problem === 'missing'
+        ? 'No backup has the certificate authorities and the configuration of a control-plane host, so lost hosts cannot be replaced.'
+        : 'The cluster encrypts data with a key that may be newer than the last backup of its host files, so new hosts may be unable to read that data.',
+    remedy:
+      'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). If the Helm chart runs in this cluster, the log of its container host-files names the cause.',
+  };
+}
+
+/** What a search of the store has found, for a caller that does not hold all summaries. */
+export interface HostFilesSearch {
+  /** The id of the latest snapshot at the time of the search. */
+  readonly latest: string;
+  /** The id of the newest snapshot that has host files. */
+  readonly withFiles: string | undefined;
+  readonly problem: HostFilesProblem | undefined;
+}
+
+/**
+ * @param previous the result of an earlier search, which saves reading the snapshots up to its latest one again
+ * @throws StorageError
+ */
+export async function searchHostFiles(
+  cluster: Cluster,
+  latest: string,
+  previous: HostFilesSearch | undefined,
+): Promise<HostFilesSearch> {
+  let summary = await findNewestSnapshot(cluster, hasHostFiles, { after: previous?.latest, limit: Infinity });
+  if (summary === undefined && previous?.withFiles !== undefined) {
+    summary = await ignoreObjectError(readSummary(cluster, previous.withFiles));
+    if (summary === undefined) return searchHostFiles(cluster, latest, undefined);
+  }
+  const problem = findHostFilesProblem(await readSummary(cluster, latest), summary);
+  return { latest, withFiles: summary?.id, problem };
+}

@@ -1,0 +1,65 @@
+import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
+import { listSignInCommands, type StoreDescription } from './command-arguments.ts';
+
+const CREDENTIALS = {
+  local: 'none, but the folder must be readable when the cluster is down',
+  s3: 'an access key that can read the bucket',
+  azblob: 'a key of the storage account',
+  sftp: 'an SSH key that the server accepts, in your SSH agent, and the server in known_hosts',
+} as const;
+
+/**
+ * Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets.
+ *
+ * @param hosts the names of the hosts that run etcd, if they are known
+ */
+export function formatRecoverySheet(
+  store: StoreDescription,
+  cluster: string,
+  hosts: readonly string[] = [],
+): string {
+  const { address = 'STORE', id, kind, hasIdentity, ownerKeys = [] } = store;
+  const key = hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' };
+  const access: CommandOptions['snapshots'] & CommandOptions['recover'] = {
+    store: address,
+    storeId: id,
+    cluster,
+    ...key,
+  };
+  const ssh = hosts.join(',') || 'HOST1,HOST2,HOST3';
+  const labels = ownerKeys.flatMap(({ name, opensWith }) =>
+    (opensWith === 'identity') === hasIdentity ? name : [],
+  );
+  const indent = (commands: readonly string[]): string[] => commands.map((command) => `     ${command}`);
+  return [
+    `Recovery sheet for the cluster ${cluster}`,
+    'Keep this page with the owner key and the release archive, outside the cluster. It contains no secret.',
+    '',
+    formatFields([
+      ['store', address],
+      ['store id', id],
+      ['cluster', cluster],
+      [
+        'owner key',
+        `${hasIdentity ? 'an age identity' : 'a passphrase'}${labels.length === 0 ? '' : `: ${labels.join(' or ')}`}`,
+      ],
+      ['credentials', CREDENTIALS[kind]],
+      ['hosts', '`ssh HOST` must work, as root or as a user with passwordless sudo'],
+    ]),
+    '',
+    `1. On your workstation, put the release archive and the owner key, as ${Object.values(key).join()}, into a folder. Run there:`,
+    ...indent([
+      'mkdir -p program && tar -xzf etcd-kloset-*.tar.gz -C program --strip-components=1 && export PATH="$PWD/program:$PATH"',
+      ...listSignInCommands(store),
+      suggestCommand('snapshots', [], access),
+    ]),
+    '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
+    ...indent([suggestCommand('recover', ['latest'], { ssh, ...access })]),
+    '   - If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime.',
+    '     Point the load balancer at them first.',
+    '   - To return to an earlier state, add --time TIME. To roll back `kubeadm upgrade`, also add --restore-manifests.',
+    '   - On k3s, RKE2 and OpenShift, run it on one control-plane host, without --ssh. It prints the remaining steps.',
+    '3. If the result is wrong, return to the data from before the recovery:',
+    ...indent([suggestCommand('recover', [], { ssh, undo: true })]),
+  ].join('\n');
+}
