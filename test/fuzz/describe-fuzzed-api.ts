@@ -1,7 +1,11 @@
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { describeWith, requireEtcd, requireSchemathesis } from '@etcd-kloset/testing';
+import { REFUSED_CONNECTION } from '../e2e/support/fuzz/confine-connections.ts';
 import { type FuzzSystem, startFuzzSystem } from '../e2e/support/fuzz/fuzz-system.ts';
 import { fuzz, type FuzzReport, type FuzzRun } from '../e2e/support/fuzz/schemathesis.ts';
+import { callApi } from '../e2e/support/services/api-calls.ts';
 
 /** Each run generates other requests. `ETCD_KLOSET_SEED=SEED npm run test:fuzz` repeats one. */
 export const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? randomInt(2 ** 31));
@@ -31,10 +35,13 @@ export async function describeFuzzedApi(suite: (api: FuzzedApi) => void): Promis
     let requests = 0;
     beforeAll(async () => {
       system = await startFuzzSystem();
+      await requireConfinement(system);
     });
     afterAll(async () => {
+      const memory = `at most ${Math.round(system.api.peakRss() / MIB)} MiB`;
+      const refusals = system.api.log.filter(({ msg }) => msg.startsWith(REFUSED_CONNECTION));
       console.log(
-        `seed ${SEED}: ${requests} requests; at most ${Math.round(system.api.peakRss() / MIB)} MiB`,
+        `seed ${SEED}: ${requests} requests; ${memory}; ${refusals.length} connections refused by the test`,
       );
       await system.stop();
     });
@@ -63,4 +70,25 @@ export async function describeFuzzedApi(suite: (api: FuzzedApi) => void): Promis
       expect(system.api.peakRss()).toBeLessThan(600 * MIB);
     });
   });
+}
+
+/** Fails the suite before any generated request is sent, if the API can reach a server that is not one of its own. */
+async function requireConfinement({ url, keys }: FuzzSystem): Promise<void> {
+  let connections = 0;
+  const otherServer = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  }).listen(0, '127.0.0.1');
+  try {
+    await once(otherServer, 'listening');
+    const { port } = otherServer.address() as AddressInfo;
+    const body = { endpoints: [`http://127.0.0.1:${port}`, `https://localhost:${port}`] };
+    const answer = await callApi({ apiUrl: url, apiKey: keys.admin }, 'POST', '/v1/connection-tests', {
+      body,
+    });
+    expect(await answer.json()).toMatchObject({ reachable: false, error: { code: 'etcd.unreachable' } });
+    expect(connections).toBe(0);
+  } finally {
+    otherServer.close();
+  }
 }

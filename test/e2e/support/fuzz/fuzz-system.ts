@@ -7,6 +7,7 @@ import { backupThroughApi, getJson } from '../services/api-calls.ts';
 import { type ServiceProcess } from '../services/service-process.ts';
 import { TestSystem } from '../services/test-system.ts';
 import { WebhookReceiver } from '../services/webhook-receiver.ts';
+import { confineConnections } from './confine-connections.ts';
 
 const ROLES = {
   admin: 'admin',
@@ -24,7 +25,7 @@ const CLUSTERS: Readonly<Record<string, string>> = { 'fixed-1': 'blue', 'fixed-2
 
 /**
  * The built services with a small etcd. The cluster, job, snapshot and dead-letter lists each have several
- * entries.
+ * entries. The services can connect only to this system's own servers.
  */
 export interface FuzzSystem {
   readonly url: string;
@@ -56,13 +57,20 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   const { signingKey, publicKey } = newDefinitionKeys();
   writeFileSync(path.join(system.folder, 'signing.key'), signingKey, { mode: 0o600 });
   writeFileSync(path.join(system.folder, 'definitions.pub'), publicKey);
-  const api = await system.run('embedded', { ETCD_KLOSET_STATE: path.join(system.folder, 'state') });
+  const endpoints = [...etcd.endpoints, `http://127.0.0.1:${nobody!}`];
+  const ownPorts = [system.redisServer.url, ...endpoints].map((address) => Number(new URL(address).port));
+  const api = await system.run('embedded', {
+    ETCD_KLOSET_STATE: path.join(system.folder, 'state'),
+    ...confineConnections([...ownPorts, inside.port]),
+  });
   const url = `http://127.0.0.1:${port!}`;
   await fillLists({ apiUrl: url, apiKey: keys.admin });
   return {
-    ...{ url, keys, system },
+    url,
+    keys,
+    system,
     api,
-    endpoints: [...etcd.endpoints, `http://127.0.0.1:${nobody!}`],
+    endpoints,
     async stop() {
       await system.stop();
       await Promise.all([etcd.stop(), inside.stop()]);
