@@ -1,0 +1,184 @@
+/* Carries out the events that happen to etcd, to hosts and to stores. The product's commands are in commands.ts. */
+import { runCommand, startFollower } from './commands.ts';
+import { type EventOf, type HistoryEvent } from './events.ts';
+import { type Change, type EtcdModel, type Operation } from './model/etcd-model.ts';
+import { compareWithModel } from './oracle/compare-with-model.ts';
+import { Random } from './runtime/random.ts';
+import { scheduler } from './runtime/scheduler.ts';
+import { type World } from './world.ts';
+
+/** Few keys, so that two histories often delete the same key at the same revision. */
+const KEYS = ['a', 'b', 'c', 'd', 'e'].map((name) => `/registry/configmaps/shop/${name}`);
+const REVISION_BUMP = 1000;
+
+export async function applyEvent(world: World, event: HistoryEvent): Promise<void> {
+  const { etcd, followers } = world;
+  const process = 'follower' in event ? followers.get(event.follower)?.process : undefined;
+  switch (event.type) {
+    case 'write':
+      return write(world, event);
+    case 'renew Kubernetes leases':
+      return renewLeases(etcd, event.count);
+    case 'compact': {
+      const revision = etcd.disk.state.revision - event.keep;
+      if (revision > Math.max(1, etcd.disk.compactRevision)) etcd.apply({ type: 'compact', revision });
+      return;
+    }
+    case 'wait':
+      return scheduler.sleep(event.seconds * 1000);
+    case 'suspend all hosts': {
+      const running = [...followers.values()].map((each) => each.process).filter(({ isPaused }) => !isPaused);
+      for (const each of running) each.isPaused = true;
+      await scheduler.sleep(event.seconds * 1000);
+      return running.forEach((each) => scheduler.resume(each));
+    }
+    case 'restart etcd':
+      return restartEtcd(etcd, event.downSeconds, { type: 'restart' });
+    case 'lose all data':
+      return restartEtcd(etcd, event.downSeconds, { type: 'wipe' });
+    case 'roll back':
+      return restartEtcd(etcd, event.downSeconds, chooseRollback(etcd, event));
+    case 'save machine':
+      return saveMachine(world);
+    case 'revert machine':
+      return revertMachine(world, event);
+    case 'start follower':
+      if (process === undefined) startFollower(world, event.follower, event.intervalSeconds);
+      return;
+    case 'stop follower':
+      if (process?.isPaused !== false) return;
+      process.stop.abort();
+      scheduler.after(30_000, () => process.kill());
+      return void followers.delete(event.follower);
+    case 'kill follower':
+      process?.kill();
+      return void followers.delete(event.follower);
+    case 'pause follower':
+      return void (process && (process.isPaused = true));
+    case 'cut follower from etcd':
+      return void (process && (process.isCutFromEtcd = true));
+    case 'resume followers':
+      for (const each of followers.values()) {
+        each.process.isCutFromEtcd = false;
+        scheduler.resume(each.process);
+      }
+      return;
+    case 'set follower clock':
+      return void (process && (process.clockErrorMs = event.errorSeconds * 1000));
+    case 'set backup clock':
+      return void (world.backupClockErrorMs = event.errorSeconds * 1000);
+    case 'store outage':
+      return void (world.stores.primary.storage.unavailableUntil = scheduler.now + event.seconds * 1000);
+    case 'damage':
+      return damageObject(world, event);
+    case 'kill commands':
+      return world.commands.forEach((_ended, command) => command.kill());
+    case 'compare with model':
+      return compareWithModel(world, world.stores[event.store], new Random(event.seed));
+    default:
+      return runCommand(world, event);
+  }
+}
+
+/** Writes what a new control plane writes first. These keys are never changed. */
+export function bootstrapCluster(world: World, etcd: EtcdModel): void {
+  for (const name of ['default', 'kube-system', 'shop'])
+    etcd.apply({ type: 'transaction', changes: [[`/registry/namespaces/${name}`, `uid ${++world.writes}`]] });
+}
+
+async function write(world: World, { count, everySeconds, seed }: EventOf<'write'>): Promise<void> {
+  const { etcd } = world;
+  const random = new Random(seed);
+  if (!etcd.disk.state.keys.has('/registry/namespaces/shop')) bootstrapCluster(world, etcd);
+  const change = (key: string): Change => [key, random.oneIn(4) ? undefined : `value ${++world.writes}`];
+  for (let index = 0; index < count; index++) {
+    const kind = random.pick(['single', 'single', 'single', 'single', 'transaction', 'lease']);
+    const [lease] = etcd.disk.leases;
+    if (kind === 'lease' && lease !== undefined) etcd.apply({ type: 'revoke', lease });
+    else if (kind === 'lease') {
+      const granted = ++world.writes;
+      etcd.apply({ type: 'grant', lease: granted });
+      etcd.apply({
+        type: 'transaction',
+        changes: random.sample(KEYS, 2).map((key) => [key, `value ${granted}`, granted]),
+      });
+    } else
+      etcd.apply({
+        type: 'transaction',
+        changes: random.sample(KEYS, kind === 'single' ? 1 : 3).map(change),
+      });
+    await scheduler.sleep(everySeconds * 1000);
+  }
+}
+
+async function renewLeases(etcd: EtcdModel, count: number): Promise<void> {
+  for (let index = 0; index < count; index++) {
+    const spec = { renewTime: new Date(scheduler.now).toISOString() };
+    const lease = JSON.stringify({
+      apiVersion: 'coordination.k8s.io/v1',
+      kind: 'Lease',
+      metadata: { name: 'scheduler' },
+      spec,
+    });
+    etcd.apply({ type: 'transaction', changes: [['/registry/leases/kube-system/scheduler', lease]] });
+    await scheduler.sleep(2000);
+  }
+}
+
+async function restartEtcd(etcd: EtcdModel, downSeconds: number, operation: Operation): Promise<void> {
+  etcd.isRunning = false;
+  etcd.closeWatches();
+  await scheduler.sleep(downSeconds * 1000);
+  etcd.apply(operation);
+  etcd.isRunning = true;
+}
+
+/** The earlier state may itself have been undone, so a rollback can also undo a rollback. */
+function chooseRollback(etcd: EtcdModel, { stepsBack, from }: EventOf<'roll back'>): Operation {
+  const period = Math.max(0, etcd.periods.length - 1 - stepsBack);
+  if (from === 'disk') return { type: 'restore disk', period };
+  const clusterId = from.includes('new id') ? 0xc00 + etcd.period.era : etcd.disk.clusterId;
+  return { type: 'restore snapshot', period, clusterId, bump: from.includes('bump') ? REVISION_BUMP : 0 };
+}
+
+/** The memory of a process cannot be copied, so the follower is frozen, and a new one plays the machine that runs on. */
+function saveMachine(world: World): void {
+  const follower = world.followers.get(0);
+  if (follower === undefined || follower.process.isPaused) return;
+  world.savedMachine?.follower.process.kill();
+  world.savedMachine = { follower, period: world.etcd.periods.length - 1, at: scheduler.now };
+  follower.process.isPaused = true;
+  for (const watcher of follower.process.watchers)
+    if (!world.etcd.watchers.delete(watcher)) follower.process.watchers.delete(watcher);
+  startFollower(world, 0, follower.intervalSeconds);
+}
+
+/** The follower's watch is still open afterwards, and neither of its clocks shows that time has passed. */
+async function revertMachine(world: World, event: EventOf<'revert machine'>): Promise<void> {
+  const { savedMachine, etcd, followers } = world;
+  if (savedMachine === undefined) return;
+  const { follower, period, at } = savedMachine;
+  const { process } = follower;
+  world.savedMachine = undefined;
+  followers.get(0)?.process.kill();
+  await restartEtcd(etcd, 10, { type: 'restore disk', period });
+  for (const watcher of process.watchers) etcd.watchers.add(watcher);
+  process.frozenMs += scheduler.now - at;
+  process.clockErrorMs -= scheduler.now - at;
+  scheduler.after(event.correctClockAfterSeconds * 1000, () => (process.clockErrorMs = 0));
+  followers.set(0, follower);
+  scheduler.resume(process);
+}
+
+function damageObject(world: World, { store, object: folder, fromNewest, how }: EventOf<'damage'>): void {
+  const { objects } = world.stores[store].storage;
+  const candidates = [...objects.values()].filter(({ name }) => name.split('/').includes(folder)).reverse();
+  const object = candidates[fromNewest % candidates.length];
+  if (object === undefined) return;
+  world.note(`  damaged ${object.name}`);
+  object.damagedAt = scheduler.now;
+  const bytes = (object.bytes = Buffer.from(object.original));
+  if (how === 'lose') objects.delete(object.name);
+  else if (how === 'truncate') object.bytes = bytes.subarray(0, -50);
+  else bytes[how === 'flip early byte' ? 40 : bytes.length - 50]! ^= 1;
+}

@@ -1,0 +1,157 @@
+/* The events of a history. Each is meaningful in any state, so that a failing history can be shrunk by leaving events out. */
+import { Random } from './runtime/random.ts';
+
+const MINUTE = 60;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
+
+const follower = (random: Random): number => random.pick([0, 0, 0, 1]);
+const store = (random: Random): 'primary' | 'copy' => random.pick(['primary', 'primary', 'primary', 'copy']);
+/** A command in the background runs against a slow store, while the next events happen. */
+const inBackground = (random: Random): boolean => random.oneIn(5);
+/** How many operations ago etcd had the state. */
+const stepsBack = (random: Random): number => random.between(0, random.pick([3, 10, 40]));
+const clockErrorSeconds = (random: Random): number =>
+  random.pick([-2 * HOUR, -4 * MINUTE, -20, 0, 20, 4 * MINUTE, 2 * HOUR]);
+
+/** The weight of each type of event, and a function that chooses its details. */
+const GENERATORS = {
+  write: [
+    30,
+    (random) => ({
+      count: random.between(1, 6),
+      everySeconds: random.pick([0.2, 2, 4, 15]),
+      seed: random.between(0, 9999),
+    }),
+  ],
+  'renew Kubernetes leases': [4, (random) => ({ count: random.between(2, 8) })],
+  compact: [7, (random) => ({ keep: random.pick([0, 0, 1, 3, 8]) })],
+  wait: [18, (random) => ({ seconds: random.pick([5, 15, 15, 70, 70, 70, 7 * MINUTE, 25 * MINUTE]) })],
+  'suspend all hosts': [
+    3,
+    (random) => ({ seconds: random.pick([2 * HOUR, 2 * HOUR, DAY, 3 * DAY, 8 * DAY]) }),
+  ],
+  'restart etcd': [2, (random) => ({ downSeconds: random.pick([3, 20, 2 * MINUTE]) })],
+  'roll back': [
+    6,
+    (random) => ({
+      stepsBack: stepsBack(random),
+      from: random.pick([
+        'disk',
+        'disk',
+        'snapshot',
+        'snapshot with new id',
+        'snapshot with bump',
+        'snapshot with new id and bump',
+      ]),
+      downSeconds: random.pick([1, 5, 20, 2 * MINUTE]),
+    }),
+  ],
+  'lose all data': [1.5, (random) => ({ downSeconds: random.pick([1, 5, 2 * MINUTE]) })],
+  'save machine': [2, () => ({})],
+  'revert machine': [2, (random) => ({ correctClockAfterSeconds: random.pick([0, 0, 30, HOUR]) })],
+  'start follower': [
+    7,
+    (random) => ({ follower: random.pick([0, 0, 1]), intervalSeconds: random.pick([10, 10, 60]) }),
+  ],
+  'stop follower': [1.5, (random) => ({ follower: follower(random) })],
+  'kill follower': [2, (random) => ({ follower: follower(random) })],
+  'pause follower': [4, (random) => ({ follower: follower(random) })],
+  'cut follower from etcd': [2, (random) => ({ follower: follower(random) })],
+  'resume followers': [6, () => ({})],
+  'set follower clock': [
+    1.5,
+    (random) => ({ follower: follower(random), errorSeconds: clockErrorSeconds(random) }),
+  ],
+  'set backup clock': [1, (random) => ({ errorSeconds: clockErrorSeconds(random) })],
+  'store outage': [3, (random) => ({ seconds: random.pick([20, 90, 10 * MINUTE]) })],
+  damage: [
+    4,
+    (random) => ({
+      store: store(random),
+      object: random.pick(['followed', 'followed', 'followed', 'followed', 'chunks', 'tables', 'snapshots']),
+      fromNewest: random.between(0, 5),
+      how: random.pick(['lose', 'lose', 'flip early byte', 'flip late byte', 'flip late byte', 'truncate']),
+    }),
+  ],
+  backup: [
+    12,
+    (random) => ({
+      incremental: random.oneIn(3),
+      verifyChangeLog: random.oneIn(2),
+      inBackground: inBackground(random),
+    }),
+  ],
+  'backup --new-cluster': [0.7, () => ({})],
+  'backup of another cluster': [1, () => ({})],
+  import: [
+    3,
+    (random) => ({
+      stepsBack: stepsBack(random),
+      file: random.pick(['dated', 'dated', 'dated', 'undated', 'of another cluster']),
+    }),
+  ],
+  forget: [
+    2.5,
+    (random) => ({ store: store(random), last: random.between(1, 3), inBackground: inBackground(random) }),
+  ],
+  prune: [
+    4,
+    (random) => ({
+      store: store(random),
+      keepSeconds: random.pick([7 * DAY, 7 * DAY, DAY, HOUR]),
+      inBackground: inBackground(random),
+    }),
+  ],
+  copy: [4, (random) => ({ reencrypt: random.oneIn(4), inBackground: inBackground(random) })],
+  'keys rotate': [1.5, () => ({})],
+  check: [3, (random) => ({ store: store(random), readData: random.oneIn(2) })],
+  repair: [2.5, (random) => ({ fromCopy: !random.oneIn(3) })],
+  'kill commands': [1, () => ({})],
+  'compare with model': [
+    5,
+    (random) => ({
+      store: random.pick(['primary', 'primary', 'primary', 'copy', 'reencrypted']),
+      seed: random.between(0, 9999),
+    }),
+  ],
+} as const satisfies Record<string, readonly [number, (random: Random) => object]>;
+
+type Generators = typeof GENERATORS;
+export type EventOf<Type extends keyof Generators> = { readonly type: Type } & Readonly<
+  ReturnType<Generators[Type][1]>
+>;
+export type HistoryEvent = { [Type in keyof Generators]: EventOf<Type> }[keyof Generators];
+
+const ALWAYS_ENABLED: ReadonlySet<string> = new Set([
+  'write',
+  'wait',
+  'backup',
+  'resume followers',
+  'compare with model',
+]);
+
+/**
+ * Generates a history. Each history leaves out a random half of the event types and stresses a few others (swarm testing), which
+ * reaches rare combinations far sooner than one fixed distribution.
+ */
+export function generateHistory(seed: number, length: number): HistoryEvent[] {
+  const random = new Random(`history ${seed}`);
+  const create = (type: keyof Generators) => ({ type, ...GENERATORS[type][1](random) }) as HistoryEvent;
+  const urn = (Object.keys(GENERATORS) as (keyof Generators)[]).flatMap((type) => {
+    const factor = ALWAYS_ENABLED.has(type) ? 1 : random.pick([0, 0, 0, 1, 1, 2, 4]);
+    return Array.from({ length: Math.round(10 * GENERATORS[type][0] * factor) }, () => type);
+  });
+  const events: HistoryEvent[] = random.oneIn(6) ? [] : [create('write')];
+  if (!random.oneIn(6))
+    events.push({ type: 'start follower', follower: 0, intervalSeconds: random.pick([10, 60]) });
+  while (events.length < length) events.push(create(random.pick(urn)));
+  return events;
+}
+
+export function describeEvent({ type, ...details }: HistoryEvent): string {
+  const values = Object.entries(details).filter(([, value]) => value !== false);
+  return values.length === 0
+    ? type
+    : `${type} (${values.map(([name, value]) => `${name}: ${String(value)}`).join(', ')})`;
+}

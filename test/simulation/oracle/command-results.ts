@@ -1,0 +1,159 @@
+/* What the maintenance commands promise. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
+import { type CheckResult } from '@etcd-kloset/kloset';
+import { HostProcess } from '../model/host-process.ts';
+import { scheduler } from '../runtime/scheduler.ts';
+import { type SimulatedStore, type World } from '../world.ts';
+import { findRestorableStates, type HeldPiece } from './inventory.ts';
+import { StoreFacts } from './store-facts.ts';
+
+/** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */
+async function runsAlone(world: World, command: () => Promise<unknown>): Promise<boolean> {
+  const process = HostProcess.current;
+  const startedAt = scheduler.now;
+  const hasRival = (): boolean => [...world.commands.keys()].some((each) => each !== process);
+  const [hadRival, startedCommands] = [hasRival(), world.startedCommands];
+  await command();
+  const objects = Object.values(world.stores).flatMap(({ storage }) => storage.written);
+  return (
+    !hadRival &&
+    world.startedCommands === startedCommands &&
+    !objects.some(({ damagedAt = 0 }) => damagedAt >= startedAt)
+  );
+}
+
+/** Retention keeps every state of the change log that was written within the recovery window. */
+export async function expectWindowKept(
+  world: World,
+  store: SimulatedStore,
+  windowMs: number,
+  command: () => Promise<unknown>,
+): Promise<void> {
+  const before = new StoreFacts(world, store);
+  if (!(await runsAlone(world, command)) || before.hasUncheckedDamage(/./)) return;
+  const after = new StoreFacts(world, store);
+  for (const { kind, era, states } of before.livePieces) {
+    const lost = states.find(
+      (state) =>
+        scheduler.now - state.writtenAt < windowMs &&
+        before.restorableStates(era).has(state) &&
+        !isRestorableInAnyEra(after, state),
+    );
+    if (kind === 'segment' && lost !== undefined)
+      return world.report(
+        'retention removes a restore point of the recovery window',
+        `revision ${lost.revision} of era ${era} in ${store.name}`,
+      );
+  }
+}
+
+/** A rollback that undoes no stored write need not start a timeline, so the base snapshot may be from an earlier era. */
+function isRestorableInAnyEra({ pieces }: StoreFacts, state: HeldPiece['state']): boolean {
+  return findRestorableStates(
+    pieces.map((piece) => ({ ...piece, era: 0 })),
+    0,
+  ).has(state);
+}
+
+/** A copy without a warning has the source's newest restore point, and never writes a segment that its readers ignore. */
+export async function expectCopied(
+  world: World,
+  target: SimulatedStore,
+  command: (warn: (line: string) => void) => Promise<void>,
+): Promise<void> {
+  const source = new StoreFacts(world, world.stores.primary);
+  const [process, warnings] = [HostProcess.current, [] as string[]];
+  if (!(await runsAlone(world, () => command((line) => warnings.push(line))))) return;
+  for (const line of warnings) world.note(`  copy: ${line}`);
+  const ignored = target.storage.written.find(
+    (object) =>
+      object.writer === process &&
+      object.name.startsWith('followed/') &&
+      world.inventory.isRevoked(target, object),
+  );
+  if (ignored !== undefined) world.report('copy counts a segment that the target ignores', ignored.name);
+  const { newestRestorable: newest } = source;
+  const copied = new StoreFacts(world, target);
+  const isRecent = newest !== undefined && scheduler.now - newest.writtenAt < 6 * 86_400_000;
+  const isTargetIntact = target.storage.written.every(({ damagedAt }) => damagedAt === undefined);
+  const pieces = copied.pieces.map((piece) => ({
+    ...piece,
+    isIntact: piece.isIntact || piece.kind === 'snapshot',
+  }));
+  if (
+    isRecent &&
+    warnings.length === 0 &&
+    isTargetIntact &&
+    !findRestorableStates(pieces, source.newest!.era).has(newest)
+  )
+    world.report(
+      'copy silently leaves out the newest restore point',
+      `revision ${newest.revision} in ${target.name}`,
+    );
+}
+
+/** A check fails for a corrupt object and for a lost segment before an intact one, and passes for a store that was never damaged. */
+export async function expectCheckResult(
+  world: World,
+  store: SimulatedStore,
+  command: () => Promise<CheckResult>,
+): Promise<void> {
+  const [facts, startedAt] = [new StoreFacts(world, store), scheduler.now];
+  const hasCorruptObject = [...store.storage.objects.values()].some(
+    ({ damagedAt }) => damagedAt !== undefined,
+  );
+  const hasNewHole = findLostSegments(facts).some(({ damagedAt }) => damagedAt! > store.repairedAt);
+  let result: CheckResult | undefined;
+  if (!(await runsAlone(world, async () => (result = await command())))) return;
+  store.checkedAt = startedAt;
+  const problems = result!.problems.filter(({ kind, problem }) => kind !== 'key' && problem !== 'ended-keys');
+  const messages = problems.map(({ message }) => message).join(' ');
+  world.note(`  check: ${messages || 'no problem'}`);
+  if (
+    problems.length + result!.known.length === 0 &&
+    (hasNewHole || (hasCorruptObject && store.repairedAt === 0))
+  )
+    world.report(`check misses a ${hasNewHole ? 'lost segment' : 'corrupt object'}`, store.name);
+  if (problems.length > 0 && facts.damagedObjects(/./).length === 0 && store.name === 'primary')
+    world.report('check reports damage in an intact store', messages);
+}
+
+/** A repair from a copy brings back the segments that the copy has. */
+export async function expectRepaired(
+  world: World,
+  fromCopy: boolean,
+  command: () => Promise<void>,
+): Promise<void> {
+  const { primary, copy } = world.stores;
+  const [before, startedAt] = [new StoreFacts(world, primary), scheduler.now];
+  const inCopy = world.inventory.list(copy).filter(({ isIntact, kind }) => isIntact && kind === 'segment');
+  const lostIds = findLostSegments(before).map(({ name }) => name.split('/').at(-1));
+  primary.repairedAt = Infinity;
+  const wasAlone = await runsAlone(world, command).finally(() => (primary.repairedAt = scheduler.now));
+  if (!wasAlone) return;
+  primary.checkedAt = startedAt;
+  const after = new StoreFacts(world, primary);
+  const missing = inCopy.find(
+    ({ id, state }) =>
+      lostIds.includes(id) && !after.pieces.some((each) => each.isIntact && each.states.includes(state)),
+  );
+  // A segment with a rotated key cannot be written again, because it would be ignored.
+  if (fromCopy && missing !== undefined && primary.keys.bundle.current === 1)
+    world.report('repair --from leaves a lost segment', missing.id);
+}
+
+/** Returns the lost objects whose absence keeps an intact later segment from being restored. */
+function findLostSegments(facts: StoreFacts) {
+  const { world, store, pieces } = facts;
+  return store.storage.written.filter(({ name, damagedAt }) => {
+    const lost = world.inventory.pieces.get(name.split('/').at(-1)!);
+    if (damagedAt === undefined || store.storage.objects.has(name) || lost?.kind !== 'segment') return false;
+    const [now, repaired] = [
+      facts.restorableStates(lost.era),
+      findRestorableStates([...pieces, { ...lost, isIntact: true }], lost.era),
+    ];
+    return pieces.some(
+      ({ kind, era, isIntact, state }) =>
+        kind === 'segment' && era === lost.era && isIntact && repaired.has(state) && !now.has(state),
+    );
+  });
+}

@@ -1,0 +1,213 @@
+/*
+ * Works out which states of the model each store holds, and which of them must be restorable.
+ *
+ * The product's code only decodes what an object claims to hold, at the moment when it is written. Which state that is comes from what
+ * the model showed to the writer. No timeline number, time or catalog function of the product is used.
+ */
+import { zstdDecompressSync } from 'node:zlib';
+import { decryptRecordSummary, openSegment, parseSnapshotRecord } from '@etcd-kloset/kloset';
+import { checksumRows } from '../model/encoding.ts';
+import { type State, statesAfter } from '../model/etcd-model.ts';
+import { type StoredObject } from '../model/memory-storage.ts';
+import { type SimulatedStore, type World } from '../world.ts';
+
+/** A snapshot or a segment. */
+export interface Piece {
+  readonly id: string;
+  readonly kind: 'snapshot' | 'import' | 'segment';
+  /** The last state, and when and in which era etcd showed it. */
+  readonly state: State;
+  readonly era: number;
+  readonly observedAt: number;
+  /** Every state that the piece holds. A segment without rows has none. */
+  readonly states: readonly State[];
+  readonly isForeign: boolean;
+  /** Whether the store had no other readable snapshot of a running cluster when this snapshot was taken. */
+  readonly isFirst?: boolean;
+  /** A file whose time says nothing about its content. */
+  readonly isUndated: boolean;
+  /** The states that a follower with a correct clock received as they were written. */
+  readonly timelyStates: readonly State[];
+}
+
+export interface HeldPiece extends Piece {
+  readonly isIntact: boolean;
+}
+
+/** One piece in one object. */
+interface Placement {
+  readonly id: string;
+  readonly epoch: number;
+  readonly arrivedAt: number;
+  /** The names of further objects that the piece needs. */
+  readonly needs: readonly string[];
+}
+
+/** How long after a key rotation an object with the old key still counts. */
+const ROTATION_GRACE_MS = 3_600_000;
+
+export class Inventory {
+  readonly pieces = new Map<string, Piece>();
+  readonly #placements = new Map<StoredObject, readonly Placement[]>();
+
+  record(world: World, store: SimulatedStore, object: StoredObject): void {
+    const { name, bytes, modified } = object;
+    const [id, arrivedAt] = [name.split('/').at(-1)!, modified.getTime()];
+    if (name.includes('/snapshots/')) {
+      const record = parseSnapshotRecord(bytes, name);
+      const folder = name.slice(0, name.indexOf('/snapshots/'));
+      const needs = record.needs.map(({ kind, digest }) => `${folder}/${kind}s/${digest}`);
+      this.#placements.set(object, [{ id, epoch: record.epoch, arrivedAt, needs }]);
+      if (!this.pieces.has(id))
+        this.#add(world, describeSnapshot(world, object, decryptRecordSummary(store.cluster(), id, record)));
+    } else if (name.endsWith('-joined')) {
+      this.#placements.set(object, readJoinedDirectory(bytes));
+    } else if (name.startsWith('followed/')) {
+      const segment = openSegment(store.cluster(), id, bytes);
+      this.#placements.set(object, [{ id, epoch: segment.epoch, arrivedAt, needs: [] }]);
+      if (!this.pieces.has(id)) this.#add(world, describeSegment(object, segment));
+    }
+  }
+
+  #add(world: World, piece: Piece | undefined): void {
+    if (piece === undefined) return;
+    const { id, kind, states, state, era } = piece;
+    world.note(
+      `  stored ${kind} ${id}: revisions ${states[0]?.revision ?? '-'} to ${state.revision} of era ${era}`,
+    );
+    this.pieces.set(id, piece);
+  }
+
+  /** Whether an object was written with keys that had been rotated, so that readers must ignore it. */
+  isRevoked({ keys }: SimulatedStore, object: StoredObject): boolean {
+    const endOf = (epoch: number): number => Date.parse(keys.bundle.epochs[epoch]?.created ?? '9999');
+    const joinedEpoch = object.name.endsWith('-joined') ? object.original.readUInt32LE(5) : Infinity;
+    return (
+      object.modified.getTime() > endOf(joinedEpoch) ||
+      (this.#placements.get(object) ?? []).some(
+        ({ epoch, arrivedAt }) => arrivedAt > endOf(epoch) + ROTATION_GRACE_MS,
+      )
+    );
+  }
+
+  /** Lists the pieces whose objects exist, in the order in which etcd had their states. Forgotten snapshots are left out. */
+  list(store: SimulatedStore): HeldPiece[] {
+    const { objects } = store.storage;
+    const isIntact = (name: string): boolean =>
+      objects.has(name) && objects.get(name)!.damagedAt === undefined;
+    const held = new Map<string, HeldPiece>();
+    for (const object of objects.values()) {
+      if (
+        objects.has(object.name.replace('/snapshots/', '/forgotten/')) &&
+        object.name.includes('/snapshots/')
+      )
+        continue;
+      for (const { id, needs } of this.#placements.get(object) ?? []) {
+        const piece = this.pieces.get(id);
+        if (piece === undefined || held.get(id)?.isIntact === true) continue;
+        held.set(id, {
+          ...piece,
+          isIntact: [object.name, ...needs].every(isIntact) && !this.isRevoked(store, object),
+        });
+      }
+    }
+    return [...held.values()].sort(compareAge);
+  }
+}
+
+export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era' | 'state'>): number {
+  return a.era - b.era || a.state.revision - b.state.revision;
+}
+
+function describeSnapshot(
+  world: World,
+  { writer }: StoredObject,
+  { id, revision }: { id: string; revision: number },
+): Piece {
+  const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
+  const { state, era, at, disk } =
+    candidates.findLast((each) => each.disk !== undefined) ?? candidates.at(-1)!;
+  // Of an incremental snapshot, only the last state is required.
+  const states = statesAfter(state, (disk?.compactRevision ?? state.revision) - 1);
+  const file = world.imports.get(writer);
+  return {
+    id,
+    kind: file === undefined ? 'snapshot' : 'import',
+    state,
+    era,
+    observedAt: at,
+    states,
+    isForeign: world.otherEtcd.periods.some((each) => each.disk.state === state),
+    isFirst: !world.inventory
+      .list(world.stores.primary)
+      .some(({ kind, isIntact, observedAt }) => kind === 'snapshot' && isIntact && observedAt < at),
+    isUndated: file?.isDated === false,
+    timelyStates: [],
+  };
+}
+
+function describeSegment(
+  { writer }: StoredObject,
+  header: ReturnType<typeof openSegment>,
+): Piece | undefined {
+  const {
+    id,
+    after,
+    to,
+    before,
+    lastCrc = before,
+    missed,
+    lost,
+    writeTimes,
+    clockError,
+    seenAt = Infinity,
+  } = header;
+  const last = writer.observations.findLast(
+    ({ state, at }) =>
+      state.revision === to &&
+      (after < to || at <= seenAt + 1000) &&
+      (lastCrc === undefined || checksumRows(state.rows.slice(0, 1)) === lastCrc),
+  );
+  if (last === undefined || missed !== undefined || lost !== undefined) return undefined;
+  const states = statesAfter(last.state, after);
+  const isTimely = (state: State): boolean =>
+    writer.observations.some((each) => each.state === state && each.at - state.writtenAt < 100);
+  const timelyStates = writeTimes === '' || clockError !== undefined ? [] : states.filter(isTimely);
+  const { state, era, at } = last;
+  return {
+    id,
+    kind: 'segment',
+    state,
+    era,
+    observedAt: at,
+    states,
+    isForeign: false,
+    isUndated: false,
+    timelyStates,
+  };
+}
+
+/** Returns the states of an era that an intact snapshot holds, or that intact segments lead to from one. */
+export function findRestorableStates(pieces: readonly HeldPiece[], era: number): Set<State> {
+  const usable = pieces.filter((piece) => piece.era === era && piece.isIntact && !piece.isForeign);
+  const snapshots = usable.filter(({ kind }) => kind === 'snapshot');
+  const reachable = new Set(snapshots.map(({ state }) => state));
+  const logged = usable.flatMap(({ kind, states }) => (kind === 'segment' ? states : []));
+  for (const state of logged.sort((a, b) => a.revision - b.revision))
+    if (reachable.has(state.parent!)) reachable.add(state);
+  return new Set([...reachable, ...snapshots.flatMap(({ states }) => states)]);
+}
+
+/** See "Joined segments" in docs/reference/store-format.md. */
+function readJoinedDirectory(bytes: Buffer): Placement[] {
+  const frame = bytes.subarray(21, 17 + bytes.readUInt32LE(9));
+  const { stretches } = JSON.parse(zstdDecompressSync(frame).toString()) as {
+    stretches: { id: string; epoch: number; arrived: string }[];
+  };
+  return stretches.map(({ id, epoch, arrived }) => ({
+    id,
+    epoch,
+    arrivedAt: Date.parse(arrived),
+    needs: [],
+  }));
+}

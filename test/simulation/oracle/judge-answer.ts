@@ -1,0 +1,187 @@
+/*
+ * Judges one restore. The answer must be the model's state, an earlier state with a warning, or a refusal that names the true cause.
+ * A restore point that is intact and unambiguous must be restored.
+ */
+import { isAncestorOrSelf, type State, stateAt } from '../model/etcd-model.ts';
+import { scheduler } from '../runtime/scheduler.ts';
+import { type Question, type Refused, type Restored } from './ask-product.ts';
+import { type StoreFacts } from './store-facts.ts';
+
+/** A write may reach the follower this long after it was made, and a snapshot may include a write this long after its time. */
+const PRECISION_MS = 1000;
+
+export const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
+
+interface Expectation {
+  /** Whether a state is the right answer. */
+  readonly isRight: (state: State) => boolean;
+  /** Whether a state is tolerable together with a warning. */
+  readonly isEarlier: (state: State) => boolean;
+  /** A refusal is wrong, because the store holds an answer. */
+  readonly mustAnswer: boolean;
+  /** An earlier state is wrong even with a warning. */
+  readonly isTooEarly?: (state: State) => boolean;
+}
+
+/** What must be true for a message to be given, by the cause that it names. */
+const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question) => boolean])[] = [
+  [
+    /may refer to two clusters/,
+    (facts) => facts.hasForeignBackup || (facts.hasDataLoss && facts.openDataLoss === undefined),
+  ],
+  [/lost its data/, (facts) => facts.hasDataLoss],
+  [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
+  [
+    /is (corrupt|damaged)|was lost|lost or corrupt|permanently lost/,
+    (facts) => facts.damagedObjects(/./).length > 0,
+  ],
+  [/differs from etcd|does not match the hash|hold different data/, () => false],
+  [
+    /Without continuous backup/,
+    ({ store }) => !store.storage.written.some(({ name }) => name.startsWith('followed/')),
+  ],
+  [
+    /no snapshot or change was stored since/,
+    ({ livePieces }, { time }) =>
+      !livePieces.some(
+        ({ isIntact, states }) =>
+          isIntact && states.some(({ writtenAt }) => writtenAt > +time! + PRECISION_MS),
+      ),
+  ],
+];
+
+/** Yields the rules that the answer violates. */
+export function* judgeAnswer(
+  facts: StoreFacts,
+  question: Question,
+  answer: Restored | Refused,
+): Generator<string> {
+  const kind =
+    question.time === 'now'
+      ? '--time now'
+      : question.time
+        ? '--time'
+        : question.revision
+          ? '--revision'
+          : 'latest';
+  for (const message of 'refusal' in answer ? [answer.refusal] : answer.warnings)
+    for (const [pattern, isTrue] of CAUSES)
+      if (pattern.test(message) && !isTrue(facts, question))
+        yield `a message names a false cause: ${pattern.source}`;
+  const expected = expect(facts, question);
+  const isLossOpen =
+    facts.openDataLoss !== undefined &&
+    (kind === 'latest' || kind === '--time now') &&
+    !facts.hasForeignBackup;
+  if ('refusal' in answer) {
+    if (answer.code === 'crash') yield 'a restore crashes';
+    else if (isLossOpen && !/lost its data/.test(answer.refusal) && !isExcused(facts, answer, kind))
+      yield `${kind} does not name the data loss`;
+    else if (expected.mustAnswer && !isExcused(facts, answer, kind))
+      yield `${kind} refuses an intact restore point`;
+    return;
+  }
+  const { states, warnings } = answer;
+  yield* judgeData(facts, answer);
+  if (isLossOpen && states.includes(facts.openDataLoss!.state))
+    yield `${kind} restores the snapshot after a data loss`;
+  if (
+    states.length === 0 ||
+    states.some(expected.isRight) ||
+    states.some((state) => facts.isOwnerOfName(state))
+  )
+    return;
+  if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
+  else if (!states.some(expected.isEarlier) && !warnings.some((each) => /import|another cluster/.test(each)))
+    yield `${kind} restores a later or foreign state`;
+  else if (expected.isTooEarly !== undefined && states.every(expected.isTooEarly))
+    yield `${kind} leaves out intact writes`;
+}
+
+/** Judges the rows and the verdict of a restore, whatever was asked for. */
+export function* judgeData(facts: StoreFacts, { states, verification }: Restored): Generator<string> {
+  if (states.length === 0) yield 'a restore mixes two histories';
+  else if (verification === 'mismatch') yield 'a correct restore is called a mismatch';
+  else if (verification === 'verified' && !states.some((state) => isCoveredByHash(facts, state)))
+    yield 'a restore is called verified without a hash';
+}
+
+export function isCoveredByHash({ world: { etcd, otherEtcd } }: StoreFacts, state: State): boolean {
+  return [...etcd.hashes, ...otherEtcd.hashes].some(
+    (hash) =>
+      hash.state === state || (isAncestorOrSelf(state, hash.state) && hash.compactRevision <= state.revision),
+  );
+}
+
+/** Whether a refusal is right although the store holds an answer. Whether its cause is true is judged separately. */
+function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string): boolean {
+  if (/may refer to two clusters|lost its data/.test(refusal)) return kind !== '--time';
+  if (!/^(object|seal|storage)\.|^snapshot\.incomplete/.test(code)) return false;
+  // `latest` alone means one snapshot. For other restore points, an older snapshot can stand in once the damage is known.
+  return kind === 'latest'
+    ? facts.damagedObjects(SNAPSHOT_OBJECTS).length > 0
+    : facts.hasUncheckedDamage(SNAPSHOT_OBJECTS);
+}
+
+function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
+  if (time instanceof Date) return expectAtTime(facts, time.getTime());
+  const { pieces, newest, newestRestorable } = facts;
+  const isEarlier = (state: State): boolean => facts.hadState(state, 0, scheduler.now);
+  // A file is right if it is at least as new as the rest. So is the only cluster that the store knows.
+  const tips = pieces
+    .filter(
+      (piece) =>
+        piece === newest ||
+        newest === undefined ||
+        (piece.kind === 'import' && !piece.isForeign && isNewerFile(piece, newest)),
+    )
+    .map(({ state }) => state);
+  if (revision !== undefined)
+    return {
+      isRight: (state) => tips.some((tip) => stateAt(tip, revision) === state),
+      isEarlier,
+      mustAnswer:
+        newest !== undefined &&
+        [...facts.restorableStates(newest.era)].some((state) => state.revision === revision),
+    };
+  return {
+    isRight: (state) => tips.includes(state),
+    isEarlier,
+    mustAnswer: newestRestorable !== undefined,
+    isTooEarly: (state) =>
+      time === 'now' && newestRestorable !== undefined && !isAncestorOrSelf(newestRestorable, state),
+  };
+}
+
+function isNewerFile(file: StoreFacts['pieces'][number], newest: StoreFacts['pieces'][number]): boolean {
+  return file.era > newest.era || (file.era === newest.era && file.state.revision >= newest.state.revision);
+}
+
+function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
+  const { disk, era } = facts.periodAt(timeMs);
+  const restorable = facts.restorableStates(era);
+  const ofEra = facts.livePieces.filter((piece) => piece.era === era && piece.isIntact);
+  const segments = ofEra.filter(({ kind }) => kind === 'segment');
+  const isTimely = segments.some(({ timelyStates }) => timelyStates.includes(disk.state));
+  const isDated =
+    isTimely ||
+    ofEra.some(
+      ({ kind, state, observedAt }) =>
+        kind === 'snapshot' && state === disk.state && observedAt < timeMs - PRECISION_MS,
+    );
+  const hasNextWrite = segments.some(({ states }) =>
+    states.some((state) => state.parent === disk.state && restorable.has(state)),
+  );
+  // Nothing says when an era ended, so its last stored write stands for the time up to the next era.
+  const isBeforeDataLoss = facts.openDataLoss?.era === era + 1 && ofEra.at(-1)?.state === disk.state;
+  const isUnambiguous =
+    !facts.hasForeignBackup && (!facts.hasDataLoss || (facts.openDataLoss?.era ?? -1) > era);
+  const mustAnswer =
+    restorable.has(disk.state) && isDated && isUnambiguous && (hasNextWrite || isBeforeDataLoss);
+  return {
+    isRight: (state) => facts.hadState(state, timeMs - PRECISION_MS, timeMs + PRECISION_MS),
+    isEarlier: (state) => facts.hadState(state, 0, timeMs),
+    mustAnswer,
+    isTooEarly: () => mustAnswer && isTimely,
+  };
+}

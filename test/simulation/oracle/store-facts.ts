@@ -1,0 +1,130 @@
+import { isAncestorOrSelf, type Period, type State, statesAfter } from '../model/etcd-model.ts';
+import { scheduler } from '../runtime/scheduler.ts';
+import { type SimulatedStore, type World } from '../world.ts';
+import { findRestorableStates, type HeldPiece } from './inventory.ts';
+
+/** What is true of one store at one time, according to the model. */
+export class StoreFacts {
+  readonly world: World;
+  readonly store: SimulatedStore;
+  /** All pieces in the store, oldest first. */
+  readonly pieces: readonly HeldPiece[];
+  /** The pieces that were read from the running cluster. */
+  readonly livePieces: readonly HeldPiece[];
+  readonly #restorable = new Map<number, Set<State>>();
+
+  constructor(world: World, store: SimulatedStore) {
+    this.world = world;
+    this.store = store;
+    this.pieces = world.inventory.list(store);
+    this.livePieces = this.pieces.filter(({ kind, isForeign }) => kind !== 'import' && !isForeign);
+  }
+
+  restorableStates(era: number): Set<State> {
+    if (!this.#restorable.has(era)) this.#restorable.set(era, findRestorableStates(this.pieces, era));
+    return this.#restorable.get(era)!;
+  }
+
+  /** The piece with the newest stored write, whether or not it can be restored. */
+  get newest(): HeldPiece | undefined {
+    return this.livePieces.at(-1);
+  }
+
+  /** The last state that can be restored in the era of the newest stored write. */
+  get newestRestorable(): State | undefined {
+    const states = this.newest === undefined ? [] : [...this.restorableStates(this.newest.era)];
+    return states.sort((a, b) => a.revision - b.revision).at(-1);
+  }
+
+  periodAt(timeMs: number): Period {
+    const { periods } = this.world.etcd;
+    return periods.findLast(({ since }) => since <= timeMs) ?? periods[0]!;
+  }
+
+  /** Whether the cluster had a state at any time of an interval. */
+  hadState(state: State, fromMs: number, toMs: number): boolean {
+    return this.world.etcd.periods.some(
+      ({ disk, since }, index, periods) =>
+        disk.state === state && since <= toMs && (periods[index + 1]?.since ?? Infinity) >= fromMs,
+    );
+  }
+
+  /** Whether the name was ever used for the other cluster, in any store. */
+  get hasForeignBackup(): boolean {
+    return [...this.world.inventory.pieces.values()].some(({ isForeign }) => isForeign);
+  }
+
+  /** Whether a state is from the other cluster, and that cluster had the name first as far as the store knew. */
+  isOwnerOfName(state: State): boolean {
+    return (
+      this.pieces.some((piece) => piece.isForeign && piece.isFirst) &&
+      this.world.otherEtcd.periods.some(({ disk }) => disk.state === state)
+    );
+  }
+
+  get hasRollback(): boolean {
+    return this.world.etcd.period.era > 0;
+  }
+
+  /** Whether any stored piece has none of the keys that an earlier one began with. */
+  get hasDataLoss(): boolean {
+    const own = [...this.world.inventory.pieces.values()].filter(({ isForeign }) => !isForeign);
+    return own.some((later) =>
+      own.some((earlier) => earlier.era !== later.era && hasLostData(earlier.state, later.state)),
+    );
+  }
+
+  /** The snapshot that shows that the cluster has lost the data of the store's first piece, unless an operator has accepted that. */
+  get openDataLoss(): HeldPiece | undefined {
+    const snapshots = this.livePieces.filter(({ kind, isIntact }) => kind === 'snapshot' && isIntact);
+    const [before, latest] = [snapshots.findLast(({ era }) => era < snapshots.at(-1)!.era), snapshots.at(-1)];
+    const first = snapshots.find(({ state }) => state.revision > 1);
+    if (
+      before === undefined ||
+      latest === undefined ||
+      first === undefined ||
+      this.world.acceptedEras.size > 0
+    )
+      return undefined;
+    const isRecent = scheduler.now - before.observedAt < 7 * 86_400_000;
+    const isFirstLoss = !hasLostData(first.state, before.state);
+    return isRecent &&
+      isFirstLoss &&
+      latest.era === this.newest!.era &&
+      hasLostData(before.state, latest.state)
+      ? latest
+      : undefined;
+  }
+
+  /** The objects of this store, or of the store that it was copied from, that were lost or corrupted. */
+  damagedObjects(folder: RegExp): readonly { readonly damagedAt?: number }[] {
+    const { primary } = this.world.stores;
+    return [...new Set([this.store, primary])].flatMap(({ storage }) =>
+      storage.written.filter(({ name, damagedAt }) => damagedAt !== undefined && folder.test(name)),
+    );
+  }
+
+  /** Whether objects were damaged since the last check. The catalog reads only listings and headers, so it cannot know. */
+  hasUncheckedDamage(folder: RegExp): boolean {
+    return this.damagedObjects(folder).some(({ damagedAt }) => damagedAt! >= this.store.checkedAt);
+  }
+
+  /** Whether an intact segment continues from a state that cannot be restored, although a snapshot of an earlier state exists. */
+  hasHoleAfter(base: HeldPiece): boolean {
+    const restorable = this.restorableStates(base.era);
+    return this.livePieces.some(
+      ({ kind, era, isIntact, state }) =>
+        kind === 'segment' &&
+        isIntact &&
+        era === base.era &&
+        isAncestorOrSelf(base.state, state) &&
+        !restorable.has(state),
+    );
+  }
+}
+
+/** Whether a later state lacks even the first write of an earlier one. */
+function hasLostData(earlier: State, later: State): boolean {
+  const [first] = statesAfter(earlier, 1);
+  return first !== undefined && !isAncestorOrSelf(first, later);
+}

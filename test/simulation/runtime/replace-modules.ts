@@ -1,0 +1,21 @@
+/* Substitutes the two modules of the product that lead out of its main thread. Everything else is the real code. */
+import { registerHooks } from 'node:module';
+
+const REPLACEMENTS = new Map([
+  ['/libs/etcd/src/client/connect-etcd.ts', new URL('../model/etcd-connection.ts', import.meta.url).href],
+  ['/libs/pipeline/src/threads/idle-threads.ts', new URL('in-process-threads.ts', import.meta.url).href],
+]);
+
+export function replaceModules(): void {
+  registerHooks({
+    resolve(specifier, context, nextResolve) {
+      // Each copy of the thread's module gets a port of its own.
+      const thread = /\?thread=\d+$/.exec(context.parentURL ?? '')?.[0];
+      if (specifier === 'node:worker_threads' && thread !== undefined)
+        return { url: new URL(`thread-port.ts${thread}`, import.meta.url).href, shortCircuit: true };
+      const resolved = nextResolve(specifier, context);
+      const url = REPLACEMENTS.get(resolved.url.slice(resolved.url.lastIndexOf('/libs/')));
+      return url === undefined ? resolved : { url, shortCircuit: true };
+    },
+  });
+}

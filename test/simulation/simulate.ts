@@ -1,0 +1,64 @@
+/**
+ * Runs random histories against the product's real code. See README.md.
+ *
+ *   npx node test/simulation/simulate.ts [--seed N] [--histories N] [--minutes N] [--events N] [--shrink N] [--log]
+ */
+import { parseArgs } from 'node:util';
+import { replaceGlobals } from './runtime/replace-globals.ts';
+import { replaceModules } from './runtime/replace-modules.ts';
+
+const { values: options } = parseArgs({
+  options: {
+    seed: { type: 'string', default: String(Date.now() % 1e9) },
+    histories: { type: 'string', default: '1000' },
+    minutes: { type: 'string', default: '8' },
+    events: { type: 'string', default: '30' },
+    shrink: { type: 'string', default: '3' },
+    log: { type: 'boolean', default: false },
+  },
+});
+
+// The product must be loaded after the replacements, because its modules keep references to some of them.
+replaceModules();
+replaceGlobals();
+// Node.js throws and catches errors inside its cryptography, and their stack traces take a tenth of the time.
+Error.stackTraceLimit = options.log ? 10 : 0;
+await (await import('./runtime/in-process-threads.ts')).loadThreads();
+const { describeEvent, generateHistory } = await import('./events.ts');
+const { runHistory, shrinkHistory } = await import('./run-history.ts');
+
+const firstSeed = Number(options.seed);
+const failingSeeds = new Map<string, number[]>();
+let histories = 0;
+console.log(`Running histories from seed ${firstSeed} on.`);
+for (
+  ;
+  histories < Number(options.histories) && process.uptime() < 60 * Number(options.minutes);
+  histories++
+) {
+  const seed = firstSeed + histories;
+  const { violations, log } = await runHistory(seed, generateHistory(seed, Number(options.events)));
+  if (options.log && violations.length === 0) console.log(log.join('\n'));
+  for (const rule of new Set(violations.map((each) => each.rule)))
+    failingSeeds.set(rule, [...(failingSeeds.get(rule) ?? []), seed]);
+}
+const { user, system } = process.cpuUsage();
+const failures = new Set([...failingSeeds.values()].flat()).size;
+console.log(
+  `${histories} histories, ${failures} failed, ${Math.round((histories * 60e6) / (user + system))} per minute of CPU time.`,
+);
+
+for (const [index, [rule, seeds]] of [...failingSeeds].entries()) {
+  const [seed] = seeds as [number];
+  console.log(
+    `\nFAILED: ${rule}\n  in ${seeds.length} histories, with --seed ${seeds.slice(0, 12).join(', ')}`,
+  );
+  const generated = generateHistory(seed, Number(options.events));
+  const events = index < Number(options.shrink) ? await shrinkHistory(seed, generated, rule) : generated;
+  const { violations, log } = await runHistory(seed, events);
+  console.log(`  ${violations.find((each) => each.rule === rule)?.detail ?? 'The failure did not repeat.'}`);
+  const end = log.findIndex((line) => line.includes(`VIOLATION ${rule}`));
+  const lines = options.log ? log.slice(0, end) : events === generated ? [] : events.map(describeEvent);
+  for (const line of lines) console.log(`    ${line}`);
+}
+process.exit(failures === 0 ? 0 : 1);

@@ -1,0 +1,136 @@
+/* Everything that exists in one history: two etcd clusters, three stores, their keys, and the running processes. */
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import {
+  type Cluster,
+  clusterByName,
+  createCredentialRing,
+  createMasterBundle,
+  createStore,
+  issueWriterCredential,
+  type KeyRing,
+  type MasterBundle,
+  ownerRing,
+  type Store,
+} from '@etcd-kloset/kloset';
+import { type Disk, EtcdModel } from './model/etcd-model.ts';
+import { HostProcess } from './model/host-process.ts';
+import { MemoryStorage } from './model/memory-storage.ts';
+import { Inventory } from './oracle/inventory.ts';
+import { Random } from './runtime/random.ts';
+import { scheduler } from './runtime/scheduler.ts';
+
+export const CLUSTER_NAME = 'prod';
+
+export type StoreName = 'primary' | 'copy' | 'reencrypted';
+
+/** A way in which the product broke a promise. Violations of the same rule count as the same fault while a history is shrunk. */
+export interface Violation {
+  readonly rule: string;
+  readonly detail: string;
+}
+
+export class Keys {
+  readonly bundle: MasterBundle;
+  readonly owner: KeyRing;
+  readonly writer: KeyRing;
+
+  constructor(bundle: MasterBundle) {
+    this.bundle = bundle;
+    this.owner = ownerRing(bundle);
+    this.writer = createCredentialRing(issueWriterCredential(bundle));
+  }
+}
+
+export class SimulatedStore {
+  readonly name: StoreName;
+  readonly storage = new MemoryStorage();
+  store!: Store;
+  keys: Keys;
+  /** When the last check or repair of the whole store began. */
+  checkedAt = 0;
+  /** When the last repair ended. It records the losses that it cannot repair, so that checks pass again. */
+  repairedAt = 0;
+
+  constructor(name: StoreName, keys: Keys) {
+    this.name = name;
+    this.keys = keys;
+  }
+
+  cluster(ring = this.keys.owner): Cluster {
+    return clusterByName(this.store, ring, CLUSTER_NAME);
+  }
+}
+
+export interface Follower {
+  readonly process: HostProcess;
+  readonly intervalSeconds: number;
+  readonly ended: Promise<unknown>;
+}
+
+export class World {
+  readonly random: Random;
+  readonly etcd = new EtcdModel(0xa1);
+  readonly otherEtcd = new EtcdModel(0xb1);
+  readonly stores: Readonly<Record<StoreName, SimulatedStore>>;
+  readonly inventory = new Inventory();
+  readonly followers = new Map<number, Follower>();
+  readonly commands = new Map<HostProcess, Promise<unknown>>();
+  startedCommands = 0;
+  /** A virtual machine that runs etcd and a follower, saved with its memory. */
+  savedMachine: { readonly follower: Follower; readonly period: number; readonly at: number } | undefined;
+  backupClockErrorMs = 0;
+  /** The files that were imported. */
+  readonly imports = new Map<HostProcess, { readonly disk: Disk; readonly isDated: boolean }>();
+  /** When an operator declared that the name refers to the cluster as it then was. */
+  readonly acceptedEras = new Set<number>();
+  readonly violations: Violation[] = [];
+  readonly log: string[] = [];
+  /** Makes every value unique. */
+  writes = 0;
+
+  constructor(seed: number) {
+    this.random = new Random(`world ${seed}`);
+    const keys = new Keys(createMasterBundle());
+    this.stores = {
+      primary: new SimulatedStore('primary', keys),
+      copy: new SimulatedStore('copy', keys),
+      reencrypted: new SimulatedStore('reencrypted', new Keys(createMasterBundle())),
+    };
+  }
+
+  async createStores(): Promise<void> {
+    for (const each of Object.values(this.stores)) {
+      each.storage.onPut = (object) => this.inventory.record(this, each, object);
+      each.store = await this.instantly(() =>
+        createStore(each.storage, each.keys.bundle.store, [
+          { name: 'keys/owner-0000000000000000.age', bytes: Buffer.from('key') },
+        ]),
+      );
+    }
+  }
+
+  note(line: string): void {
+    this.log.push(`${new Date(scheduler.now).toISOString().slice(8, 23)} ${line}`);
+  }
+
+  report(rule: string, detail: string): void {
+    this.note(`VIOLATION ${rule}: ${detail}`);
+    this.violations.push({ rule, detail });
+  }
+
+  /** Runs code while time stands still, on a host that reaches the stores even during an outage. */
+  instantly<T>(main: () => Promise<T>): Promise<T> {
+    return scheduler.spawn(new HostProcess(this.etcd, this.random, 0), main);
+  }
+
+  /** Runs a command of the product. It may fail, but only with one of the product's own errors. */
+  async run(name: string, process: HostProcess, main: () => Promise<unknown>): Promise<void> {
+    try {
+      await scheduler.spawn(process, main);
+    } catch (error) {
+      if (process.isKilled) return;
+      this.note(`  ${name} failed: ${describeError(error)}`);
+      if (!isKlosetError(error)) this.report('a command crashes', `${name}: ${(error as Error).stack}`);
+    }
+  }
+}
