@@ -79,6 +79,8 @@ await describeWith(requireEtcd(), 'the follow command', () => {
       [before, before + 1],
       // Both revisions were written while no follower was running, so they share a segment.
       [before + 1, before + 3],
+      // A follower that is stopped records that in a heartbeat.
+      [before + 3, before + 3],
     ]);
     const snapshot = await openSnapshot(at.store, at.owner, 'latest', 'prod');
     const { hash } = await computeExpectedHashKV(await deriveSnapshotAtRevision(snapshot, before + 3), 0);

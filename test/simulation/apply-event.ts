@@ -30,7 +30,8 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
       const running = [...followers.values()].map((each) => each.process).filter(({ isPaused }) => !isPaused);
       for (const each of running) each.isPaused = true;
       await scheduler.sleep(event.seconds * 1000);
-      return running.forEach((each) => scheduler.resume(each));
+      for (const each of running) scheduler.resume(each);
+return;
     }
     case 'restart etcd':
       return restartEtcd(etcd, event.downSeconds, { type: 'restart' });
@@ -39,7 +40,8 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
     case 'roll back':
       return restartEtcd(etcd, event.downSeconds, chooseRollback(etcd, event));
     case 'save machine':
-      return saveMachine(world);
+      saveMachine(world);
+return;
     case 'revert machine':
       return revertMachine(world, event);
     case 'start follower':
@@ -49,14 +51,18 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
       if (process?.isPaused !== false) return;
       process.stop.abort();
       scheduler.after(30_000, () => process.kill());
-      return void followers.delete(event.follower);
+      followers.delete(event.follower);
+return;
     case 'kill follower':
       process?.kill();
-      return void followers.delete(event.follower);
+      followers.delete(event.follower);
+return;
     case 'pause follower':
-      return void (process && (process.isPaused = true));
+      if (process !== undefined) process.isPaused = true;
+return;
     case 'cut follower from etcd':
-      return void (process && (process.isCutFromEtcd = true));
+      if (process !== undefined) process.isCutFromEtcd = true;
+return;
     case 'resume followers':
       for (const each of followers.values()) {
         each.process.isCutFromEtcd = false;
@@ -64,15 +70,20 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
       }
       return;
     case 'set follower clock':
-      return void (process && (process.clockErrorMs = event.errorSeconds * 1000));
+      if (process !== undefined) process.clockErrorMs = event.errorSeconds * 1000;
+return;
     case 'set backup clock':
-      return void (world.backupClockErrorMs = event.errorSeconds * 1000);
+      world.backupClockErrorMs = event.errorSeconds * 1000;
+return;
     case 'store outage':
-      return void (world.stores.primary.storage.unavailableUntil = scheduler.now + event.seconds * 1000);
+      world.stores.primary.storage.unavailableUntil = scheduler.now + event.seconds * 1000;
+return;
     case 'damage':
-      return damageObject(world, event);
+      damageObject(world, event);
+return;
     case 'kill commands':
-      return world.commands.forEach((_ended, command) => command.kill());
+      for (const command of world.commands.keys()) command.kill();
+return;
     case 'compare with model':
       return compareWithModel(world, world.stores[event.store], new Random(event.seed));
     default:
@@ -90,7 +101,7 @@ async function write(world: World, { count, everySeconds, seed }: EventOf<'write
   const { etcd } = world;
   const random = new Random(seed);
   if (!etcd.disk.state.keys.has('/registry/namespaces/shop')) bootstrapCluster(world, etcd);
-  const change = (key: string): Change => [key, random.oneIn(4) ? undefined : `value ${++world.writes}`];
+  const change = (key: string): Change => [key, random.oneIn(4) ? null : `value ${++world.writes}`];
   for (let index = 0; index < count; index++) {
     const kind = random.pick(['single', 'single', 'single', 'single', 'transaction', 'lease']);
     const [lease] = etcd.disk.leases;

@@ -1,7 +1,7 @@
 /**
  * Runs random histories against the product's real code. See README.md.
  *
- *   npx node test/simulation/simulate.ts [--seed N] [--histories N] [--minutes N] [--events N] [--shrink N] [--log]
+ *   npx node test/simulation/simulate.ts [--seed N] [--histories N] [--minutes N] [--events N] [--shrink N] [--log] [--operations]
  */
 import { parseArgs } from 'node:util';
 import { replaceGlobals } from './runtime/replace-globals.ts';
@@ -15,6 +15,7 @@ const { values: options } = parseArgs({
     events: { type: 'string', default: '30' },
     shrink: { type: 'string', default: '3' },
     log: { type: 'boolean', default: false },
+    operations: { type: 'boolean', default: false },
   },
 });
 
@@ -37,8 +38,9 @@ for (
   histories++
 ) {
   const seed = firstSeed + histories;
-  const { violations, log } = await runHistory(seed, generateHistory(seed, Number(options.events)));
-  if (options.log && violations.length === 0) console.log(log.join('\n'));
+  const { violations, log, etcd } = await runHistory(seed, generateHistory(seed, Number(options.events)));
+  if (options.log && violations.length === 0) console.log(`seed ${seed}\n${log.join('\n')}`);
+  if (options.operations) console.log(`operations ${seed} ${JSON.stringify(etcd.operations)}`);
   for (const rule of new Set(violations.map((each) => each.rule)))
     failingSeeds.set(rule, [...(failingSeeds.get(rule) ?? []), seed]);
 }
@@ -61,4 +63,4 @@ for (const [index, [rule, seeds]] of [...failingSeeds].entries()) {
   const lines = options.log ? log.slice(0, end) : events === generated ? [] : events.map(describeEvent);
   for (const line of lines) console.log(`    ${line}`);
 }
-process.exit(failures === 0 ? 0 : 1);
+process.exitCode = failures === 0 ? 0 : 1;

@@ -1,14 +1,36 @@
+/* What the newest restore point of a cluster is, what lies beyond it, and whether the follower is alive. It needs no owner key. */
 import { describeDisagreement } from '@etcd-kloset/change-log';
 import {
   type Cluster,
+  compareByObservation,
+  findLatestIntact,
+  isObservation,
+  KEEP_FOLLOWED_MS,
+  lastRevisionOf,
+  lastWriteTime,
+  listCheckpoints,
+  listClusterObjects,
+  observedAtMs,
   planReplay,
-  readSegmentOutlines,
+  readHistory,
+  readNewestSegments,
+  readRowsOfSegments,
   readSegmentsAfter,
   type SegmentOutline,
-  selectSegmentsAfter,
   type SnapshotSummary,
+  type StoredHistory,
+  type Timeline,
 } from '@etcd-kloset/kloset';
-import { lastWriteTime } from './restore-ranges.ts';
+import { type ChangeLogDamage, listChangeLogDamage } from './change-log-damage.ts';
+import {
+  findCurrentTimeline,
+  findNewerImport,
+  findNewestPiece,
+  findSegmentsWithoutBase,
+  readRecentHistory,
+} from './current-timeline.ts';
+import { findKnownDamage } from './known-damage.ts';
+import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
 /** The last write that can be restored from a snapshot and the change log after it. */
 export interface NewestWrite {
@@ -16,16 +38,161 @@ export interface NewestWrite {
   readonly time: Date;
 }
 
-/** What a restore can reach from the latest snapshot. */
+/** What the follower has last recorded about itself. */
+export interface FollowerLiveness {
+  /** The store has every write up to this time. */
+  readonly upToDateAt: Date;
+  /** A running follower stores its next segment by this time, even on an idle cluster. Undefined if the follower was stopped. */
+  readonly nextRecordBy: Date | undefined;
+  /** Whether the last segment is a heartbeat. The next one may then be minutes away, although a write would be stored in time. */
+  readonly isIdle: boolean;
+}
+
+/** What a restore can reach in the current timeline. */
 export interface ChangeLogState extends NewestWrite {
   /** Why stored changes cannot be restored. */
   readonly unusable: string | undefined;
+  /** The damage that keeps newer changes from being restored. */
+  readonly damage: readonly ChangeLogDamage[];
   /** Set if the etcd members gave different hashes. */
   readonly disagreement: string | undefined;
+  /** Undefined if no follower has recorded anything for a week. */
+  readonly follower: FollowerLiveness | undefined;
+}
+
+/** The end of one timeline. */
+export interface TimelineEnd extends Omit<ChangeLogState, 'follower'> {
+  readonly base: SnapshotSummary;
+  /** The segments that lead from the base snapshot to the revision. */
+  readonly segments: readonly SegmentOutline[];
+}
+
+/** @throws StorageError; the signal's reason */
+export async function readChangeLogState(
+  cluster: Cluster,
+  latest: SnapshotSummary,
+  signal?: AbortSignal,
+): Promise<ChangeLogState> {
+  const history = await readHistorySinceLatest(cluster, latest, signal);
+  const timeline = findCurrentTimeline(history.timelines);
+  if (timeline === undefined)
+    return {
+      revision: lastRevisionOf(latest),
+      time: new Date(latest.time),
+      unusable: undefined,
+      damage: [],
+      disagreement: undefined,
+      follower: undefined,
+    };
+  const damaged =
+    timeline.segments.length === 0 ? new Set<string>() : await findKnownDamage(cluster, [timeline], signal);
+  const { revision, time, unusable, damage, disagreement } = findTimelineEnd(
+    history,
+    timeline,
+    timeline.snapshots.at(-1)!,
+    damaged,
+    true,
+  );
+  // A follower that died before the latest snapshot must not be forgotten.
+  const follower = findFollowerLiveness(
+    history.segments.length > 0
+      ? history.segments
+      : await readNewestSegments(cluster, new Date(Date.now() - KEEP_FOLLOWED_MS), signal),
+  );
+  return { revision, time, unusable, damage, disagreement, follower };
+}
+
+export function readHistorySinceLatest(
+  cluster: Cluster,
+  latest: SnapshotSummary,
+  signal: AbortSignal | undefined,
+): Promise<StoredHistory> {
+  return readRecentHistory(
+    cluster,
+    [latest],
+    async () => (await readSnapshotCatalog(cluster)).intact,
+    signal,
+  );
 }
 
 /**
- * Returns the newest stored write after a snapshot, or undefined if the change log holds none.
+ * @param damaged ids of the segments whose rows are known to be corrupt
+ * @param isCurrent whether everything newer in the store is expected to belong to this timeline
+ */
+export function findTimelineEnd(
+  history: StoredHistory,
+  timeline: Timeline,
+  base: SnapshotSummary,
+  damaged: ReadonlySet<string>,
+  isCurrent: boolean,
+): TimelineEnd {
+  const own = timeline.segments;
+  const { segments, reached, retractedBy } = planReplay(base, Infinity, own, damaged);
+  const last =
+    segments.at(-1) ?? own.find((each) => each.to === reached && each.after < reached && isObservation(each));
+  const damage = listChangeLogDamage(history, timeline, isCurrent, damaged).filter(
+    ({ after }) => after >= reached,
+  );
+  const findReason = (): string | undefined => {
+    if (retractedBy !== undefined) return `the change log after revision ${reached} differs from etcd's data`;
+    if (damage.length > 0) return damage[0]!.message;
+    if (own.some((each) => isObservation(each) && each.to > reached))
+      return `the change log has a gap after revision ${reached}`;
+    const hasOrphans =
+      isCurrent && findSegmentsWithoutBase(history, observedAtMs(findNewestPiece(timeline))).length > 0;
+    return hasOrphans ? 'the newest changes belong to a timeline that has no snapshot' : undefined;
+  };
+  return {
+    base,
+    segments,
+    revision: reached,
+    time: last === undefined ? new Date(base.time) : lastWriteTime(last),
+    unusable: findReason(),
+    damage,
+    disagreement: describeDisagreement(
+      own.flatMap(({ hashes = [] }) => hashes).filter(({ revision }) => revision > base.revision),
+    ),
+  };
+}
+
+/** Like {@link findTimelineEnd}, but reads the segments on the way, so that the result is certain to be intact. */
+export async function findIntactTimelineEnd(
+  cluster: Cluster,
+  [history, timeline, base, isCurrent]: readonly [StoredHistory, Timeline, SnapshotSummary, boolean],
+  signal: AbortSignal | undefined,
+): Promise<TimelineEnd> {
+  const [read, damaged] = [new Set<string>(), new Set<string>()];
+  for (;;) {
+    const unread = planReplay(base, Infinity, timeline.segments, damaged).segments.filter(
+      ({ id }) => !read.has(id),
+    );
+    if (unread.length === 0) return findTimelineEnd(history, timeline, base, damaged, isCurrent);
+    for await (const { head, chunk } of readRowsOfSegments(cluster, unread, signal)) {
+      read.add(head.id);
+      if (chunk === undefined) damaged.add(head.id);
+    }
+  }
+}
+
+export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
+  const recorded = segments.filter(({ seenAt }) => seenAt !== undefined).sort(compareByObservation);
+  const newest = recorded.at(-1);
+  if (newest === undefined) return undefined;
+  const latestOf = (times: readonly (number | undefined)[]): Date =>
+    new Date(times.reduce((most: number, each = 0) => Math.max(most, each), 0));
+  return {
+    upToDateAt: latestOf([recorded[0]!.connectedAt, ...recorded.map(({ upToDateAt }) => upToDateAt)]),
+    isIdle: newest.after === newest.to,
+    nextRecordBy:
+      newest.nextRecordBy === undefined
+        ? undefined
+        : latestOf(recorded.map(({ nextRecordBy }) => nextRecordBy)),
+  };
+}
+
+/**
+ * Returns the newest stored write that restoring only a snapshot would leave out. For the latest snapshot, that includes writes in
+ * another timeline and writes that cannot be restored.
  *
  * @throws StorageError; the signal's reason
  */
@@ -33,42 +200,36 @@ export async function findNewestWriteAfterSnapshot(
   { cluster, summary }: { readonly cluster: Cluster; readonly summary: SnapshotSummary },
   signal?: AbortSignal,
 ): Promise<NewestWrite | undefined> {
-  const { segments, reached } = planReplay(
-    summary,
-    Infinity,
-    await readSegmentsAfter(cluster, summary, signal),
-  );
-  return segments.length === 0 ? undefined : { revision: reached, time: lastWriteTime(segments.at(-1)!) };
-}
+  const isLive = summary.etcd.clusterId !== undefined;
+  const recent = isLive ? await readHistory(cluster, [summary], signal) : undefined;
+  const own = recent && findTimelineEnd(recent, recent.timelines[0]!, summary, new Set(), true);
+  const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
+    segments.length === 0 ? undefined : { revision: reached, time: lastWriteTime(segments.at(-1)!) };
+  if (own !== undefined && own.unusable === undefined)
+    return toNewestWrite(planReplay(summary, Infinity, own.segments));
+  const latest = await findLatestIntact(cluster, await listClusterObjects(cluster, signal));
+  if (latest?.id !== summary.id)
+    return toNewestWrite(planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary, signal)));
 
-/** @throws StorageError */
-export async function readChangeLogState(
-  cluster: Cluster,
-  latest: SnapshotSummary,
-  signal?: AbortSignal,
-): Promise<ChangeLogState> {
-  const all = await readSegmentOutlines(cluster, new Date(latest.time), signal);
-  const own = await selectSegmentsAfter(cluster, latest, all, signal);
-  const { segments, reached, gapEnd, retractedBy } = planReplay(latest, Infinity, own);
-  const last = segments.at(-1) ?? own.findLast(({ to, missed }) => to === reached && missed === undefined);
-  const hasNoBase = (segment: SegmentOutline): boolean =>
-    segment.timeline !== undefined &&
-    segment.timeline > (latest.etcd.timeline ?? Infinity) &&
-    segment.receivedMs > Date.parse(latest.time);
-  const unusable =
-    retractedBy !== undefined
-      ? `the change log after revision ${reached} differs from etcd's data`
-      : gapEnd !== Infinity
-        ? `the change log has a gap after revision ${reached}, and no snapshot follows it`
-        : all.some(hasNoBase)
-          ? 'the newest changes belong to a timeline that has no snapshot'
-          : undefined;
-  return {
-    revision: reached,
-    time: last === undefined ? new Date(latest.time) : lastWriteTime(last),
-    unusable,
-    disagreement: describeDisagreement(
-      own.flatMap(({ hashes = [] }) => hashes).filter(({ revision }) => revision > latest.revision),
-    ),
-  };
+  const history = await readHistorySinceLatest(cluster, summary, signal);
+  const current = findCurrentTimeline(history.timelines);
+  if (
+    current === undefined ||
+    current.snapshots[0]!.source === 'file' ||
+    findNewerImport(history.timelines, current)?.id === summary.id
+  )
+    return undefined;
+  const newest = [findNewestPiece(current), ...findSegmentsWithoutBase(history, 0)]
+    .sort(compareByObservation)
+    .at(-1)!;
+  const revision = lastRevisionOf(newest);
+  // A file with the same last row has the same data.
+  if (
+    !isLive &&
+    listCheckpoints(newest).get(summary.revision) === summary.lastRowCrc &&
+    revision === lastRevisionOf(summary)
+  )
+    return undefined;
+  const written = history.segments.findLast(({ after, to }) => to === revision && after < to);
+  return { revision, time: written === undefined ? new Date(observedAtMs(newest)) : lastWriteTime(written) };
 }

@@ -172,8 +172,14 @@ describe('the state of a cluster', () => {
       return putSegment(cluster, segment, noRows, time);
     };
     await follow(1, 7, 100);
-    await storage.put(changeLogObjectName(cluster.id, newTimestampedId(now)), Buffer.from('corrupt'));
+    const corrupt = changeLogObjectName(cluster.id, newTimestampedId(now));
+    await storage.put(corrupt, Buffer.from('corrupt'));
     const reached = { revision: 7, time: new Date('2026-11-24T18:20:00.000Z') };
+    expect(await state(4)).toMatchObject({
+      changeLog: { ...reached, damage: [{ kind: 'corrupt', after: 7 }] },
+      health: { problems: [{ code: 'change-log.unusable' }] },
+    });
+    await storage.delete(corrupt);
     expect(await state(4)).toMatchObject({ changeLog: reached, health: { status: 'healthy' } });
     expect((await state(4, { maxLagMs: HOUR })).health.problems).toMatchObject([
       { code: 'change-log.lagging' },

@@ -133,8 +133,7 @@ function toClusterEvidence(
   stored: StoredEvidence,
   options: StatusOptions,
 ): ClusterEvidence {
-  const { newest, restorable, changeLog, lastCheck } = stored;
-  const { maxLagMs } = options;
+  const { newest, restorable, changeLog, lastCheck, dataLoss } = stored;
   return {
     ...stored.operations,
     name,
@@ -145,11 +144,31 @@ function toClusterEvidence(
       restorable: restorable && toSnapshotEvidence(restorable),
       incomplete: stored.incomplete.map(({ id }) => id),
       revoked: stored.endedKeys,
+      dataLoss: dataLoss && {
+        detectedAt: dataLoss.detectedAt.toISOString(),
+        message: dataLoss.message,
+        snapshot: dataLoss.lastWrite.snapshot,
+      },
     },
     changeLog,
-    follower: maxLagMs === undefined ? undefined : { storedUntil: changeLog?.time.toISOString(), maxLagMs },
+    follower: toFollowerEvidence(changeLog, options),
     drill: stored.lastDrill,
     damageFoundAt: lastCheck?.sound === false ? lastCheck.time : undefined,
     unreadableRecords: stored.unreadable.length,
   };
+}
+
+/** Without a limit, a follower is late once it has missed the time that it named for its next segment. */
+function toFollowerEvidence(
+  changeLog: StoredEvidence['changeLog'],
+  { maxLagMs, now }: StatusOptions,
+): ClusterEvidence['follower'] {
+  if (changeLog?.follower === undefined)
+    return maxLagMs === undefined ? undefined : { storedUntil: changeLog?.time.toISOString(), maxLagMs };
+  const { upToDateAt, nextRecordBy, isIdle } = changeLog.follower;
+  const storedUntil = upToDateAt.toISOString();
+  if (maxLagMs === undefined)
+    return nextRecordBy && { storedUntil, maxLagMs: +nextRecordBy - +upToDateAt, isOptional: true };
+  const isAlive = isIdle && nextRecordBy !== undefined && now <= nextRecordBy;
+  return isAlive ? undefined : { storedUntil, maxLagMs };
 }

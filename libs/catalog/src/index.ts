@@ -6,7 +6,9 @@ export {
   type RestorePoints,
 } from './restore-point-catalog.ts';
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
-export { findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
+export { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
+export { type ChangeLogDamage } from './change-log-damage.ts';
+export { findNewestWriteAfterSnapshot, type FollowerLiveness, type NewestWrite } from './change-log-state.ts';
 export {
   type ClusterState,
   listProblemsOfUnavailableStore,
@@ -22,6 +24,7 @@ export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';
 export {
   findNamedSnapshot,
+  listSnapshotWarnings,
   resolveRestorePoint,
   type RestorePoint,
   type TargetTime,

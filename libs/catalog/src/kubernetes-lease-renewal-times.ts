@@ -1,14 +1,35 @@
 import { type KeyEntry, type KeyVersion, viewSnapshot } from '@etcd-kloset/inspect';
+import { type Cluster, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { decodeObject, type Json } from '@etcd-kloset/kubernetes';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { revisionRange } from '@etcd-kloset/restore';
+import { openSnapshot, revisionRange } from '@etcd-kloset/restore';
+import { type RevisionAtTime } from './revision-at-time.ts';
 
 /** Only the most active Lease objects are read. The scheduler and the controller manager renew theirs every two seconds. */
 const MAX_LEASES = 8;
 
-export interface Renewal {
+interface Renewal {
   readonly revision: number;
   readonly at: Date;
+}
+
+/**
+ * Finds the last Lease renewal up to a time in a snapshot.
+ *
+ * @returns the time of the oldest renewal if all are later, and undefined if the snapshot has none
+ * @throws what {@link viewSnapshot} throws
+ */
+export async function findRevisionByLeaseRenewals(
+  { store, ring }: Cluster,
+  { id, cluster }: SnapshotSummary,
+  time: Date,
+  signal: AbortSignal | undefined,
+): Promise<RevisionAtTime | Date | undefined> {
+  const renewals = await readLeaseRenewals(await openSnapshot(store, ring, id, cluster), signal);
+  const firstLater = renewals.findIndex(({ at }) => at > time);
+  if (renewals.length === 0 || firstLater === 0) return renewals[0]?.at;
+  const { revision, at } = renewals.at(firstLater === -1 ? -1 : firstLater - 1)!;
+  return { revision, written: at, next: renewals[firstLater]?.at };
 }
 
 /**
@@ -17,7 +38,7 @@ export interface Renewal {
  *
  * @throws what {@link viewSnapshot} throws
  */
-export async function readLeaseRenewals(
+async function readLeaseRenewals(
   snapshot: OpenedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<readonly Renewal[]> {

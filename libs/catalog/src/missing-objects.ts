@@ -16,12 +16,14 @@ import {
  * detect corruption.
  *
  * @param listing must have begun after the snapshot was committed
+ * @param corrupt digests of objects that count as missing, because a check found them corrupt
  * @throws StorageError
  */
 export async function listMissingObjects(
   cluster: Cluster,
   listing: ClusterListing,
   id: string,
+  corrupt: ReadonlySet<string> = new Set(),
 ): Promise<string[]> {
   const { markers } = listing;
   if (
@@ -32,7 +34,8 @@ export async function listMissingObjects(
   const { needs } = await readPlainRecord(cluster, id);
   return applyReplacementsToNeeds(needs, await readReplacements(cluster, markers.replaced, { needs }))
     .needs.filter(
-      ({ kind, digest, size }) => listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size,
+      ({ kind, digest, size }) =>
+        listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corrupt.has(digest),
     )
     .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
 }

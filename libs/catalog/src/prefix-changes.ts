@@ -3,11 +3,11 @@ import {
   type Cluster,
   type DecodedRows,
   decodeRowsPayload,
+  lastWriteTime,
   type SnapshotSummary,
   createTableLoader,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, forEachKeyRow, startsWith } from '@etcd-kloset/pipeline';
-import { lastWriteTime } from './restore-ranges.ts';
 
 /** The changes to the keys with a prefix during one period. */
 export interface PrefixChanges {

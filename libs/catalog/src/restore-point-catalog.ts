@@ -4,7 +4,7 @@
  * Invariants:
  * - Forgotten snapshots, backdated imports and snapshots written with a revoked key never count.
  * - An incomplete snapshot is never `latest`, and never the base of a restore point.
- * - The current timeline is the one of the latest snapshot.
+ * - Damage that the catalog can know of ends a restore range.
  */
 import {
   type Cluster,
@@ -12,14 +12,18 @@ import {
   isBackdatedId,
   listClusterObjects,
   listSnapshots,
-  readTimelines,
+  readHistory,
   type SnapshotSummary,
   sortByCreation,
+  type StoredHistory,
   type UnreadableSnapshot,
 } from '@etcd-kloset/kloset';
 import { findNameAmbiguity } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
-import { chooseBaseSnapshot, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
+import { listChangeLogDamage } from './change-log-damage.ts';
+import { findCurrentTimeline } from './current-timeline.ts';
+import { findKnownDamage } from './known-damage.ts';
+import { chooseBaseSnapshot, listIntactRanges, type RestoreRange } from './restore-ranges.ts';
 
 export interface SnapshotCatalog {
   /** The snapshots that count, in the order of their creation. */
@@ -41,6 +45,9 @@ export interface RestorePoints extends RestoreRange {
 export interface RestorePointCatalog extends SnapshotCatalog {
   /** By timeline, then by revision. */
   readonly ranges: readonly RestorePoints[];
+  readonly history: StoredHistory;
+  /** Ids of the snapshots and segments that the ranges leave out, because they are damaged. */
+  readonly damaged: ReadonlySet<string>;
   readonly warnings: readonly string[];
 }
 
@@ -74,38 +81,59 @@ export async function readRestorePoints(
 ): Promise<RestorePointCatalog> {
   const catalog = await readSnapshotCatalog(cluster);
   const latest = catalog.intact.at(-1);
-  const timelines = await readTimelines(cluster, catalog.intact, signal);
+  const history = await readHistory(cluster, catalog.intact, signal);
+  const { timelines } = history;
+  const current = findCurrentTimeline(timelines);
+  const damaged = await findKnownDamage(cluster, timelines, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const reports = hasChangeLog
     ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
     : [];
-  const ranges = timelines.flatMap(listRestoreRanges).map((range): RestorePoints => {
-    const verified = [
-      ...range.snapshots
-        .filter(({ proof }) => proof === 'proven')
-        .map(({ revision }) => Math.max(1, revision)),
-      ...reports
-        .filter(({ snapshot }) => range.snapshots.some(({ id }) => id === snapshot))
-        .flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
-    ];
-    return {
-      ...range,
-      isCurrentTimeline: latest !== undefined && range.timeline.snapshots.includes(latest),
-      verifiedUpTo:
-        verified.length === 0
-          ? undefined
-          : Math.min(
-              range.to,
-              verified.reduce((a, b) => Math.max(a, b)),
-            ),
-    };
-  });
+  const ranges = timelines
+    .flatMap((timeline) => listIntactRanges(timeline, damaged))
+    .map((range): RestorePoints => {
+      // A report may be about segments that a rollback has undone since, or that are damaged now.
+      const isStillCovered = (revision: number): boolean =>
+        range.timeline.segments.some(({ hashes }) => hashes?.some((each) => each.revision === revision)) &&
+        revision <= range.to;
+      const verified = [
+        ...range.snapshots
+          .filter(({ proof }) => proof === 'proven')
+          .map(({ revision }) => Math.max(1, revision)),
+        ...reports
+          .filter(({ snapshot }) => range.snapshots.some(({ id }) => id === snapshot))
+          .flatMap(({ verifiedUpTo }) => verifiedUpTo ?? [])
+          .filter(isStillCovered),
+      ];
+      return {
+        ...range,
+        isCurrentTimeline: range.timeline === current,
+        verifiedUpTo:
+          verified.length === 0
+            ? undefined
+            : Math.min(
+                range.to,
+                verified.reduce((a, b) => Math.max(a, b)),
+              ),
+      };
+    });
   const ambiguity = latest && (await findNameAmbiguity({ cluster, summary: latest }));
   const mismatches = reports.flatMap(({ status, reason }) => (status === 'mismatch' ? (reason ?? []) : []));
   return {
     ...catalog,
     ranges,
-    warnings: [...(ambiguity === undefined ? [] : [ambiguity]), ...new Set(mismatches)],
+    history,
+    damaged,
+    warnings: [
+      ...(ambiguity === undefined ? [] : [ambiguity]),
+      ...new Set(mismatches),
+      ...timelines
+        .flatMap((each) => listChangeLogDamage(history, each, each === current, damaged))
+        .map(({ message }) => message),
+      ...catalog.intact
+        .filter(({ id }) => damaged.has(id))
+        .map(({ id }) => `snapshot ${id} is left out, because an object that it needs is missing or corrupt`),
+    ],
   };
 }
 

@@ -1,4 +1,4 @@
-import { planReplay, type SegmentOutline, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
+import { lastWriteTime, planReplay, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
 import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
 
 /** Consecutive revisions of one timeline, each of which can be restored. */
@@ -14,13 +14,20 @@ export interface RestoreRange extends RevisionRange {
 
 /** Returns the restorable revisions of a timeline, oldest first. It uses the same replay plans as a restore. */
 export function listRestoreRanges(timeline: Timeline): readonly RestoreRange[] {
+  return listIntactRanges(timeline, new Set());
+}
+
+/** @param damaged ids of the snapshots and segments that cannot be restored */
+export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string>): readonly RestoreRange[] {
   const ranges: RestoreRange[] = [];
-  for (const [index, snapshot] of timeline.snapshots.entries()) {
+  const snapshots = timeline.snapshots.filter(({ id }) => !damaged.has(id));
+  for (const [index, snapshot] of snapshots.entries()) {
     const own = revisionRange(snapshot);
     const { segments, reached } = planReplay(
       snapshot,
-      timeline.snapshots[index + 1]?.revision ?? Infinity,
+      snapshots[index + 1]?.revision ?? Infinity,
       timeline.segments,
+      damaged,
     );
     const end = {
       to: reached,
@@ -43,12 +50,6 @@ export function listRestoreRanges(timeline: Timeline): readonly RestoreRange[] {
       };
   }
   return ranges;
-}
-
-/** When the last revision of a segment was written. The store's clock limits a follower's clock that was ahead. */
-export function lastWriteTime({ receivedMs, arrived }: Pick<SegmentOutline, 'receivedMs' | 'arrived'>): Date {
-  // Some stores report whole seconds.
-  return new Date(receivedMs > arrived.getTime() + 1000 ? arrived : receivedMs);
 }
 
 /** The time of the last revision of a range, in RFC 3339. */

@@ -8,7 +8,14 @@ const START = 1_800_000_000_000;
 function timely(after: number, ...times: WriteTime[]): SegmentOutline {
   const [to, last] = times.at(-1)!;
   const writeTimes = encodeWriteTimes(times.map(([revision, ms]) => [revision, START + ms]));
-  return { timeline: 1, after, to, writeTimes, receivedMs: START + last } as SegmentOutline;
+  return {
+    timeline: 1,
+    after,
+    to,
+    writeTimes,
+    receivedMs: START + last,
+    arrived: new Date(START + last),
+  } as SegmentOutline;
 }
 
 function late(after: number, to: number, receivedMs: number, notBefore?: number): SegmentOutline {
@@ -18,6 +25,7 @@ function late(after: number, to: number, receivedMs: number, notBefore?: number)
     to,
     writeTimes: '',
     receivedMs: START + receivedMs,
+    arrived: new Date(START + receivedMs),
     notBefore: notBefore && START + notBefore,
   } as SegmentOutline;
 }

@@ -4,7 +4,14 @@
  * Invariant: every recorded time is an upper bound ("written by then"). The result is the highest revision whose bound is not after
  * the requested time, so it never includes a later write. If more may have been written by then, the result says so.
  */
-import { decodeWriteTimes, type SegmentOutline, type Timeline, type WriteTime } from '@etcd-kloset/kloset';
+import {
+  decodeWriteTimes,
+  isObservation,
+  observedAtMs,
+  type SegmentOutline,
+  type Timeline,
+  type WriteTime,
+} from '@etcd-kloset/kloset';
 
 export interface RevisionAtTime {
   readonly revision: number;
@@ -16,31 +23,61 @@ export interface RevisionAtTime {
   readonly uncertainUpTo?: number | undefined;
 }
 
+/** What one timeline knows about a time. */
+export interface StateAtTime extends RevisionAtTime {
+  /** The last time, up to the requested one, at which the cluster is known to have been on this timeline. */
+  readonly seenAtMs: number;
+  /** Whether the timeline shows what came next: the following write, or the same revision at a later time. */
+  readonly isContinued: boolean;
+}
+
 /** Version 0.1, and the segments of a very busy cluster, date writes only to within this time. */
 const COARSEST_STEP_MS = 1000;
 
 /** @returns undefined if the timeline does not show what happened around that time, as in a gap or after its last write */
 export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTime | undefined {
+  const state = findStateAtTime(timeline, time);
+  if (state?.isContinued !== true) return undefined;
+  const { revision, written, next, uncertainUpTo } = state;
+  return { revision, written, next, uncertainUpTo };
+}
+
+/** @returns undefined if the timeline knows nothing that early */
+export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | undefined {
   const timeMs = time.getTime();
-  const segments = timeline.segments.filter(({ missed }) => missed === undefined);
+  const segments = timeline.segments.filter(isObservation);
   const known = lastCertainRevisionAt(timeline, segments, timeMs);
   if (known === undefined) return undefined;
   const [revision, writtenMs] = known;
-  const found = { revision, written: new Date(writtenMs) };
-
   const following = findSegment(segments, revision + 1);
-  if (following === undefined) {
-    const isUnchanged = timeline.snapshots.some(
-      (each) =>
-        Math.max(1, each.revision) === revision &&
-        Date.parse(each.time) + Math.min(0, each.clockOffsetMs ?? 0) >= timeMs,
-    );
-    return isUnchanged || writtenMs === timeMs ? { ...found, next: undefined } : undefined;
-  }
-  const next =
-    decodeWriteTimes(following.writeTimes).find(([later]) => later > revision)?.[1] ?? following.receivedMs;
+  const laterSegments = segments.filter(({ after, to, upToDateAt = 0, clockError = 0 }) =>
+    to === revision ? upToDateAt - clockError >= timeMs : after <= revision && revision < to,
+  );
+  const isUnchanged = timeline.snapshots.some(
+    (each) =>
+      Math.max(1, each.revision) === revision &&
+      Date.parse(each.time) + Math.min(0, each.clockOffsetMs ?? 0) >= timeMs,
+  );
+  // Version 0.2 did not record when the follower was connected.
+  const wasWatched =
+    laterSegments.some(
+      ({ connectedAt = 0, seenAt = Infinity }) => connectedAt <= timeMs && timeMs <= seenAt,
+    ) && timeline.undone?.some(({ after, to }) => after <= revision && revision < to) !== true;
+  const seenAtMs = [...timeline.snapshots, ...segments]
+    .map(observedAtMs)
+    .reduce((most, each) => (each <= timeMs ? Math.max(most, each) : most), 0);
   const possible = lastPossibleRevisionAt(segments, revision, timeMs);
-  return { ...found, next: new Date(next), uncertainUpTo: possible > revision ? possible : undefined };
+  const nextMs =
+    following &&
+    (decodeWriteTimes(following.writeTimes).find(([later]) => later > revision)?.[1] ?? following.receivedMs);
+  return {
+    revision,
+    written: new Date(writtenMs),
+    next: nextMs === undefined ? undefined : new Date(nextMs),
+    uncertainUpTo: possible > revision ? possible : undefined,
+    seenAtMs: wasWatched ? timeMs : seenAtMs,
+    isContinued: laterSegments.length > 0 || isUnchanged || writtenMs === timeMs,
+  };
 }
 
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
@@ -77,7 +114,12 @@ function lastCertainRevisionAt(
 ): WriteTime | undefined {
   let best: WriteTime | undefined;
   const keepIfBetter = (candidate: WriteTime): void => {
-    if (candidate[1] <= timeMs && candidate[0] > (best?.[0] ?? 0)) best = candidate;
+    const [revision, atMs] = best ?? [0, 0];
+    if (
+      candidate[1] <= timeMs &&
+      (candidate[0] > revision || (candidate[0] === revision && candidate[1] < atMs))
+    )
+      best = candidate;
   };
   for (const { to, receivedMs } of segments) keepIfBetter([to, receivedMs]);
   for (const { to, writeTimes } of segments)

@@ -1,4 +1,5 @@
 /* Reads what a store holds about one cluster. It needs no owner key. */
+import { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
 import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
@@ -58,6 +59,7 @@ export interface StoredEvidence {
   readonly verifiedUpTo: number | undefined;
   /** The size of all objects of the cluster. */
   readonly bytes: number;
+  readonly dataLoss?: DataLoss | undefined;
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
   readonly operations?: Pick<ClusterEvidence, 'massDeletions' | 'acknowledged' | 'retentionStop'>;
 }
@@ -89,6 +91,7 @@ export async function readStoredEvidence(
       drill,
     ])),
     bytes: listing.bytes,
+    dataLoss: newest && (await findDataLoss(cluster, newest)),
     expiringLock: newest && (await findExpiringLock(cluster, listing, newest.id, now)),
     operations: {
       retentionStop: await findRetentionStop(cluster),

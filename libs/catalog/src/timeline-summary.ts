@@ -6,6 +6,7 @@ import {
   type MassDeletionPolicy,
 } from '@etcd-kloset/kloset';
 import { shellCommand } from '@etcd-kloset/pipeline';
+import { isImport } from './current-timeline.ts';
 import { type RestorePointCatalog, type RestorePoints } from './restore-point-catalog.ts';
 import { rangeEndTime } from './restore-ranges.ts';
 import { createWriteTimeLookup } from './write-time.ts';
@@ -67,6 +68,7 @@ export function summarizeTimeline(
     ranges: ranges.filter((range) => isInPeriod({ ends: rangeEndTime(range) })).map(describeRange),
     gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
     rollbacks: timelines
+      .filter((timeline) => !isImport(timeline))
       .slice(1)
       .map(({ number, snapshots }) => ({ time: snapshots[0]!.time, timeline: number }))
       .filter(({ time }) => isInPeriod({ ends: time })),

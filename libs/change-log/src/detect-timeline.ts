@@ -2,190 +2,148 @@
  * Decides to which timeline a new snapshot belongs.
  *
  * Invariants:
- * - The number increases only on positive evidence of a rollback. A follower that is still running keeps its number, and its
- *   segments must remain usable with the new snapshot.
+ * - Every piece of evidence is checked, and one that matches never outweighs one that does not. Any contradiction starts a timeline.
+ * - The snapshot records up to which revision its rows link it to the store. If etcd has compacted the end of the stored history, the
+ *   number is kept for a follower that is still running, but readers do not rely on it beyond that revision.
  * - The number depends only on the store and the cluster, so concurrent backups agree on it.
  */
+import { CLOCK_MARGIN_MS, compareCheckpoints, observedAtMs, type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
-  type Cluster,
-  changeLogObjectName,
-  isBackdatedId,
-  listSegmentObjects,
-  newTimestampedId,
-  planReplay,
-  readHeadersOfObject,
-  readRowChecksums,
-  readSegmentsAfter,
-  readSnapshot,
-  readSummary,
-  type SegmentOutline,
-  SKEW_MS,
-  type SnapshotSummary,
-  ignoreObjectError,
-} from '@etcd-kloset/kloset';
-import { CRC, HASH, MAIN, ROW_F64, ROW_U32, type RowSequence, SUB } from '@etcd-kloset/mvcc';
+  CRC,
+  HASH,
+  LENGTH,
+  MAIN,
+  REVISION_KEY_SIZE,
+  ROW_F64,
+  ROW_U32,
+  type RowSequence,
+  SUB,
+} from '@etcd-kloset/mvcc';
+import { type HistoryEnd } from './history-end.ts';
 
-/** How many older snapshots are searched for a timeline number if the parent has none. */
-const MAX_SNAPSHOTS_READ = 16;
-/** Several followers may store the same revisions, so the newest object alone may not end the change log. */
-const NEWEST_OBJECTS_READ = 3;
-
-type Segment = Pick<SegmentOutline, 'timeline' | 'after' | 'to' | 'before' | 'last' | 'lastCrc' | 'epoch'>;
-
-/** The end of the history that the store holds for a cluster. */
-export interface StoredHistory {
-  readonly timeline: number;
-  readonly etcdCluster: string;
-  /** Undefined if only segments of that timeline were found. */
-  readonly snapshot: SnapshotSummary | undefined;
-  /** The newest segments of that timeline that go beyond the snapshot. */
-  readonly segments: readonly Segment[];
+/** How the rows of a new snapshot compare with those of a stored one. */
+export interface RowOverlap {
+  /** The number of rows in the stored snapshot, and its last revision. */
+  readonly storedRows: number;
+  readonly storedRevision: number;
+  /** The number of rows that both have, and the highest revision among them. */
+  readonly sharedRows: number;
+  readonly sharedRevision: number;
+  /** The number of new rows up to `storedRevision`, apart from deletions that prove nothing. */
+  readonly olderRows: number;
+  /** Whether the two have different rows at a revision that neither has compacted. */
+  readonly hasDiverged: boolean;
 }
 
 /** What a backup has read from etcd. */
 export interface ObservedState {
   readonly etcd: SnapshotSummary['etcd'];
   readonly revision: number;
-  /** Undefined if the database could not be decoded. */
+  /** Undefined if the database could not be decoded, or the members disagree about it. */
   readonly rows: RowSequence | undefined;
-  readonly startedAt: Date;
+  /** The key epoch of the row hashes. */
+  readonly epoch: number;
+  /** When the backup began, by the store's clock. */
+  readonly startedAtMs: number;
+  /** Whether a quorum confirmed the rows. Otherwise they may be from a member that is behind. */
+  readonly isConfirmed: boolean;
   /** Returns the revision that a quorum confirms now, or undefined without a quorum. */
   readonly readClusterRevision: () => Promise<number | undefined>;
+  /** Returns undefined if the rows cannot be compared. */
+  readonly compareRows: (snapshot: SnapshotSummary) => Promise<RowOverlap | undefined>;
 }
 
-/**
- * @param parent the snapshot that the backup builds on
- * @param snapshotIds of all snapshots of the cluster, in order
- * @returns undefined if the store holds no snapshot that was taken from a live cluster
- * @throws StorageError; the signal's reason
- */
-export async function readStoredHistory(
-  cluster: Cluster,
-  parent: SnapshotSummary | undefined,
-  snapshotIds: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<StoredHistory | undefined> {
-  let snapshot = parent?.etcd.clusterId === undefined ? undefined : parent;
-  let timeline = snapshot?.etcd.timeline;
-  for (const id of snapshotIds.slice(-MAX_SNAPSHOTS_READ).reverse()) {
-    if (timeline !== undefined) break;
-    const older =
-      id === parent?.id || isBackdatedId(id)
-        ? undefined
-        : await ignoreObjectError(readSummary(cluster, id), signal);
-    if (older?.etcd.clusterId !== undefined) snapshot ??= older;
-    timeline = older?.etcd.timeline;
-  }
-  if (snapshot === undefined) return undefined;
-  const { revision, etcd } = snapshot;
-  const found =
-    etcd.timeline === undefined
-      ? planReplay(snapshot, Infinity, await readSegmentsAfter(cluster, snapshot, signal)).segments.slice(-1)
-      : await readNewestSegments(cluster, snapshot, signal);
-  const known = timeline ?? 1;
-  // A follower may have started a new timeline since the parent was chosen.
-  const newest = Math.max(known, ...found.map((each) => each.timeline ?? known));
-  const segments = found.filter(
-    (each) => (each.timeline ?? known) === newest && (newest > known || each.to > revision),
-  );
-  return {
-    timeline: newest,
-    etcdCluster: etcd.clusterId!,
-    snapshot: newest === known ? snapshot : undefined,
-    segments,
-  };
-}
-
-async function readNewestSegments(
-  cluster: Cluster,
-  { time, etcd }: SnapshotSummary,
-  signal: AbortSignal | undefined,
-): Promise<readonly Segment[]> {
-  const since = Math.min(Date.parse(time), Date.now()) - SKEW_MS;
-  const after = changeLogObjectName(cluster.id, newTimestampedId(new Date(since)));
-  // Credentials that were issued before continuous backup was set up may not list this prefix.
-  const listed = (await ignoreObjectError(listSegmentObjects(cluster, { after, signal }), signal)) ?? [];
-  const headers = await Promise.all(
-    listed
-      .slice(-NEWEST_OBJECTS_READ)
-      .map(
-        async (object) =>
-          (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [],
-      ),
-  );
-  return headers
-    .flat()
-    .filter(
-      ({ etcdCluster, missed, timeline }) =>
-        etcdCluster === etcd.clusterId && missed === undefined && timeline !== undefined,
-    );
+export interface TimelineLink {
+  readonly timeline: number;
+  /** 0 for the first snapshot of a timeline. */
+  readonly linkedRevision: number;
 }
 
 /** @throws StorageError */
 export async function detectTimeline(
-  cluster: Cluster,
-  stored: StoredHistory | undefined,
+  end: HistoryEnd | undefined,
   observed: ObservedState,
-): Promise<number> {
-  if (stored === undefined) return 1;
-  return stored.timeline + ((await isRolledBack(cluster, stored, observed)) ? 1 : 0);
+): Promise<TimelineLink> {
+  const linkedRevision = end && (await findLinkedRevision(end, observed));
+  return linkedRevision === undefined
+    ? { timeline: (end?.highestTimeline ?? 0) + 1, linkedRevision: 0 }
+    : { timeline: end!.timeline, linkedRevision };
 }
 
-async function isRolledBack(
-  cluster: Cluster,
-  { etcdCluster, snapshot, segments }: StoredHistory,
-  observed: ObservedState,
-): Promise<boolean> {
-  if (etcdCluster !== observed.etcd.clusterId) return true;
-  const highest = Math.max(snapshot?.revision ?? 0, ...segments.map(({ to }) => to));
+/** @returns undefined after a rollback */
+async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Promise<number | undefined> {
+  if (end.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(end, observed)))
+    return undefined;
+  const found = findFirstRows(observed.rows, new Set([...end.checkpoints.keys(), end.revision]));
+  const tail = compareCheckpoints(
+    end.checkpoints,
+    new Map(Array.from(found, ([revision, { crc }]) => [revision, crc])),
+  );
+  const lastHash = end.lastRow?.epoch === observed.epoch ? found.get(end.revision)?.hash : undefined;
+  const isSameTimeline = (end.snapshot.etcd.timeline ?? end.timeline) === end.timeline;
+  const overlap = observed.rows && isSameTimeline ? await observed.compareRows(end.snapshot) : undefined;
+  if (
+    tail.hasDiverged ||
+    overlap?.hasDiverged === true ||
+    (lastHash !== undefined && lastHash !== end.lastRow?.hash)
+  )
+    return undefined;
+
+  const linked = Math.max(
+    1,
+    lastHash === undefined ? tail.sharedRevision : end.revision,
+    overlap?.sharedRevision ?? 0,
+  );
+  if (linked >= end.revision) return linked;
+  // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the two.
+  const hasOnlyOtherRows = overlap !== undefined && overlap.olderRows > 0 && linked === 1;
+  return hasOnlyOtherRows || hasRaftIndexFallen(end, observed) || hasBumpAfter(observed.rows, end.revision)
+    ? undefined
+    : linked;
+}
+
+async function hasRevisionFallen(end: HistoryEnd, observed: ObservedState): Promise<boolean> {
+  const revision = Math.max(1, observed.revision);
+  if (end.revision <= revision) return false;
+  if (observed.isConfirmed && observedAtMs(end.newest) + CLOCK_MARGIN_MS < observed.startedAtMs) return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
-  const current = highest > observed.revision ? await observed.readClusterRevision() : undefined;
-  if (current !== undefined && current >= observed.revision && current < highest) return true;
+  const current = await observed.readClusterRevision();
+  return current !== undefined && current < end.revision;
+}
 
-  const findObservedRow = (revision: number) =>
-    observed.rows && findFirstRowChecksums(observed.rows, revision);
-  for (const { to, after, before, last, lastCrc, epoch } of segments
-    .toSorted((a, b) => b.to - a.to)
-    .slice(0, NEWEST_OBJECTS_READ)) {
-    const [end, start] = [findObservedRow(to), findObservedRow(after)];
-    if (end !== undefined && lastCrc !== undefined) return end.crc !== lastCrc;
-    if (end !== undefined && last !== undefined && epoch === cluster.ring.epoch) return end.hash !== last;
-    if (start !== undefined && before !== undefined) return start.crc !== before;
-  }
-  if (snapshot === undefined) return false;
-  const found = findObservedRow(snapshot.revision);
-  const expected = found && (await readLastRowCrc(cluster, snapshot));
-  if (expected !== undefined) return expected !== found?.crc;
-
-  // The rows are compacted. A restore also resets the Raft index, which otherwise never decreases.
+/** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */
+function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: ObservedState): boolean {
   const [earlier, now] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
-  const isComparable =
-    observed.revision > highest && Date.parse(snapshot.time) < observed.startedAt.getTime();
+  const isComparable = observed.revision > revision && observedAtMs(snapshot) < observed.startedAtMs;
   return isComparable && earlier !== undefined && now !== undefined && now < earlier;
 }
 
-async function readLastRowCrc(
-  cluster: Cluster,
-  { id, revision, encoding, lastRowCrc }: SnapshotSummary,
-): Promise<number | undefined> {
-  if (lastRowCrc !== undefined || encoding !== 'rows') return lastRowCrc;
-  const read = async () => readRowChecksums(cluster, (await readSnapshot(cluster, id)).map, revision);
-  return (await ignoreObjectError(read()))?.crc;
+/** A restore with a revision bump leaves a row without a value. */
+function hasBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
+  for (const { f64, u32, count } of rows?.batches() ?? [])
+    for (let row = 0; row < count; row++)
+      if (u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE && f64[row * ROW_F64 + MAIN]! > revision)
+        return true;
+  return false;
 }
 
-/** Returns the checksums of the first row of a revision, unless it is compacted. */
-export function findFirstRowChecksums(
-  rows: RowSequence,
-  revision: number,
-): { readonly crc: number; readonly hash: string } | undefined {
-  for (const { f64, u32, bytes, count } of rows.batches()) {
-    if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < revision) continue;
+/** Returns the checksums of the first rows of some revisions, except those that are compacted. */
+export function findFirstRows(
+  rows: RowSequence | undefined,
+  revisions: ReadonlySet<number>,
+): ReadonlyMap<number, { readonly crc: number; readonly hash: string }> {
+  const found = new Map<number, { crc: number; hash: string }>();
+  const lowest = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
+  for (const { f64, u32, bytes, count } of rows?.batches() ?? []) {
+    if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowest) continue;
     for (let row = 0; row < count; row++) {
-      const at = row * ROW_U32;
-      if (f64[row * ROW_F64 + MAIN] !== revision || u32[at + SUB] !== 0) continue;
-      return { crc: u32[at + CRC]!, hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) };
+      const [revision, at] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
+      if (revision < lowest || u32[at + SUB] !== 0 || !revisions.has(revision)) continue;
+      found.set(revision, {
+        crc: u32[at + CRC]!,
+        hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16),
+      });
     }
-    return undefined;
   }
-  return undefined;
+  return found;
 }

@@ -5,17 +5,19 @@
  * - A segment is stored only after a base snapshot of its timeline is stored.
  * - A segment holds consecutive revisions. After a gap or a rollback, the follower takes a new snapshot and starts a new chain.
  * - A recorded write time is never earlier than the write.
+ * - A running follower stores a segment by the time that its last one names, even if nothing was written.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, putSegment, recheckEpochBeforeCommit } from '@etcd-kloset/kloset';
+import { type FollowerState } from './chain-keeper.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
 import { FollowerClock } from './follower-clock.ts';
 import { PendingSegments } from './pending-segments.ts';
 import { StoredTimes } from './stored-until-tracker.ts';
 
-/** How often the writer checks that its key is still valid, and reads the store's clock. */
+/** How often the writer checks that its key is still valid. */
 const STORE_CHECK_MS = 10 * 60_000;
 const PROGRESS_NOTE_MS = 60 * 60_000;
 
@@ -26,9 +28,9 @@ const PROGRESS_NOTE_MS = 60 * 60_000;
  */
 export async function followCluster(options: FollowOptions): Promise<void> {
   const { signal } = options;
-  const pending = new PendingSegments(options.memoryBudget);
-  const times = new StoredTimes(options.onStored);
   const clock = new FollowerClock();
+  const pending = new PendingSegments(options.memoryBudget, clock, options.everyMs);
+  const times = new StoredTimes(options.onStored);
   const [failed, ended] = [new AbortController(), new AbortController()];
   const storing = storeSegments({ pending, times, clock }, ended.signal, options).catch((error: unknown) =>
     failed.abort(error),
@@ -37,7 +39,14 @@ export async function followCluster(options: FollowOptions): Promise<void> {
     if (!signal.aborted) failed.abort(error);
   };
   const watching = { ...options, signal: AbortSignal.any([signal, failed.signal]) };
-  await new ClusterWatcher(watching, { pending, times, clock }, fail).run().catch(fail);
+  const watcher = new ClusterWatcher(watching, { pending, times, clock }, fail);
+  // If the machine was reverted together with etcd, the watch is still open, but the store holds a future that no longer exists.
+  clock.onJump = (lastCertainMs) => {
+    pending.withdrawTimes(lastCertainMs);
+    watcher.reconnect();
+  };
+  await watcher.run().catch(fail);
+  if (signal.aborted) pending.closeLastSegment();
   ended.abort();
   await storing;
   pending.releaseBudget();
@@ -46,7 +55,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
 async function storeSegments(
-  { pending, times, clock }: ConstructorParameters<typeof ClusterWatcher>[1],
+  { pending, times, clock }: FollowerState,
   ended: AbortSignal,
   { inStore, everyMs, note, warn, onPut }: FollowOptions,
 ): Promise<void> {
@@ -56,6 +65,8 @@ async function storeSegments(
   let stored: number | undefined;
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {
+      // A base snapshot may take long, and the clock is checked right before the upload.
+      if ((await next.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
       const description = await next.buildHeader();
       // The watcher may have discarded revisions while the description was awaited.
       if (next !== pending.oldestReadySegment() || description.to !== next.endPosition.revision) continue;
@@ -63,10 +74,10 @@ async function storeSegments(
         const { rows, receivedAt } = next;
         if (Date.now() - checkedAt > STORE_CHECK_MS) {
           await recheckEpochBeforeCommit(cluster, { begun, now: new Date(), warn: (each) => warn?.(each) });
-          await clock.synchronize(cluster.store.storage);
           checkedAt = Date.now();
         }
         const id = await putSegment(cluster, description, rows, receivedAt);
+        next.chain.previous = id;
         onPut?.(cluster, id, description.activity);
         stored = description.to;
         times.recordStoredRevision(stored);
@@ -93,6 +104,8 @@ async function storeSegments(
       });
     } catch (error) {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
+      // A last heartbeat is not worth a failure.
+      if (ended.aborted && pending.isEmpty) break;
       if (!isUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
       if (ended.aborted) throw error;

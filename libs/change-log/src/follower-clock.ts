@@ -1,5 +1,9 @@
+import { STORE_FILE } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { clockOffset } from '@etcd-kloset/pipeline';
+
+/** The store's clock and the monotonic clock never drift apart by this much between two uploads. */
+const JUMP_MS = 5000;
 
 /**
  * The clock with which the follower dates writes.
@@ -12,6 +16,16 @@ export class FollowerClock {
   #storeOffsetMs: number | undefined;
   /** How long the store took to report its time. */
   #requestMs = 0;
+
+  /** The store's time when it was last read. */
+  #synchronizedAt = 0;
+  /** Called if time has passed that this process did not see, because its machine was suspended or reverted to a saved state. */
+  onJump: (lastCertainMs: number) => void = () => undefined;
+
+  /** The store's time, which all writers share. It orders their observations. */
+  storeNow(): number {
+    return Math.floor(this.#offsetMs() === 0 ? Date.now() : this.#storeOffsetMs! + performance.now());
+  }
 
   /** Milliseconds since 1970. */
   now(): number {
@@ -35,10 +49,15 @@ export class FollowerClock {
   }
 
   /** @throws StorageError */
-  async synchronize(storage: Pick<Storage, 'now'>): Promise<void> {
+  async synchronize(storage: Pick<Storage, 'now' | 'stat'>): Promise<void> {
     const sentAt = performance.now();
-    const storeTime = await storage.now();
-    this.#requestMs = performance.now() - sentAt;
-    this.#storeOffsetMs = storeTime.getTime() - performance.now();
+    // A backend may derive the time from its last response, so a new response is needed.
+    await storage.stat(STORE_FILE);
+    const storeTime = (await storage.now()).getTime();
+    const [offsetMs, requestMs] = [storeTime - performance.now(), performance.now() - sentAt];
+    const hasJumped = offsetMs - (this.#storeOffsetMs ?? offsetMs) > JUMP_MS + this.#requestMs;
+    const lastCertainMs = this.#synchronizedAt;
+    [this.#storeOffsetMs, this.#requestMs, this.#synchronizedAt] = [offsetMs, requestMs, storeTime];
+    if (hasJumped) this.onJump(lastCertainMs);
   }
 }

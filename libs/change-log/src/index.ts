@@ -1,12 +1,15 @@
 export { resourceKind } from './write-activity-counter.ts';
 export { describeDisagreement } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
+export { type DataLoss, findDataLoss, isSameEtcd } from './data-loss.ts';
 export {
   detectTimeline,
-  findFirstRowChecksums,
+  findFirstRows,
   type ObservedState,
-  readStoredHistory,
+  type RowOverlap,
+  type TimelineLink,
 } from './detect-timeline.ts';
+export { type HistoryEnd, readHistoryEnd } from './history-end.ts';
 export { followCluster } from './follow-cluster.ts';
 export { type FollowOptions } from './follow-options.ts';
 export { collectLeaseTtls } from './lease-ttls.ts';

@@ -49,22 +49,31 @@ interface BufferedRevision extends Arrival {
   readonly tombstones: readonly number[];
 }
 
-/** Consecutive revisions that will be stored as one segment. */
+/** When the follower was in contact with etcd, and when it will store its next segment. */
+export type Liveness = Pick<SegmentDescription, 'connectedAt' | 'seenAt' | 'upToDateAt' | 'nextRecordBy'>;
+
+/** Consecutive revisions that will be stored as one segment. A segment without any is a heartbeat. */
 export class PendingSegment {
   readonly from: Position;
   readonly timeline: BaseTimeline;
   /** CRC-32C of the first row of the revision `from`, if the follower received it. */
-  before: number | undefined;
+  readonly before: number | undefined;
+  /** The id of the last stored segment of the chain. All segments of a chain share this object. */
+  readonly chain: { previous?: string | undefined };
+  liveness: Liveness = {};
+  /** When the segment was closed, in milliseconds since 1970. */
+  closedAtMs = 0;
   compacted: SegmentDescription['compacted'];
   readonly hashes: RecordedHash[] = [];
   readonly leases: LeaseAnswer[] = [];
   revisions: BufferedRevision[] = [];
   bytes = 0;
 
-  constructor(from: Position, timeline: BaseTimeline, before?: number) {
+  constructor(from: Position, timeline: BaseTimeline, before?: number, chain: PendingSegment['chain'] = {}) {
     this.from = from;
     this.timeline = timeline;
     this.before = before;
+    this.chain = chain;
   }
 
   add({ revision, rows }: WatchedRows, arrival: Arrival): void {
@@ -83,8 +92,9 @@ export class PendingSegment {
 
   /** Returns the empty segment that continues this one. */
   createNextSegment(): PendingSegment {
-    const { bytes, lengths } = this.revisions.at(-1)!;
-    return new PendingSegment(this.endPosition, this.timeline, crc32c(bytes.subarray(0, lengths[0])));
+    const last = this.revisions.at(-1);
+    const before = last === undefined ? this.before : crc32c(last.bytes.subarray(0, last.lengths[0]));
+    return new PendingSegment(this.endPosition, this.timeline, before, this.chain);
   }
 
   get endPosition(): Position {
@@ -93,7 +103,7 @@ export class PendingSegment {
 
   /** When the last revision arrived. The segment's id carries this time, however late the segment is stored. */
   get receivedAt(): Date {
-    return new Date(this.revisions.at(-1)!.atMs);
+    return new Date(this.revisions.at(-1)?.atMs ?? this.closedAtMs);
   }
 
   get rows(): Parameters<typeof putSegment>[2] {
@@ -121,6 +131,8 @@ export class PendingSegment {
       notBefore: this.revisions[0]?.notBeforeMs,
       clockError: clockError === 0 ? undefined : Math.ceil(clockError),
       before: this.before,
+      previous: this.chain.previous,
+      ...this.liveness,
       compacted: this.compacted,
       hashes: this.hashes.length === 0 ? undefined : this.hashes,
       leases: leases.length === 0 ? undefined : Object.fromEntries(leases),

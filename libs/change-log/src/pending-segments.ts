@@ -1,11 +1,18 @@
 import { EventEmitter, once } from 'node:events';
 import { type RecordedHash, type SegmentDescription } from '@etcd-kloset/kloset';
-import { crc32c } from '@etcd-kloset/mvcc';
 import { withTimeoutOr } from '@etcd-kloset/timing';
+import { FollowerClock } from './follower-clock.ts';
+import { HeartbeatSchedule } from './heartbeat-schedule.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type SharedMemoryBudget } from './memory-budget.ts';
-import { type Arrival, type BaseTimeline, PendingSegment, type Position } from './pending-segment.ts';
-import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
+import {
+  type Arrival,
+  type BaseTimeline,
+  type Liveness,
+  PendingSegment,
+  type Position,
+} from './pending-segment.ts';
+import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** A segment of this size is stored without waiting for the interval. */
 const FULL_SEGMENT_BYTES = 8 * 1024 * 1024;
@@ -21,8 +28,19 @@ export class PendingSegments {
   #closed: PendingSegment[] = [];
   #open: PendingSegment | undefined;
   #expectedHashes: Promise<void> = Promise.resolve();
+  readonly #clock: FollowerClock;
+  readonly #heartbeats: HeartbeatSchedule;
+  /** Since when the watch has run, and when it last showed that the open segment is etcd's history. Times are by the store's clock. */
+  #contact: Pick<Liveness, 'connectedAt' | 'seenAt'> = {};
+  /** The newest revision that etcd is known to have had, and when. */
+  #head: { readonly revision: number; readonly atMs: number } | undefined;
+  /** The last time at which a closed segment says that the follower was up to date. */
+  #recordedUpToDateAt = 0;
 
-  constructor(budget?: SharedMemoryBudget) {
+  /** @param everyMs how often buffered changes are stored */
+  constructor(budget?: SharedMemoryBudget, clock = new FollowerClock(), everyMs = 0) {
+    this.#clock = clock;
+    this.#heartbeats = new HeartbeatSchedule(everyMs);
     this.#budget = budget;
     budget?.setUsage(this, 0);
   }
@@ -37,15 +55,62 @@ export class PendingSegments {
     this.#changes.emit('change');
   }
 
-  /** Starts a new chain of segments after a position. */
-  startChain(from: Position, timeline: BaseTimeline): void {
+  /**
+   * Starts a new chain of segments after a position.
+   *
+   * @param before the CRC-32C of the first row of that revision
+   * @param previous the id of the stored segment that ends there
+   */
+  startChain(from: Position, timeline: BaseTimeline, before?: number, previous?: string): void {
     this.closeOpenSegment();
-    this.#open = new PendingSegment(from, timeline);
+    this.#open = new PendingSegment(from, timeline, before, { previous });
+    this.#head = undefined;
+    this.#heartbeats.restart();
   }
 
-  /** Records the first row of the revision after which the chain begins. */
-  setPrecedingRow({ key, value }: WatchedRow): void {
-    this.#open!.before = crc32c(Buffer.concat([key, value]));
+  /** Records that a watch begins. A segment never spans two, because etcd may have been rolled back and forth in between. */
+  recordConnection(connectedAt: number, revision: number, askedAt: number): void {
+    this.#closeWithLastContact();
+    this.#contact = { connectedAt, seenAt: askedAt };
+    this.#head = undefined;
+    this.recordClusterRevision(revision, askedAt);
+  }
+
+  /** Records that etcd had no later revision at a time. On an idle cluster, that leads to a heartbeat. */
+  recordClusterRevision(revision: number, atMs: number): void {
+    this.#head = { revision, atMs };
+    const open = this.#open!;
+    if (revision !== open.endPosition.revision) return;
+    this.#contact = { ...this.#contact, seenAt: atMs };
+    open.liveness.upToDateAt = atMs;
+    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue) this.#close(open);
+  }
+
+  /** Closes the last segment of a follower that was asked to stop. */
+  closeLastSegment(): void {
+    if (this.#open === undefined || this.#contact.connectedAt === undefined) return;
+    this.#close(this.#open);
+    this.#closed.at(-1)!.liveness.nextRecordBy = undefined;
+  }
+
+  /** Withdraws the times of everything that is not stored yet, because they were measured with a clock that had stood still. */
+  withdrawTimes(lastCertainMs: number): void {
+    this.closeOpenSegment();
+    const [atMs, connectedAt] = [this.#clock.now(), this.#clock.storeNow()];
+    this.#contact = { connectedAt, seenAt: lastCertainMs };
+    this.#head = undefined;
+    if (this.#open !== undefined) this.#open.liveness = {};
+    this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
+    for (const each of this.#closed) {
+      each.revisions = each.revisions.map((revision) => ({
+        ...revision,
+        atMs,
+        isLate: true,
+        notBeforeMs: undefined,
+        clockErrorMs: 0,
+      }));
+      each.liveness = { connectedAt, seenAt: Math.min(lastCertainMs, each.liveness.seenAt ?? Infinity) };
+    }
   }
 
   recordCompaction(compacted: SegmentDescription['compacted']): void {
@@ -67,6 +132,8 @@ export class PendingSegments {
     const open = this.#open!;
     open.add(revision, arrival);
     open.leases.push(...leases);
+    open.liveness.upToDateAt =
+      this.#head?.revision === open.endPosition.revision ? this.#head.atMs : undefined;
     if (open.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
     this.#updateBudgetAndWake();
   }
@@ -74,8 +141,12 @@ export class PendingSegments {
   /** Drops the buffered revisions that are greater than the given one. */
   discardAfter(revision: number): void {
     this.closeOpenSegment();
-    for (const each of this.#closed)
+    for (const each of this.#closed.filter(({ endPosition }) => endPosition.revision > revision)) {
       each.revisions = each.revisions.filter((row) => row.revision <= revision);
+      each.liveness.upToDateAt = undefined;
+    }
+    this.#open!.liveness = {};
+    this.#contact = {};
     this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
     this.#updateBudgetAndWake();
   }
@@ -83,7 +154,23 @@ export class PendingSegments {
   /** Makes the open segment ready to be stored. */
   closeOpenSegment(): void {
     const open = this.#open;
-    if (open === undefined || open.revisions.length === 0) return;
+    if (open !== undefined && open.revisions.length > 0) this.#close(open);
+  }
+
+  /** Closes the open segment even without changes, if that keeps the last time at which an ended watch was up to date. */
+  #closeWithLastContact(): void {
+    const open = this.#open;
+    const isNews = (open?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
+    if (isNews) this.#close(open!);
+    else this.closeOpenSegment();
+    if (this.#open !== undefined) this.#open.liveness = {};
+  }
+
+  #close(open: PendingSegment): void {
+    const nextRecordBy = this.#clock.storeNow() + this.#heartbeats.recordSegment(open.revisions.length > 0);
+    open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy };
+    open.closedAtMs = this.#clock.now();
+    this.#recordedUpToDateAt = open.liveness.upToDateAt ?? this.#recordedUpToDateAt;
     this.#closed.push(open);
     this.#open = open.createNextSegment();
     this.wake();
@@ -105,11 +192,16 @@ export class PendingSegments {
     const timer = setTimeout(() => time.abort(), intervalMs);
     await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, time.signal]));
     clearTimeout(timer);
-    await this.#waitUntil(() => this.#bytes > 0, signal);
+    await this.#waitUntil(() => this.#bytes > 0 || this.#closed.length > 0, signal);
     if (this.#closed.length === 0 && !signal.aborted)
       await withTimeoutOr(this.#expectedHashes, HASH_WAIT_MS, () => undefined);
     // While the store is unavailable the open segment keeps growing, which avoids many small objects.
     if (this.#closed.length === 0) this.closeOpenSegment();
+  }
+
+  /** Whether no change is waiting to be stored. */
+  get isEmpty(): boolean {
+    return this.#bytes === 0;
   }
 
   get isFull(): boolean {
@@ -123,7 +215,7 @@ export class PendingSegments {
 
   /** Waits until everything is stored, or the signal is aborted. */
   flush(signal: AbortSignal): Promise<void> {
-    this.closeOpenSegment();
+    this.#closeWithLastContact();
     return this.#waitUntil(() => this.#bytes === 0, signal);
   }
 

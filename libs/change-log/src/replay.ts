@@ -58,13 +58,15 @@ export async function replayChangeLog(
   const candidates = segments ?? (await readSegmentsAfter(cluster, summary, signal));
   const last = await ignoreObjectError(readRowChecksums(cluster, map, summary.revision), signal);
   const unusable = new Set<string>();
+  const corrupt: SegmentOutline[] = [];
   for (;;) {
     const plan = planReplay(summary, revision, candidates, unusable);
-    if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan);
+    if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corrupt);
     const from = { revision: Math.max(1, summary.revision), crc: last?.crc };
     const found = new ReplayedChunks(cluster, from, revision, maxHeldBytes);
     const known = unusable.size;
     for await (const { head, rows } of decryptSegments(cluster, plan.segments, signal)) {
+      if (rows === undefined) corrupt.push(head);
       const isUnbroken = unusable.size === known;
       if (rows === undefined || (isUnbroken && !found.add(head, rows))) unusable.add(head.id);
     }
@@ -222,9 +224,15 @@ function missingRevisionsError(
   { cluster: folder, summary: { id, cluster, compactRevision, revision: last } }: OpenedSnapshot,
   revision: number,
   { reached, gapEnd, retractedBy }: ReplayPlan,
+  corrupt: readonly SegmentOutline[],
 ): PipelineError {
   const [from, to] = [reached + 1, Math.min(revision, gapEnd)];
   const missing = from === to ? `revision ${from} is missing` : `revisions ${from} to ${to} are missing`;
+  const damaged = corrupt.find((each) => each.after <= reached && reached < each.to);
+  const cause =
+    damaged === undefined
+      ? ''
+      : `The object ${changeLogObjectName(folder.id, damaged.rows.object)} is corrupt. `;
   return new PipelineError(
     'moment.ahead',
     `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missing}`,
@@ -232,6 +240,7 @@ function missingRevisionsError(
       advice:
         `The snapshot holds revisions ${Math.max(1, compactRevision)} to ${Math.max(1, last)}` +
         `${reached > last ? `, and the change log continues to ${reached}` : ''}. ` +
+        cause +
         (retractedBy === undefined
           ? ''
           : `The object ${changeLogObjectName(folder.id, retractedBy)} records that the change log differs from etcd's data after that. `) +

@@ -2,22 +2,28 @@ import {
   type Cluster,
   findLatestIntact,
   hashOfRow,
+  ignoreObjectError,
   listClusterObjects,
   planReplay,
-  resolveSnapshot,
-  readRowChecksums,
+  readCheckpoints,
   readSegmentsAfter,
+  readSummary,
   requireCurrentEpoch,
-  ignoreObjectError,
+  resolveSnapshot,
 } from '@etcd-kloset/kloset';
+import { describeTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
+import { COMPARED_REVISIONS } from './recent-revisions.ts';
 import { type WatchedRow } from './watch-events-to-rows.ts';
 
-/** The end of the stored history, from which a follower continues. */
-export interface ResumePoint {
-  readonly revision: number;
+/** The last revision that can be restored, from which a follower continues. */
+export interface ResumePoint extends HistoryTail {
   readonly timeline: number;
-  /** Tests whether a row is the stored first row of that revision. Undefined if the store does not have that row. */
-  readonly isStoredRow: ((row: WatchedRow) => boolean) | undefined;
+  /** The id of the segment that ends there. */
+  readonly previous: string | undefined;
+  /** Tests a row against `lastRow`. */
+  readonly matchesHash: ((row: WatchedRow) => boolean) | undefined;
+  /** The newest stored history, if it goes further. That happens after a segment was lost. */
+  readonly beyond: HistoryEnd | undefined;
 }
 
 /**
@@ -39,24 +45,37 @@ export async function findResumePoint(
     latest && (await ignoreObjectError(resolveSnapshot({ ...latest, cluster, markers: listing.markers })));
   if (snapshot?.summary.etcd.clusterId !== etcdCluster) return undefined;
   const { summary, map } = snapshot;
-  const { segments, reached, retractedBy } = planReplay(
-    summary,
-    Infinity,
-    await readSegmentsAfter(cluster, summary),
-  );
-  if (retractedBy !== undefined) return undefined;
-  const readLastRowHash = async (): Promise<string | undefined> =>
-    summary.encoding === 'rows' ? (await readRowChecksums(cluster, map, summary.revision))?.hash : undefined;
-  const hash = segments.length > 0 ? segments.at(-1)!.last : await ignoreObjectError(readLastRowHash());
+  const { segments, retractedBy } = planReplay(summary, Infinity, await readSegmentsAfter(cluster, summary));
+  const timeline = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
+  const end = await readHistoryEnd(cluster, summary, [], undefined);
+  if (retractedBy !== undefined || end?.timeline !== timeline) return undefined;
+
+  const tail = describeTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
+  const revisions = new Set(Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index));
+  const isInSnapshot = summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
+  const fromTables = isInSnapshot
+    ? await ignoreObjectError(readCheckpoints(cluster, map, revisions))
+    : undefined;
+  const { lastRow } = tail;
   return {
-    revision: reached,
-    timeline: summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1,
-    isStoredRow: hash === undefined ? undefined : matchesRowHash(cluster, hash),
+    ...tail,
+    checkpoints: new Map([...(fromTables ?? []), ...tail.checkpoints]),
+    timeline,
+    previous: segments.at(-1)?.id,
+    matchesHash:
+      lastRow &&
+      (({ key, value }) =>
+        hashOfRow(cluster.ring.idKey(cluster.id, lastRow.epoch), Buffer.concat([key, value])) ===
+        lastRow.hash),
+    beyond: end.revision > tail.revision ? end : undefined,
   };
 }
 
-/** A table does not say in which key epoch a row hash was computed, so every epoch is tried. */
-function matchesRowHash({ ring, id }: Cluster, hash: string): ResumePoint['isStoredRow'] {
-  return ({ key, value }) =>
-    ring.epochs.some(({ epoch }) => hashOfRow(ring.idKey(id, epoch), Buffer.concat([key, value])) === hash);
+/** @throws StorageError */
+export async function readLatestHistoryEnd(cluster: Cluster): Promise<HistoryEnd | undefined> {
+  const listing = await listClusterObjects(cluster);
+  const latest = await findLatestIntact(cluster, listing);
+  const summary =
+    latest && (latest.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latest.id))));
+  return readHistoryEnd(cluster, summary, listing.snapshots, undefined);
 }

@@ -6,6 +6,9 @@ const PAUSED_MS = 2_000;
 /** The watch asks for the cluster's revision every ten seconds. A longer silence shows that the network was cut. */
 const CUT_MS = 13_000;
 
+/** How long the messages that were buffered during a pause may take to read. */
+const DRAIN_MS = 1_000;
+
 /** Notices when the follower may have received writes late, so that their arrival time is not taken for their write time. */
 export class ContactMonitor {
   readonly #clock: FollowerClock;
@@ -13,6 +16,8 @@ export class ContactMonitor {
   #lastTick = performance.now();
   #lastAnswer = performance.now();
   #lostAt: number | undefined;
+  #drainedAt = -Infinity;
+  #interruptions = 0;
 
   constructor(clock: FollowerClock) {
     this.#clock = clock;
@@ -34,13 +39,42 @@ export class ContactMonitor {
     return Math.floor(this.#clock.now() - (performance.now() - lostAt));
   }
 
+  /** Records that the watch begins anew. Its backlog accounts for an earlier loss of contact. */
+  recordInterruption(): void {
+    this.#interruptions++;
+    this.#lostAt = undefined;
+    this.#lastAnswer = this.#lastTick = performance.now();
+  }
+
+  /** Returns a function that tells whether the watch has run on without a pause or a reconnection since this call. */
+  watchInterruptions(): () => boolean {
+    const before = this.#interruptions;
+    return () => {
+      this.#detectContactLoss();
+      return this.#interruptions === before;
+    };
+  }
+
+  /** After a pause, the next messages may come from a server that has been replaced since, whatever revision it has now. */
+  beginDraining(): void {
+    this.#drainedAt = performance.now() + DRAIN_MS;
+  }
+
+  get isDraining(): boolean {
+    return performance.now() < this.#drainedAt;
+  }
+
   stop(): void {
+    this.#interruptions++;
     clearInterval(this.#timer);
   }
 
   #detectContactLoss(): void {
     const now = performance.now();
-    if (now - this.#lastTick > PAUSED_MS) this.#lostAt ??= this.#lastTick;
+    if (now - this.#lastTick > PAUSED_MS) {
+      this.#lostAt ??= this.#lastTick;
+      this.#interruptions++;
+    }
     if (now - this.#lastAnswer > CUT_MS) this.#lostAt ??= this.#lastAnswer;
     this.#lastTick = now;
   }

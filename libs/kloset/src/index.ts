@@ -41,6 +41,7 @@ export {
   CLUSTERS_PREFIX,
   clusterConfigObjectName,
   epochName,
+  EPOCHS_PREFIX,
   changeLogObjectName,
   hourOfId,
   isJoinedId,
@@ -162,6 +163,7 @@ export {
   listSegments,
   listSegmentObjects,
   readEncryptedSegment,
+  wouldBeIgnored,
   listSegmentsInObject,
 } from './change-log/segment-objects.ts';
 export {
@@ -176,11 +178,34 @@ export {
   SKEW_MS,
 } from './change-log/segment-header-summaries.ts';
 export { planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
-export { readRowChecksums } from './change-log/row-checksums.ts';
+export {
+  type ChangeLogHole,
+  findHoles,
+  formatRevisionSpan,
+  spanOfSnapshot,
+} from './change-log/change-log-holes.ts';
+export {
+  type Agreement,
+  type Checkpoints,
+  CLOCK_MARGIN_MS,
+  compareByObservation,
+  compareCheckpoints,
+  type HistoryPiece,
+  isObservation,
+  isSegment,
+  lastRevisionOf,
+  lastWriteTime,
+  listCheckpoints,
+  observedAtMs,
+} from './change-log/history-evidence.ts';
+export { readNewestSegments } from './change-log/newest-segments.ts';
+export { type SkippedObject } from './change-log/segment-headers.ts';
+export { readCheckpoints, readRowChecksums } from './change-log/row-checksums.ts';
 export {
   readSegmentsAfter,
   readTimelines,
-  selectSegmentsAfter,
+  readHistory,
+  type StoredHistory,
   type Timeline,
 } from './change-log/timelines.ts';
 export {

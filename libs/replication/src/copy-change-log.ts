@@ -1,3 +1,4 @@
+import { plural } from '@etcd-kloset/errors';
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import {
   isObjectError,
@@ -16,6 +17,10 @@ import {
   type Store,
   listSegmentsInObject,
   timeOfId,
+  EPOCHS_PREFIX,
+  parseObjectName,
+  readEpochStartTimes,
+  wouldBeIgnored,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
@@ -35,6 +40,8 @@ interface CopiedCluster {
   readonly snapshots: readonly string[];
 }
 
+/** An object counts from when its upload has finished. */
+const UPLOAD_MS = 60_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
 
 /**
@@ -42,7 +49,7 @@ const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSe
  * starts at the oldest snapshot in the target, so call it after the snapshots are copied. A problem with an
  * object causes a warning and does not affect the snapshots.
  *
- * @returns how much was copied, or would be in a dry run
+ * @returns how much was copied, or would be in a dry run. `ignored` counts the objects that were left out because of a key rotation.
  * @throws StorageError if a whole storage fails; the signal's reason
  */
 export async function copyChangeLog(
@@ -50,8 +57,10 @@ export async function copyChangeLog(
   to: Store,
   { cluster, snapshots }: CopiedCluster,
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
-): Promise<{ readonly objects: number; readonly bytes: number }> {
+): Promise<{ readonly objects: number; readonly bytes: number; readonly ignored?: number }> {
   const done = { objects: 0, bytes: 0 };
+  const ignored: ListedSegment[] = [];
+  let epochs: Awaited<ReturnType<typeof readEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
   const source = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
   const target = { store: abortableStore(to, signal), id: cluster };
@@ -59,12 +68,11 @@ export async function copyChangeLog(
   const copyObject = async (object: ListedSegment): Promise<void> => {
     const { id, size } = object;
     try {
-      if (!dryRun)
-        await putObject(
-          target.store,
-          changeLogObjectName(cluster, id),
-          await readEncryptedSegment(source, id),
-        );
+      const bytes = dryRun && epochs.length === 0 ? undefined : await readEncryptedSegment(source, id);
+      const arrival = epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_MS);
+      if (arrival !== undefined && wouldBeIgnored(id, bytes!, epochs, arrival))
+        return void ignored.push(object);
+      if (!dryRun) await putObject(target.store, changeLogObjectName(cluster, id), bytes!);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       // A missing object was pruned in the meantime, which needs no warning.
@@ -86,6 +94,7 @@ export async function copyChangeLog(
     const targetSegments = await listSegmentObjects(target);
     const names = new Set(targetSegments.map(({ id }) => id));
     const lacking = wanted.filter(({ id }) => !names.has(id));
+    if (lacking.length > 0) epochs = await readEpochStarts(source.store);
     await forEachConcurrently(
       lacking.filter(({ id }) => isJoinedId(id)),
       LIMITS,
@@ -101,11 +110,45 @@ export async function copyChangeLog(
       LIMITS,
       copyObject,
     );
+    // An object that was signed again has a newer twin, which the target has.
+    const usable = new Set(
+      await listMergedSegmentIds(
+        source,
+        wanted.filter((each) => !ignored.includes(each)),
+        ignored,
+      ),
+    );
+    const contents = await mapConcurrently(ignored, LIMITS.atOnce, (each) =>
+      listSegmentsInObject(source, each),
+    );
+    const leftOut = contents.filter(
+      (segments) => !segments.every(({ id }) => usable.has(id) || names.has(id)),
+    ).length;
+    if (leftOut === 0) return done;
+    warn?.(
+      `${plural(leftOut, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
+        'Run `etcd-kloset prune` on the source, which signs objects older than an hour with the new key, and copy again',
+    );
+    return { ...done, ignored: leftOut };
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
   }
   return done;
+}
+
+/** The announcements are not verified here. A forged one can only keep objects from being copied, which is reported. */
+async function readEpochStarts(store: Store): Promise<{ epoch: number; created: string }[]> {
+  const announced: number[] = [];
+  for await (const { name } of store.storage.list(EPOCHS_PREFIX))
+    if (parseObjectName(name).kind === 'epoch') announced.push(Number(parseObjectName(name).id));
+  return Array.from(
+    await readEpochStartTimes(
+      store,
+      announced.sort((a, b) => a - b),
+    ),
+    ([epoch, created]) => ({ epoch, created }),
+  );
 }
 
 /** Lists the ids of the segments inside merged objects, for the hours that `others` cover. */

@@ -43,7 +43,11 @@ export async function reencryptChangeLog(
   try {
     const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
     await forEachConcurrently(
-      readSegmentHeaders(source, new Date(since.id), signal),
+      readSegmentHeaders(source, new Date(since.id), signal, ({ id, reason }) =>
+        warn?.(
+          `part of the change log was not copied: ${id} ${reason === 'corrupt' ? 'is corrupt' : 'was written with a revoked key'}`,
+        ),
+      ),
       LIMITS,
       async (head) => {
         if (+head.arrived <= since.modified || targetIds.has(head.id)) return;

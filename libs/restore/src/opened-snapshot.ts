@@ -1,6 +1,6 @@
 import {
   createEmptyLiveRowTrackers,
-  isObjectError,
+  ignoreObjectError,
   findSnapshot,
   type KeyRing,
   KlosetStoreError,
@@ -21,6 +21,7 @@ import {
 import { createEventLoopYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
 import {
   collectLeaseTtls,
+  findDataLoss,
   replayChangeLog,
   verifyReplayAgainstRecordedHashes,
 } from '@etcd-kloset/change-log';
@@ -43,7 +44,7 @@ export async function openSnapshot(
 }
 
 /**
- * Refuses a snapshot as `latest` if its cluster's name may stand for two clusters.
+ * Refuses a snapshot as `latest` if it was taken after etcd lost its data, or if its cluster's name may stand for two clusters.
  *
  * @throws KlosetStoreError `snapshot.ambiguous`
  */
@@ -53,25 +54,34 @@ export async function requireUnambiguousName({
 }: Omit<OpenedSnapshot, 'map'>): Promise<void> {
   const { id, insteadOf } = summary;
   if (insteadOf === undefined) return;
-  let before = insteadOf;
-  try {
-    before = describeSnapshotOrigin(await readSummary(cluster, insteadOf));
-  } catch (error) {
-    if (!isObjectError(error)) throw error;
+  const loss = await findDataLoss(cluster, summary);
+  if (loss !== undefined) {
+    throw new KlosetStoreError(
+      'snapshot.ambiguous',
+      `${loss.message}. Snapshot ${id} was taken after the loss`,
+      {
+        advice: loss.advice,
+        context: { snapshot: id, insteadOf, reason: 'data-loss' },
+      },
+    );
   }
+  const other = await ignoreObjectError(readSummary(cluster, insteadOf));
+  const before = other === undefined ? insteadOf : describeSnapshotOrigin(other);
+  // A nearly empty snapshot is never offered first.
+  const choices = 10 * summary.rows.total < (other?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
   throw new KlosetStoreError(
     'snapshot.ambiguous',
     `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${before}`,
     {
       advice:
-        `Name the snapshot that you mean: ${id} or ${insteadOf}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
+        `Name the snapshot that you mean: ${choices.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
         'if another cluster was backed up by mistake, give that one a name of its own.',
       context: { snapshot: id, insteadOf },
     },
   );
 }
 
-/** Returns a warning if the cluster's name may stand for two clusters, for commands that continue anyway. */
+/** Returns the refusal of {@link requireUnambiguousName} as a warning, for commands that continue anyway. */
 export async function findNameAmbiguity(
   snapshot: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
 ): Promise<string | undefined> {

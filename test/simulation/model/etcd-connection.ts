@@ -108,7 +108,7 @@ class ModelConnection {
     const id = BigInt(clusterId);
     const header = { clusterId: id, memberId: id, revision: BigInt(state.revision) };
     if (this.#process.observations.at(-1)?.state !== state) this.#observe(state);
-    switch (method.path.split('/').at(-1)) {
+    switch (method.path.split('/').at(-1)!) {
       case 'Status': {
         const raft = {
           leader: id,
@@ -157,8 +157,9 @@ class ModelConnection {
       case 'UserList':
       case 'RoleList':
         return { header, names: [] };
-    }
+default:
     throw new Error(`The model of etcd does not implement ${method.path}.`);
+}
   }
 
   range({ key = Buffer.alloc(0), rangeEnd, revision = 0n }: Request): Row[] {
@@ -240,7 +241,9 @@ class ModelConnection {
 function readStartRevision(request: Buffer): number {
   let from = 0;
   const readCreateRequest = (_field: number, create: Uint8Array): void =>
-    readFields(create, { varint: (field, value) => void (field === 3 && (from = Number(value))) });
+    readFields(create, { varint: (field, value) => {
+if (field === 3) from = Number(value);
+} });
   readFields(request, { bytes: readCreateRequest });
   return from;
 }

@@ -46,8 +46,8 @@ export interface Period {
   readonly since: number;
 }
 
-/** An undefined value deletes the key. */
-export type Change = readonly [key: string, value: string | undefined, lease?: number];
+/** A null value deletes the key. */
+export type Change = readonly [key: string, value: string | null, lease?: number];
 
 /** What can happen to a cluster. `period` is an index into {@link EtcdModel.periods}. */
 export type Operation =
@@ -134,7 +134,7 @@ export class EtcdModel {
         const leases = disk.leases.filter((lease) => lease !== operation.lease);
         return write(
           { ...disk, leases },
-          deletions.map((key) => [key, undefined]),
+          deletions.map((key) => [key, null]),
         );
       }
       case 'compact':
@@ -178,7 +178,7 @@ function write(disk: Disk, changes: readonly Change[]): Disk {
   const rows: Row[] = [];
   for (const [userKey, userValue, lease = 0] of changes) {
     const previous = keys.get(userKey);
-    const isTombstone = userValue === undefined;
+    const isTombstone = userValue === null;
     if (isTombstone && previous === undefined) continue;
     const [createRevision, version] = [previous?.createRevision ?? revision, (previous?.version ?? 0) + 1];
     const name = [1, Buffer.from(userKey)] as const;

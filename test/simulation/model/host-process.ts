@@ -35,7 +35,9 @@ export class HostProcess extends SimulatedProcess {
   }
 
   static get current(): HostProcess {
-    return scheduler.process as HostProcess;
+    const { process } = scheduler;
+if (!(process instanceof HostProcess)) throw new Error('This code must run in a simulated process.');
+return process;
   }
 
   get isInstant(): boolean {

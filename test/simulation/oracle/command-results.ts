@@ -38,11 +38,13 @@ export async function expectWindowKept(
         before.restorableStates(era).has(state) &&
         !isRestorableInAnyEra(after, state),
     );
-    if (kind === 'segment' && lost !== undefined)
-      return world.report(
+    if (kind === 'segment' && lost !== undefined) {
+ world.report(
         'retention removes a restore point of the recovery window',
         `revision ${lost.revision} of era ${era} in ${store.name}`,
       );
+return;
+}
   }
 }
 

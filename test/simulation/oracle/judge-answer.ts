@@ -83,7 +83,7 @@ export function* judgeAnswer(
   }
   const { states, warnings } = answer;
   yield* judgeData(facts, answer);
-  if (isLossOpen && states.includes(facts.openDataLoss!.state))
+  if (isLossOpen && states.includes(facts.openDataLoss.state))
     yield `${kind} restores the snapshot after a data loss`;
   if (
     states.length === 0 ||

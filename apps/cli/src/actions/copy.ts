@@ -58,7 +58,7 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
     report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
   }
   report.answer(outcomeDocument(outcome, { from, to, dryRun }), () => formatCopyResult(outcome, to));
-  return failed.length === 0 ? 0 : 1;
+  return failed.length + (outcome.followedIgnored ?? 0) === 0 ? 0 : 1;
 };
 
 function buildThawRequest(from: Store, wanted: readonly ClusterChunks[], signal: AbortSignal): ThawRequest {

@@ -72,6 +72,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
 function buildCommonImportOptions({ options, report, signal }: ImportInvocation) {
   return {
     skipHashCheck: options.skipHashCheck,
+    isNewCluster: options.newCluster,
     labels: collectLabels(options.label),
     attach: options.attach,
     attachPreset: options.attachPreset,

@@ -3,6 +3,7 @@ import {
   type KeyRing,
   listClusters,
   describeLoss,
+  formatRevisionSpan,
   openStore,
   parseObjectName,
   planRepair,
@@ -140,6 +141,8 @@ function formatStep(step: RepairStep): string {
       return `mark snapshot ${parseObjectName(object).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
     case 'mark whole':
       return `mark snapshot ${parseObjectName(object).id} as complete again`;
+    case 'mark lost':
+      return `record that the change log has permanently lost ${formatRevisionSpan(step.revisions)}`;
     case 'remove':
       return `delete ${object}: it is corrupt and not needed`;
   }

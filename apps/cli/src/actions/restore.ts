@@ -84,7 +84,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     const snapshot =
       revision === undefined ? named : await deriveSnapshotAtRevision(named, revision, invocation.signal);
     const isPointInTime = (invocation.options.time ?? revision) !== undefined;
-    const newer = isPointInTime ? undefined : await warnAboutNewerChanges(snapshot, invocation);
+    const newer = isPointInTime
+      ? undefined
+      : await warnAboutNewerChanges(snapshot, invocation, typed === 'latest');
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
     const { output, dataDir, thawPlan: plan } = invocation.options;
     if (output !== undefined && plan !== true) await requireFreeOutput(output);

@@ -11,6 +11,10 @@ import { confirmation, choice, flag, list, value, withDefault, withFormerName } 
 import { parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
+export const newClusterOption = confirmation(
+  'confirm that the name now belongs to a different cluster, such as one that was rebuilt from scratch',
+);
+
 export const labelAndAttachOptions = {
   label: list('KEY=VALUE', 'add a label to the snapshot', parseLabel),
   attach: list(
@@ -55,9 +59,7 @@ export const backupOptions = {
     flag("if `follow` runs for this cluster: compare the recent change log with etcd's history"),
   ),
   requireProof: flag('fail if the snapshot could not be verified (it is still stored)'),
-  newCluster: confirmation(
-    'confirm that the name now belongs to a different cluster, such as one that was rebuilt from scratch',
-  ),
+  newCluster: newClusterOption,
   ...spoolOption,
   ...cacheOptions,
   ...keyOptions,

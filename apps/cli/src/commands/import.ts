@@ -1,3 +1,4 @@
+import { newClusterOption } from './backup.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -22,6 +23,7 @@ export const importOptions = {
   skipHashCheck: flag(
     "accept a file without a trailing SHA-256, such as a copy of a stopped member's db file",
   ),
+  newCluster: newClusterOption,
   ...labelAndAttachOptions,
   ...spoolOption,
   ...cacheOptions,

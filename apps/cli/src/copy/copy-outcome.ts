@@ -16,6 +16,8 @@ export interface CopyOutcome {
   readonly snapshots: readonly SnapshotOutcome[];
   /** How many change-log objects were copied, or would be. */
   readonly followed: number;
+  /** How many change-log objects were left out, because the destination would ignore their rotated key. */
+  readonly followedIgnored?: number | undefined;
   /** How many objects were copied, or would be. Undefined when re-encrypting. */
   readonly objects: number | undefined;
   readonly bytes: number | undefined;
@@ -26,7 +28,7 @@ export interface CopyOutcome {
 export const NO_KEY_FILES: CopyOutcome['keyFiles'] = { carried: [], onlyThere: [] };
 
 export function outcomeDocument(
-  { keys, snapshots, followed, objects, bytes, keyFiles }: CopyOutcome,
+  { keys, snapshots, followed, followedIgnored = 0, objects, bytes, keyFiles }: CopyOutcome,
   where: { readonly from: string; readonly to: string; readonly dryRun: boolean },
 ) {
   return {
@@ -40,6 +42,7 @@ export function outcomeDocument(
       error: error === undefined ? null : errorDocument(error),
     })),
     followed,
+    followedIgnored,
     objects: objects ?? null,
     bytes: bytes ?? null,
     keyFiles,

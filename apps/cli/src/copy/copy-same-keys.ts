@@ -61,13 +61,14 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     bytes += size;
     report.progress({ stage: 'copy', objects, bytes, expected: Math.max(expected, bytes) });
   };
-  const followed = { objects: 0, bytes: 0 };
+  const followed = { objects: 0, bytes: 0, ignored: 0 };
   const copyChangeLogFor = async (plan: CopyPlan): Promise<void> => {
     const { cluster, listing, missing } = plan;
     const which = { cluster, snapshots: [...listing.snapshots, ...missing] };
     const carried = await copyChangeLog(from, to, which, { dryRun, signal, onCopied, warn: report.warn });
     followed.objects += carried.objects;
     followed.bytes += carried.bytes;
+    followed.ignored += carried.ignored ?? 0;
   };
   for (const plan of plans) {
     const record = createOutcomeRecorder(work, plan.cluster, outcomes);
@@ -92,7 +93,10 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     bytes: expected + followed.bytes,
   };
   return {
-    ...{ keys: 'same', snapshots: outcomes, followed: followed.objects },
+    keys: 'same',
+    snapshots: outcomes,
+    followed: followed.objects,
+    followedIgnored: followed.ignored,
     ...(dryRun ? planned : { objects, bytes }),
     keyFiles,
   };

@@ -1,6 +1,7 @@
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import {
   findNewestWriteAfterSnapshot,
+  listSnapshotWarnings,
   type NewestWrite,
   resolveRestorePoint as resolveInCatalog,
   type TargetTime,
@@ -72,7 +73,9 @@ export async function resolveRestorePoint(
 export async function warnAboutNewerChanges(
   snapshot: OpenedSnapshot,
   { report, signal }: Context,
+  isLatest = false,
 ): Promise<NewestWrite | undefined> {
+  (await listSnapshotWarnings({ ...snapshot, isLatest })).forEach(report.warn);
   const newer = await findNewestWriteAfterSnapshot(snapshot, signal);
   if (newer !== undefined) {
     report.warn(

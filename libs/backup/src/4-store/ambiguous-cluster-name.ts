@@ -1,23 +1,16 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
+import { isSameEtcd, type RowOverlap } from '@etcd-kloset/change-log';
 import {
-  isObjectError,
-  isBackdatedId,
-  iterateLiveRows,
-  matchRowsAgainstParent,
-  readSummary,
-  createTableLoader,
-  timeOfId,
   type Cluster,
+  ignoreObjectError,
+  isBackdatedId,
+  readSummary,
   type SnapshotSummary,
+  timeOfId,
 } from '@etcd-kloset/kloset';
-import { type RowSequence } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder, type Observer } from '@etcd-kloset/pipeline';
-import {
-  selectReusableParentChunks,
-  readFirstReadableParent,
-  type Parent,
-  type ReadParent,
-} from './parent-snapshot.ts';
+import { type Observer } from '@etcd-kloset/pipeline';
+import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
+import { type CompareRows } from './row-overlap.ts';
 
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
@@ -32,6 +25,8 @@ const MAX_SNAPSHOTS_SEARCHED = 16;
 const CLAIM_EXPIRY_MS = 7 * 24 * 60 * 60 * 1000;
 /** The share of rows that unrelated clusters may have in common by chance, such as example data. */
 const CHANCE_OVERLAP = 0.1;
+/** A cluster that went back to less than this share of its rows has lost its data. A new control plane repeats its first writes. */
+const MIN_SURVIVING_SHARE = 0.01;
 
 /** The parent of a backup, chosen with knowledge of the etcd cluster id. */
 export interface OwnParent extends ReadParent {
@@ -60,102 +55,97 @@ export async function chooseParentFromSameCluster(
   const before = read.listing.snapshots
     .filter((id) => id < latest.id && !isBackdatedId(id))
     .slice(-MAX_SNAPSHOTS_SEARCHED);
-  const summaries = await mapConcurrently(before.reverse(), 4, (id) => tryReadSummary(cluster, id));
+  const summaries = await mapConcurrently(before.reverse(), 4, (id) =>
+    ignoreObjectError(readSummary(cluster, id)),
+  );
   const own = summaries.find((each) => each?.etcd.clusterId === clusterId);
   if (own === undefined) return read;
   const parent = await readFirstReadableParent(cluster, [{ id: own.id }], read, warn);
   return parent.snapshot === undefined ? read : { ...parent, rival: latest };
 }
 
-async function tryReadSummary(cluster: Cluster, id: string): Promise<SnapshotSummary | undefined> {
-  try {
-    return await readSummary(cluster, id);
-  } catch (error) {
-    if (!isObjectError(error)) throw error;
-    return undefined;
-  }
-}
-
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
 interface Newcomer {
-  readonly clusterId: string | undefined;
+  readonly etcd: SnapshotSummary['etcd'];
+  readonly isRolledBack: boolean;
   readonly time: Date;
   readonly revision: number;
   readonly compactRevision: number;
   readonly rows: number;
-  /** How many of its rows the parent has. Undefined if some rows could not be compared. */
-  readonly known: number | undefined;
-}
-
-/** @returns the snapshot id for `insteadOf`, or undefined if the name appears to refer to this cluster */
-export function findLastUnambiguousSnapshotId(
-  newcomer: Newcomer,
-  { summary: parent }: Pick<Parent, 'summary'>,
-  rival: SnapshotSummary | undefined,
-): string | undefined {
-  if (parent === undefined) return undefined;
-  if (rival !== undefined) {
-    // One switch back may be an undone restore. The name is ambiguous only if the two clusters keep
-    // alternating.
-    const isByTurns = rival.parent !== undefined && rival.parent < parent.id;
-    return parent.insteadOf !== undefined || isByTurns ? rival.id : undefined;
-  }
-  if (!mayDescendFromParent(newcomer, parent)) return parent.insteadOf ?? parent.id;
-  const { insteadOf } = parent;
-  const isSilent =
-    insteadOf !== undefined && newcomer.time.getTime() - timeOfId(insteadOf).getTime() > CLAIM_EXPIRY_MS;
-  return isSilent ? undefined : insteadOf;
+  readonly compareRows: CompareRows;
 }
 
 /**
- * Whether the rows descend from the given unambiguous snapshot, through a restore after the name became
- * ambiguous. The etcd cluster id cannot decide this, because it stays the same when a cluster loses its disk.
+ * @param previous the snapshot that the new one should descend from
+ * @returns the snapshot id for `insteadOf`, or undefined if the name appears to refer to this cluster
  */
-export async function isRestoredFrom(
+export async function findLastUnambiguousSnapshotId(
   cluster: Cluster,
-  id: string,
-  read: ReadParent,
-  rows: RowSequence,
-  warn: (sentence: string) => void,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  const { summary, map, chunks } = selectReusableParentChunks(
-    await readFirstReadableParent(cluster, [{ id }], read, warn),
-    'rows',
-    warn,
-  );
-  if (summary === undefined || map === undefined) return false;
-  let shared = 0;
-  const yieldIfDue = createEventLoopYielder(signal);
-  for await (const { batch, chunk } of matchRowsAgainstParent(
-    rows,
-    iterateLiveRows(chunks, createTableLoader(cluster, map.tables)),
-  )) {
-    await yieldIfDue();
-    for (let at = 0; at < batch.count; at++) if (chunk[at]! >= 0) shared++;
+  newcomer: Newcomer,
+  previous: SnapshotSummary,
+  { rival, listing }: Pick<OwnParent, 'rival' | 'listing'>,
+): Promise<string | undefined> {
+  const { insteadOf } = previous;
+  /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data stands in for it. */
+  const descendsFrom = async (id: string, summary?: SnapshotSummary): Promise<boolean | undefined> => {
+    for (const each of listing.snapshots
+      .filter((other) => other <= id)
+      .slice(-MAX_SNAPSHOTS_SEARCHED)
+      .reverse()) {
+      const earlier = each === summary?.id ? summary : await ignoreObjectError(readSummary(cluster, each));
+      if (
+        earlier === undefined ||
+        (each !== id && (earlier.insteadOf !== undefined || earlier.source === 'file'))
+      )
+        continue;
+      const overlap = await newcomer.compareRows(earlier);
+      if (overlap !== undefined) return mayDescendFrom(newcomer, earlier, overlap);
+    }
+    return undefined;
+  };
+  const descends = (await descendsFrom(previous.id, previous)) ?? true;
+  if (rival !== undefined) {
+    // One switch back may be an undone restore. The name is ambiguous only if the two clusters keep alternating.
+    const isByTurns = rival.parent !== undefined && rival.parent < previous.id;
+    if (descends && insteadOf === undefined) return isByTurns ? rival.id : undefined;
+    return (await descendsFrom(rival.id, rival)) === true ? undefined : rival.id;
   }
-  return hasSignificantRowOverlap(shared, rows.count, summary);
+  if (insteadOf === undefined) return descends ? undefined : previous.id;
+  if (descends && newcomer.time.getTime() - timeOfId(insteadOf).getTime() > CLAIM_EXPIRY_MS) return undefined;
+  // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
+  // disk keeps the id.
+  const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
+  const overlap = certain && (await newcomer.compareRows(certain));
+  return overlap !== undefined && isRestoredFrom(newcomer, certain!, overlap) ? undefined : insteadOf;
 }
 
-function hasSignificantRowOverlap(
-  shared: number,
-  rows: number,
-  { rows: { total } }: SnapshotSummary,
+function isRestoredFrom(
+  newcomer: Newcomer,
+  earlier: SnapshotSummary,
+  { sharedRows, storedRows }: RowOverlap,
 ): boolean {
-  return shared > Math.min(rows, total) * CHANCE_OVERLAP;
+  const byChance = isOtherEtcd(newcomer, earlier) ? Math.min(newcomer.rows, storedRows) * CHANCE_OVERLAP : 0;
+  return sharedRows > Math.max(byChance, storedRows * MIN_SURVIVING_SHARE);
 }
 
-/** Whether the new snapshot may be from the parent's cluster, or from a cluster that was restored from it. */
-function mayDescendFromParent(
-  { clusterId, revision, compactRevision, rows, known }: Newcomer,
-  parent: SnapshotSummary,
-): boolean {
-  if (known === undefined || parent.rows.total === 0) return true;
-  const other = parent.etcd.clusterId;
-  if (clusterId !== undefined && other !== undefined && clusterId !== other)
-    return hasSignificantRowOverlap(known, rows, parent);
-  // A compaction may have removed all of the parent's rows. Otherwise at least its last row must still exist.
-  return known > 0 || Math.min(revision, compactRevision) >= parent.revision;
+/** An imported file does not say which etcd wrote it. */
+function isOtherEtcd(newcomer: Newcomer, earlier: SnapshotSummary): boolean {
+  return (
+    newcomer.etcd.clusterId !== undefined &&
+    earlier.etcd.clusterId !== undefined &&
+    !isSameEtcd(earlier, newcomer)
+  );
+}
+
+/** Whether the new snapshot may be from the cluster of an earlier one, or from a cluster that was restored from it. */
+function mayDescendFrom(newcomer: Newcomer, earlier: SnapshotSummary, overlap: RowOverlap): boolean {
+  const { isRolledBack, revision, compactRevision } = newcomer;
+  const { storedRows, storedRevision, sharedRows, olderRows, hasDiverged } = overlap;
+  if (storedRows === 0) return !isOtherEtcd(newcomer, earlier);
+  if (isOtherEtcd(newcomer, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
+    return isRestoredFrom(newcomer, earlier, overlap);
+  // A compaction may have removed all of the earlier rows. Otherwise at least the last one must still exist.
+  return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
 }
 
 export function warnAboutAmbiguousName({ warn }: Observer, name: string, certain: string): void {

@@ -66,7 +66,13 @@ export async function readParent(
 ): Promise<ReadParent> {
   const begun = new Date();
   const listing = await listClusterObjects(cluster);
-  await requireCurrentEpoch(cluster, { epochs: listing.markers.epoch, begun, now: new Date(), warn });
+  await requireCurrentEpoch(cluster, {
+    epochs: listing.markers.epoch,
+    isFirstSnapshot: listing.snapshots.length === 0,
+    begun,
+    now: new Date(),
+    warn,
+  });
   const damaged = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });

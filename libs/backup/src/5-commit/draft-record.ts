@@ -5,7 +5,10 @@ import {
   newBackdatedId,
   newTimestampedId,
   putRetraction,
+  observedAtMs,
   readSummary,
+  SKEW_MS,
+  timeOfId,
   type SnapshotSummary,
   timestampPrefix,
   ignoreObjectError,
@@ -16,9 +19,11 @@ import {
   findDifferingSegments,
   type ChangeLogGap,
   detectTimeline,
-  findFirstRowChecksums,
+  findFirstRows,
+  type HistoryEnd,
   type ObservedState,
-  readStoredHistory,
+  readHistoryEnd,
+  type TimelineLink,
 } from '@etcd-kloset/change-log';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type Verdict } from '../3-prove/compare-hashes.ts';
@@ -26,12 +31,12 @@ import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
-  isRestoredFrom,
   findLastUnambiguousSnapshotId,
   type OwnParent,
   warnAboutAmbiguousName,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { type Parent } from '../4-store/parent-snapshot.ts';
+import { type CompareRows, compareWithChangeLog, createRowComparison } from '../4-store/row-overlap.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
 
@@ -103,14 +108,18 @@ export async function draftRecord(
   stored: StoredRowsResult,
   found: Found,
 ): Promise<SnapshotDraft> {
-  const { cluster, startedAt } = options;
-  const [attached, etcd] = await Promise.all([
+  const { cluster, startedAt, signal } = options;
+  const isLive = options.readClusterRevision !== undefined;
+  const [attached, end] = await Promise.all([
     storeAttachments(cluster, options.attachments, parent),
-    addTimeline(options, parent, found),
+    isLive ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
   ]);
+  const compareRows = createRowComparison(cluster, found.sequence, parent, stored, signal);
+  const link = await linkToStoredHistory(options, end, compareRows, found);
+  const etcd = { ...options.facts.etcd, ...link };
   const clockOffsetMs = await options.clockOffset;
-  const lastRowCrc = found.sequence && findFirstRowChecksums(found.sequence, found.revision)?.crc;
-  const insteadOf = await resolveUnambiguousSnapshot(options, parent, stored, found);
+  const lastRowCrc = findFirstRows(found.sequence, new Set([found.revision])).get(found.revision)?.crc;
+  const insteadOf = await resolveUnambiguousSnapshot(options, parent, { end, link, compareRows }, found);
   if (options.isFollowed === true) await compareChangeLogWithSnapshot(options, etcd, found);
   if (options.judgedBefore !== true) {
     warnIfRowCountHalved(options, parent.summary, found);
@@ -120,7 +129,7 @@ export async function draftRecord(
   options.signal?.throwIfAborted();
   const { time, isDoubted } = options.facts;
   const id = await newSnapshotId(cluster, parent.listing.snapshots, {
-    time,
+    time: isLive ? sortAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary) : time,
     revision: found.revision,
     isDoubted,
   });
@@ -152,19 +161,25 @@ export async function draftRecord(
   };
 }
 
-async function addTimeline(
-  { cluster, facts: { etcd }, readClusterRevision, startedAt, signal }: RecordOptions,
-  parent: Parent,
+/** @returns undefined unless the snapshot was taken from a running cluster */
+async function linkToStoredHistory(
+  { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
+  end: HistoryEnd | undefined,
+  compareRows: CompareRows,
   { revision, sequence, verdict }: Found,
-): Promise<SnapshotSummary['etcd']> {
-  if (readClusterRevision === undefined) return etcd;
-  const stored = await readStoredHistory(cluster, parent.summary, parent.listing.snapshots, signal);
-  // The rows of a corrupt member differ from the store without any rollback.
-  const rows = verdict.proof === 'mismatch' ? undefined : sequence;
-  return {
-    ...etcd,
-    timeline: await detectTimeline(cluster, stored, { etcd, revision, rows, startedAt, readClusterRevision }),
-  };
+): Promise<TimelineLink | undefined> {
+  if (readClusterRevision === undefined) return undefined;
+  return detectTimeline(end, {
+    etcd,
+    revision,
+    // The rows of a corrupt member differ from the store without any rollback.
+    rows: verdict.proof === 'mismatch' ? undefined : sequence,
+    epoch: cluster.ring.epoch,
+    startedAtMs: startedAt.getTime() + ((await clockOffset) ?? 0),
+    isConfirmed: verdict.proof === 'proven',
+    readClusterRevision,
+    compareRows,
+  });
 }
 
 async function compareChangeLogWithSnapshot(
@@ -207,41 +222,38 @@ async function compareChangeLogWithSnapshot(
  * ambiguous.
  */
 async function resolveUnambiguousSnapshot(
-  options: RecordOptions,
+  { cluster, facts, judgedBefore, isNewCluster, signal }: RecordOptions,
   parent: ChosenParent,
-  stored: StoredRowsResult,
-  { encoding, revision, compactRevision, total, sequence }: Found,
+  {
+    end,
+    link,
+    compareRows,
+  }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
+  { revision, compactRevision, total: rows, sequence }: Found,
 ): Promise<string | undefined> {
-  const { cluster, facts, judgedBefore, isNewCluster } = options;
-  if (judgedBefore === true || isNewCluster === true || facts.isDoubted === true) return undefined;
-  const isCompared =
-    encoding === 'rows' &&
-    parent.summary?.encoding === 'rows' &&
-    parent.chunks.length === parent.map?.rowChunks.length &&
-    stored.sawAll;
+  // An imported file says nothing about the cluster that the name stands for, if a snapshot of that cluster exists.
+  const previous = end?.snapshot ?? parent.summary;
+  if (judgedBefore === true || isNewCluster === true || facts.isDoubted === true || previous === undefined)
+    return undefined;
+  const isContinued =
+    link !== undefined && link.linkedRevision > 0 && link.timeline === previous.etcd.timeline;
+  if (isContinued && previous.insteadOf === undefined && parent.read.rival === undefined) return undefined;
+  const compareWithStored: CompareRows = async (snapshot) =>
+    (snapshot.rows.total === 0 &&
+      sequence &&
+      end &&
+      (await compareWithChangeLog(cluster, snapshot, sequence, signal))) ||
+    compareRows(snapshot);
   const newcomer = {
-    clusterId: facts.etcd.clusterId,
+    etcd: facts.etcd,
+    isRolledBack: end !== undefined && link?.linkedRevision === 0,
     time: facts.time,
     revision,
     compactRevision,
-    rows: total,
-    known: isCompared ? stored.knownRows : undefined,
+    rows,
+    compareRows: compareWithStored,
   };
-  const id = findLastUnambiguousSnapshotId(newcomer, parent, parent.read.rival);
-  // If the parent was itself ambiguous, check whether this cluster was restored from the last unambiguous
-  // snapshot.
-  const isOlder = id !== undefined && id === parent.summary?.insteadOf;
-  if (!isOlder || sequence === undefined) return id;
-  return (await isRestoredFrom(
-    cluster,
-    id,
-    parent.read,
-    sequence,
-    createWarnCallback(options),
-    options.signal,
-  ))
-    ? undefined
-    : id;
+  return findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read);
 }
 
 function buildSummary(
@@ -307,6 +319,13 @@ function buildSummary(
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
+}
+
+/** Ids order snapshots. If the clocks of two hosts disagree, the id of the later snapshot is moved behind that of the earlier one. */
+function sortAfterParent(time: Date, clockOffsetMs = 0, parent: SnapshotSummary | undefined): Date {
+  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime() + clockOffsetMs) return time;
+  const earliest = timeOfId(parent.id).getTime() + 1;
+  return earliest > time.getTime() && earliest - time.getTime() <= 2 * SKEW_MS ? new Date(earliest) : time;
 }
 
 interface NewSnapshot {

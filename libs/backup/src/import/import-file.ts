@@ -44,6 +44,8 @@ export interface ImportOptions extends Observer, AttachOptions {
   readonly time?: Date | undefined;
   /** Accepts a copied database file, which has no trailing checksum, like `etcdutl --skip-hash-check`. */
   readonly skipHashCheck?: boolean | undefined;
+  /** Declares that the name refers to the file's cluster from now on. */
+  readonly isNewCluster?: boolean | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The members of the source cluster, if known. A recovery builds the new cluster from them. */
   readonly members?: readonly KnownMember[] | undefined;
@@ -152,6 +154,7 @@ export async function importSnapshot(
       prove: () =>
         Promise.resolve(unprovenVerdict('it was imported from a file, so no cluster could verify it', [])),
       opaqueVerdict: (reason) => unprovenVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
+      isNewCluster: options.isNewCluster,
       warnings,
       attachments: [...attached, ...fromArchive],
       parent,

@@ -142,8 +142,11 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       ...[`${first + 1n}/0 b`, `${first + 1n}/1 c`, `${first + 1n}/2 a`],
       ...[`${first + 2n}/0 b`, `${first + 2n}/1 c`],
     ]);
-    const last = (await stretches()).at(-1)!;
+    const [last, heartbeat] = (await stretches()).slice(-2) as [Segment, Segment];
     expect(last.times.at(-1)![0]).toBe(last.to);
+    expect([heartbeat.after, heartbeat.to, heartbeat.previous]).toEqual([last.to, last.to, last.id]);
+    // Only a follower that was stopped promises no further segment.
+    expect([last.nextRecordBy, heartbeat.nextRecordBy]).toEqual([expect.any(Number), undefined]);
     expect(said.join('\n')).toContain('Taking a full snapshot');
   });
 
@@ -303,12 +306,14 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     const connection = { endpoints: [`http://127.0.0.1:${proxy.port}`], onlyEndpoints: true };
     const { stop } = follow({ connection, onGap: (gap) => gaps.push(gap) });
     try {
-      for (const key of ['a', 'left out']) await writer.put(key, '');
+      // A reconnection compares the last 16 revisions, so the difference must be older.
+      const later = Array.from({ length: 16 }, () => 'last');
+      for (const key of ['a', 'left out', ...later]) await writer.put(key, '');
       await untilReached(await writer.put('last', ''));
       // To the follower this looks like the same cluster with a different write at revision 3.
       proxy.cut('drop');
       await beginAnew();
-      for (const key of ['a', 'a', 'last', 'a']) await writer.put(key, '');
+      for (const key of ['a', 'a', ...later, 'last', 'a']) await writer.put(key, '');
       await proxy.heal();
       await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
       await untilReached(await writer.put('a', ''));
@@ -317,10 +322,10 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       await proxy.close();
     }
     expect(gaps).toEqual([
-      { after: 2, reason: expect.stringContaining('between revisions 2 and 5') as string },
+      { after: 2, reason: expect.stringContaining('between revisions 2 and 21') as string },
     ]);
     const checked = await checkStore(test.cluster.store, { ring: test.ring });
-    expect(checked.gaps).toContainEqual({ cluster: test.cluster.id, after: 2, to: 4 });
+    expect(checked.gaps).toContainEqual({ cluster: test.cluster.id, after: 2, to: 20 });
   });
 
   it('fails when its key was revoked, or when the base snapshot fails', async () => {

@@ -63,7 +63,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'import':
-    & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
+    & Flags<'skipHashCheck' | 'newCluster' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'restore':

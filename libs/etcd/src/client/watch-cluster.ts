@@ -42,11 +42,14 @@ export async function* watchCluster(
   let last: WatchedRevision | undefined;
   let lagTimeoutMs = usualLagMs;
   let fragments = false;
+  let wasInterrupted = false;
   for (let failures = 0; ; failures++) {
     let member: Member | undefined;
     const begun = performance.now();
     try {
       member = chooseMember(await unlessCancelled(cluster.members(), signal), failed);
+      if (wasInterrupted) await options.beforeResume?.();
+      wasInterrupted = false;
       const before = last?.events.map(({ keyValue }) => keyValue) ?? options.before;
       const mayStartAtCompaction = last === undefined && options.mayStartAtCompaction;
       const current = { ...options, from, before, lagTimeoutMs, fragments, mayStartAtCompaction };
@@ -73,6 +76,7 @@ export async function* watchCluster(
       if (getErrorCode(error) === 'etcd.stalled') lagTimeoutMs *= 2;
       const pause = PAUSES_MS[failures];
       if (!isTemporary(error) || pause === undefined) throw error;
+      wasInterrupted = true;
       if (member !== undefined) failed.add(member.id);
       await sleep(pause, undefined, { signal }).catch(() => undefined);
     }

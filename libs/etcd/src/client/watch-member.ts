@@ -26,6 +26,8 @@ export interface WatchOptions {
    * has at most this revision.
    */
   readonly onClusterRevision?: ((revision: bigint, time: Date) => void) | undefined;
+  /** Called before the watch resumes after an interruption, once a member can be reached. Its error counts as the watch's own. */
+  readonly beforeResume?: (() => Promise<void>) | undefined;
 }
 
 export interface MemberWatchOptions extends WatchOptions {

@@ -7,6 +7,7 @@
  * - A plan never crosses a gap or a retracted revision range.
  */
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { isObservation } from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
 export interface ReplayPlan {
@@ -39,7 +40,7 @@ export function planReplay(
   const retraction = firstRetraction(candidates, reached);
   const limit = Math.min(target, retraction?.reached ?? Infinity);
   const sorted = candidates
-    .filter(({ id, to, missed }) => missed === undefined && to > reached && !unusable.has(id))
+    .filter((each) => isObservation(each) && each.to > reached && !unusable.has(each.id))
     .sort((a, b) => a.after - b.after);
   const continuesChain = ({ after, before }: SegmentOutline): boolean =>
     after < reached || before === undefined || crc === undefined || before === crc;

@@ -1,6 +1,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, createTableLoader } from '../rows/live-rows.ts';
+import { type Checkpoints } from './history-evidence.ts';
 
 /** Identifies the first row of a revision. After a rollback, the same revision has a different row. */
 export interface RowChecksums {
@@ -34,4 +35,24 @@ export async function readRowChecksums(
     }
   }
   return undefined;
+}
+
+/**
+ * Looks up the first rows of some revisions in a snapshot's tables. It needs no owner key.
+ *
+ * @throws KlosetStoreError
+ */
+export async function readCheckpoints(
+  cluster: Cluster,
+  { tables, rowChunks }: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
+  revisions: ReadonlySet<number>,
+): Promise<Checkpoints> {
+  const checkpoints = new Map<number, number>();
+  for await (const { count, main, sub, crc } of iterateLiveRows(
+    rowChunks,
+    createTableLoader(cluster, tables),
+  ))
+    for (let row = 0; row < count; row++)
+      if (sub[row] === 0 && revisions.has(main[row]!)) checkpoints.set(main[row]!, crc[row]!);
+  return checkpoints;
 }

@@ -1,5 +1,5 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { readSegmentHeaders, type StoredSegment } from './segment-headers.ts';
+import { readSegmentHeaders, type SkippedObject, type StoredSegment } from './segment-headers.ts';
 import { lastReceivedMs, readWriteTimes } from './write-times.ts';
 
 /** The largest tolerated difference between the clocks of two hosts. */
@@ -13,7 +13,7 @@ export interface SegmentOutline extends Omit<StoredSegment, 'times' | 'several'>
   readonly receivedMs: number;
 }
 
-function outlineSegment(header: StoredSegment): SegmentOutline {
+export function outlineSegment(header: StoredSegment): SegmentOutline {
   const { times: _times, several: _several, ...outline } = header;
   return { ...outline, writeTimes: readWriteTimes(header), receivedMs: lastReceivedMs(header) };
 }
@@ -28,11 +28,12 @@ export async function readSegmentOutlines(
   cluster: Cluster,
   since: Date,
   signal?: AbortSignal,
+  onSkipped?: (object: SkippedObject) => void,
 ): Promise<readonly SegmentOutline[]> {
   // A time in the future came from a wrong clock, and says nothing about where the segments are.
   const from = since.getTime() > Date.now() + SKEW_MS ? 1 : Math.max(1, since.getTime() - SKEW_MS);
   const outlines: SegmentOutline[] = [];
-  for await (const header of readSegmentHeaders(cluster, new Date(from), signal))
+  for await (const header of readSegmentHeaders(cluster, new Date(from), signal, onSkipped))
     outlines.push(outlineSegment(header));
   return outlines;
 }

@@ -37,6 +37,11 @@ export interface StoredSegment extends SegmentHeader {
 /** The requests are small, so latency dominates their time. */
 const AT_ONCE = 8;
 
+/** An object of the change log that readers cannot use. */
+export interface SkippedObject extends ListedSegment {
+  readonly reason: 'corrupt' | 'revoked-key';
+}
+
 /**
  * Reads the headers of all segments since a time, in the order of their ids. Corrupt segments, and segments
  * written with a revoked key, are skipped.
@@ -47,6 +52,7 @@ export async function* readSegmentHeaders(
   cluster: Cluster,
   since: Date,
   signal?: AbortSignal,
+  onSkipped: (object: SkippedObject) => void = () => undefined,
 ): AsyncGenerator<StoredSegment> {
   const after = changeLogObjectName(cluster.id, newTimestampedId(new Date(since.getTime() - 1)));
   // Credentials that were issued before continuous backup was set up may not list this prefix.
@@ -54,8 +60,10 @@ export async function* readSegmentHeaders(
   const hours = Map.groupBy(listed, ({ id }) => hourOfId(id));
   for await (const { result } of mapInOrder(hours.values(), AT_ONCE, (hour) =>
     readHeadersOfHour(cluster, hour, signal),
-  ))
-    for (const head of result) if (timeOfId(head.id) >= since) yield head;
+  )) {
+    result.skipped.forEach(onSkipped);
+    for (const head of result.headers) if (timeOfId(head.id) >= since) yield head;
+  }
 }
 
 /** @param objects all objects with segments of one hour */
@@ -64,14 +72,19 @@ async function readHeadersOfHour(
   objects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
   isSecondLook = false,
-): Promise<readonly StoredSegment[]> {
+): Promise<{ readonly headers: readonly StoredSegment[]; readonly skipped: readonly SkippedObject[] }> {
+  const skipped: SkippedObject[] = [];
   let gone = 0;
   const read = async (object: ListedSegment): Promise<readonly StoredSegment[]> => {
     try {
-      return await readHeadersOfObject(cluster, object, signal);
+      const all = await readHeadersOfObject(cluster, object, signal);
+      const valid = all.filter((head) => arrivedBeforeRevocation(cluster, head));
+      if (valid.length < all.length) skipped.push({ ...object, reason: 'revoked-key' });
+      return valid;
     } catch (error) {
       if (signal?.aborted === true || !isObjectError(error)) throw error;
       if (error.code === 'storage.not-found' || error.code === 'object.missing') gone++;
+      else skipped.push({ ...object, reason: error.code === 'key.ended' ? 'revoked-key' : 'corrupt' });
       return [];
     }
   };
@@ -88,7 +101,7 @@ async function readHeadersOfHour(
   // A prune has merged some objects since they were listed.
   if (gone > 0 && !isSecondLook)
     return readHeadersOfHour(cluster, await listObjectsOfHour(cluster, objects[0]!.id, signal), signal, true);
-  return sortUniqueById(heads.filter((head) => arrivedBeforeRevocation(cluster, head)));
+  return { headers: sortUniqueById(heads), skipped };
 }
 
 /** Whether a segment arrived before its key was revoked. */

@@ -12,6 +12,7 @@ import {
 import { verifyChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES } from '../objects/header.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listJoinedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
@@ -147,4 +148,19 @@ export function readEncryptedSegment(
 /** Sorts by id and removes duplicates. */
 export function sortUniqueById<Of extends { readonly id: string }>(all: readonly Of[]): readonly Of[] {
   return [...new Map(all.map((each) => [each.id, each])).values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/**
+ * Whether readers would ignore a change-log object that a store received at a time, because its key had been rotated.
+ *
+ * @param epochs when each later key epoch began
+ */
+export function wouldBeIgnored(
+  id: string,
+  bytes: Uint8Array,
+  epochs: Parameters<typeof arrivedAfterEpochEnd>[0]['epochs'],
+  arrived: Date,
+): boolean {
+  const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, id);
+  return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isJoinedId(id) ? 0 : undefined);
 }

@@ -40,10 +40,22 @@ export const descriptionSchema = z.object({
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */
   before: crc.optional(),
+  /** The id of the segment that this one continues. It is absent if the follower started from a snapshot. */
+  previous: z.string().optional(),
+  /** Since when the follower has watched without interruption. This and the next three times are in milliseconds, by the store's clock. */
+  connectedAt: count.optional(),
+  /** The last time at which etcd showed that this segment was part of its history. */
+  seenAt: count.optional(),
+  /** At this time, etcd had no revision after `to`. A segment without rows records only that, as a heartbeat. */
+  upToDateAt: count.optional(),
+  /** A running follower stores its next segment by this time. It is absent in the last segment of a follower that was stopped. */
+  nextRecordBy: count.optional(),
   /** When the cluster was at the first revision, etcd had compacted it up to the second. */
   compacted: z.tuple([revision, revision]).optional(),
   /** Retracts what other segments hold between these two revisions, because etcd had different data. Such a segment has no rows. */
   missed: z.tuple([revision, revision]).optional(),
+  /** A repair found no copy of the revisions greater than the first number and up to the second. Such a segment has no rows. */
+  lost: z.tuple([revision, revision]).optional(),
   /** etcd's own hashes, against which restore points are verified. */
   hashes: z.array(hashSchema).optional(),
   /** The granted TTL in seconds of each new lease, by hexadecimal lease id. */
@@ -58,6 +70,8 @@ export const headerSchema = descriptionSchema.extend({
   last: z.string().optional(),
   /** CRC-32C of the same row. */
   lastCrc: crc.optional(),
+  /** CRC-32C of the first row of each revision, as little-endian 32-bit numbers. A long segment with write times has none. */
+  rowCrcs: z.base64().optional(),
   /** CRC-32C of all rows in their order. */
   crc: crc.optional(),
   /** For each revision with several rows: the revision, then the CRC-32C of each row. etcd forgets their order when it compacts them. */

@@ -63,14 +63,17 @@ export async function putSegment(
     ),
   );
   const lastRow = findFirstRow(rows, description.to);
+  const revisions = listRowChecksums(rows);
+  const several = revisions.filter((each) => each.length > 2);
   const fields: z.infer<typeof headerSchema> = {
     format: 1,
     // A copy passes a whole header. Parsing keeps only the description.
     ...descriptionSchema.parse(description),
     last: lastRow && hashOfRow(ring.idKey(cluster, epoch), lastRow),
     lastCrc: lastRow && crc32c(lastRow),
+    rowCrcs: encodeRowCrcs(description, revisions),
     crc: crc32c(rows.bytes),
-    several: listTransactionChecksums(rows),
+    several: several.length === 0 ? undefined : several,
     chunk: hash('sha256', chunk, 'hex'),
   };
   const head = encryptMetadata(
@@ -85,6 +88,12 @@ export async function putSegment(
   return id;
 }
 
+export const NO_ROWS: RawRows = {
+  bytes: new Uint8Array(0),
+  lengths: new Uint32Array(0),
+  tombstones: new Uint8Array(0),
+};
+
 /**
  * Records that the change log between two revisions differs from etcd's data. Restores then refuse to use
  * these revisions.
@@ -97,11 +106,10 @@ export function putRetraction(
   { etcdCluster, timeline }: Pick<SegmentDescription, 'etcdCluster' | 'timeline'>,
   missed: [after: number, before: number],
 ): Promise<string> {
-  const none = { bytes: new Uint8Array(0), lengths: new Uint32Array(0), tombstones: new Uint8Array(0) };
   return putSegment(
     cluster,
     { etcdCluster, timeline, after: missed[0], to: missed[0], times: [], missed },
-    none,
+    NO_ROWS,
     new Date(),
   );
 }
@@ -115,10 +123,8 @@ function findFirstRow({ bytes, lengths }: RawRows, revision: number): Uint8Array
   return undefined;
 }
 
-/**
- * Returns the row checksums of revisions with several rows, or undefined if there are none, as in Kubernetes.
- */
-function listTransactionChecksums({ bytes, lengths }: RawRows): number[][] | undefined {
+/** Returns, for each revision, its number and the checksums of its rows. */
+function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
   const revisions: number[][] = [];
   let at = 0;
   for (const length of lengths) {
@@ -127,8 +133,21 @@ function listTransactionChecksums({ bytes, lengths }: RawRows): number[][] | und
     if (revisions.at(-1)?.[0] === main) revisions.at(-1)!.push(crc);
     else revisions.push([main, crc]);
   }
-  const several = revisions.filter((each) => each.length > 2);
-  return several.length === 0 ? undefined : several;
+  return revisions;
+}
+
+/** Keeps a header small. In a longer segment, the write times show a rollback instead. */
+const MAX_ROW_CRCS = 256;
+
+function encodeRowCrcs(
+  { after, to, writeTimes }: SegmentDescription,
+  revisions: readonly number[][],
+): string | undefined {
+  const count = revisions.length;
+  if (count === 0 || count !== to - after || (count > MAX_ROW_CRCS && writeTimes !== '')) return undefined;
+  const crcs = Buffer.alloc(4 * count);
+  for (const [index, [, crc]] of revisions.entries()) crcs.writeUInt32LE(crc!, 4 * index);
+  return crcs.toString('base64');
 }
 
 /** Returns the keyed hash of a row's key and value, in hexadecimal. */

@@ -6,7 +6,8 @@
  *
  * Invariants:
  * - Every snapshot is in exactly one timeline, and every segment in at most one.
- * - A recorded timeline number is decisive. Together with etcd's cluster id, it identifies the timeline.
+ * - Pieces with different cluster ids or recorded numbers are never in one timeline. Pieces with the same ones are separated too if they
+ *   contradict each other (see timeline-forks.ts).
  * - Objects from version 0.1 have no number. Their timeline is derived from their rows (see derived-timelines.ts). Number 1 continues
  *   the last derived timeline.
  */
@@ -14,14 +15,14 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { deriveTimelines, type TimelineDraft } from './derived-timelines.ts';
+import { type SkippedObject } from './segment-headers.ts';
+import { type Branch, separateForks } from './timeline-forks.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 
-export interface Timeline {
+/** It has at least one snapshot. */
+export interface Timeline extends Branch {
   /** The recorded number, raised where necessary to keep the numbers of a list unique and ascending. */
   readonly number: number;
-  /** Oldest first. There is at least one. */
-  readonly snapshots: readonly SnapshotSummary[];
-  readonly segments: readonly SegmentOutline[];
 }
 
 /**
@@ -35,11 +36,31 @@ export async function readTimelines(
   snapshots: readonly SnapshotSummary[],
   signal?: AbortSignal,
 ): Promise<readonly Timeline[]> {
-  if (snapshots.length === 0) return [];
+  return (await readHistory(cluster, snapshots, signal)).timelines;
+}
+
+/** The timelines of a cluster, and the parts of its change log that belong to none. */
+export interface StoredHistory {
+  readonly timelines: readonly Timeline[];
+  /** All readable segments, including those whose timeline has no snapshot. */
+  readonly segments: readonly SegmentOutline[];
+  readonly skipped: readonly SkippedObject[];
+}
+
+/** Like {@link readTimelines}, for callers that must report what cannot be restored. */
+export async function readHistory(
+  cluster: Cluster,
+  snapshots: readonly SnapshotSummary[],
+  signal?: AbortSignal,
+): Promise<StoredHistory> {
+  if (snapshots.length === 0) return { timelines: [], segments: [], skipped: [] };
   const oldest = snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), Infinity);
+  const skipped: SkippedObject[] = [];
   // The oldest snapshot holds revisions from shortly before it was taken, and their times are in earlier segments.
-  const segments = await readSegmentOutlines(cluster, new Date(oldest - 2 * SKEW_MS), signal);
-  return groupIntoTimelines(cluster, snapshots, segments, signal);
+  const segments = await readSegmentOutlines(cluster, new Date(oldest - 2 * SKEW_MS), signal, (each) =>
+    skipped.push(each),
+  );
+  return { timelines: await groupIntoTimelines(cluster, snapshots, segments, signal), segments, skipped };
 }
 
 async function groupIntoTimelines(
@@ -56,12 +77,18 @@ async function groupIntoTimelines(
     return own.findLast(({ number }) => number === timeline) ?? derived;
   };
   for (const segment of segments) if (segment.timeline !== undefined) find(segment)?.segments.push(segment);
+  const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
+  for (const draft of drafts) {
+    const isRecorded =
+      draft.number !== undefined || draft.segments.some(({ timeline }) => timeline !== undefined);
+    for (const branch of isRecorded ? await separateForks(cluster, draft, signal) : [draft])
+      branches.push({ ...branch, number: draft.number });
+  }
+  const positions = new Map(snapshots.map((each, index) => [each, index]));
   let number = 0;
-  return drafts.map((draft) => ({
-    number: (number = Math.max(number + 1, draft.number ?? 0)),
-    snapshots: draft.snapshots,
-    segments: draft.segments,
-  }));
+  return branches
+    .sort((a, b) => positions.get(a.snapshots[0]!)! - positions.get(b.snapshots[0]!)!)
+    .map((branch) => ({ ...branch, number: (number = Math.max(number + 1, branch.number ?? 0)) }));
 }
 
 /**
@@ -74,28 +101,24 @@ export async function readSegmentsAfter(
   base: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<readonly SegmentOutline[]> {
-  if (base.etcd.clusterId === undefined) return [];
-  return selectSegmentsAfter(
+  const { clusterId, timeline } = base.etcd;
+  if (clusterId === undefined) return [];
+  const all = await readSegmentOutlines(cluster, new Date(base.time), signal);
+  const own = all.filter(({ etcdCluster }) => etcdCluster === clusterId);
+  if (own.length === 0) return own;
+  if (timeline !== undefined && own.every((segment) => segment.timeline !== undefined)) {
+    const segments = own.filter((segment) => segment.timeline === timeline);
+    const [branch] = await separateForks(cluster, { snapshots: [base], segments }, signal);
+    if (branch?.segments.length === segments.length) return segments;
+  }
+  // The other snapshots decide which segments belong to this one, as they do in the catalog.
+  const others = (await listSnapshots([cluster])).snapshots
+    .map(({ summary }) => summary)
+    .filter(({ id }) => id !== base.id);
+  const timelines = await readTimelines(
     cluster,
-    base,
-    await readSegmentOutlines(cluster, new Date(base.time), signal),
+    [...others, base].sort((a, b) => (a.id < b.id ? -1 : 1)),
     signal,
   );
-}
-
-/** The same as {@link readSegmentsAfter}, for outlines that are already read. */
-export async function selectSegmentsAfter(
-  cluster: Cluster,
-  base: SnapshotSummary,
-  all: readonly SegmentOutline[],
-  signal?: AbortSignal,
-): Promise<readonly SegmentOutline[]> {
-  const { clusterId, timeline } = base.etcd;
-  const own = all.filter(({ etcdCluster }) => etcdCluster === clusterId);
-  const isNumbered = timeline !== undefined && own.every((segment) => segment.timeline !== undefined);
-  if (isNumbered || own.length === 0) return own.filter((segment) => segment.timeline === timeline);
-  const listed = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
-  const later = listed.filter(({ id, time }) => id !== base.id && time >= base.time);
-  const [first] = await groupIntoTimelines(cluster, [base, ...later], own, signal);
-  return first!.segments;
+  return timelines.find(({ snapshots }) => snapshots.includes(base))!.segments;
 }

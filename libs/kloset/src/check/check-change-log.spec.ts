@@ -98,18 +98,35 @@ describe('a check of the change log', () => {
     expect(problems).toMatchObject([{ object, problem: 'does-not-open' }]);
   });
 
-  it('reports a gap for revisions in no segment or snapshot, but not as damage', async () => {
+  it('reports a gap before a snapshot that the follower started from, but not as damage', async () => {
     await follow(2, 4);
+    await follow(10, 14);
+    const { sound, gaps } = await checkStore(test, { ring: test.ring });
+    expect([sound, gaps]).toEqual([true, [{ cluster: cluster.id, after: 4, to: 7 }]]);
+  });
+
+  it('reports a hole that no snapshot bridges as damage, until a repair has recorded the loss', async () => {
+    await follow(10, 11);
     await follow(12, 14);
     await follow(13, 15);
-    const { sound, gaps } = await checkStore(test, { ring: test.ring });
-    expect([sound, gaps]).toEqual([
-      true,
-      [
-        { cluster: cluster.id, after: 4, to: 7 },
-        { cluster: cluster.id, after: 10, to: 12 },
+    expect(await checkStore(test, { ring: test.ring })).toMatchObject({
+      problems: [
+        {
+          kind: 'followed',
+          problem: 'missing',
+          message: expect.stringContaining('lost revision 12') as string,
+        },
       ],
-    ]);
+      gaps: [],
+    });
+    const plan = await planRepair(test.store, test.ring);
+    expect(plan.steps).toMatchObject([{ do: 'mark lost', revisions: { after: 11, to: 12 } }]);
+    await repair(plan);
+    expect(await checkStore(test, { ring: test.ring })).toMatchObject({
+      sound: true,
+      gaps: [{ after: 11, to: 12 }],
+    });
+    expect((await planRepair(test.store, test.ring)).steps).toEqual([]);
   });
 
   it('ignores segments written with a revoked key, as a restore does', async () => {

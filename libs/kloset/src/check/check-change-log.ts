@@ -1,75 +1,134 @@
+import { plural } from '@etcd-kloset/errors';
+import { ignoreObjectError } from '../errors.ts';
 import { suffixOfId, changeLogObjectName, isJoinedId } from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Segment, SEGMENT_BYTES } from '../change-log/segment.ts';
-import { decodeValidHeaders } from '../change-log/segment-headers.ts';
+import {
+  clusterTimelineKey,
+  findClusterHoles,
+  formatRevisionSpan,
+  type LinkedSegment,
+  type RevisionSpan,
+  type SnapshotExtent,
+} from '../change-log/change-log-holes.ts';
+import { isObservation } from '../change-log/history-evidence.ts';
+import { decodeValidHeaders, readHeadersOfObject } from '../change-log/segment-headers.ts';
 import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
-import { openSegments } from '../change-log/segment-rows.ts';
+import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
 import { checkSmallObjects } from './check-objects.ts';
-import { type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
+import { addFinding, type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 import { catchFinding, isFinding } from './findings.ts';
 
-/** The revisions greater than `after` and up to `to` that a snapshot or a segment holds. */
-export interface HeldRevisions {
-  /** See {@link clusterTimelineKey}. */
-  readonly history: string;
-  readonly after: number;
-  readonly to: number;
-}
-
-/** Revisions are comparable only under the same key. Objects from version 0.1 count as timeline 1. */
-export function clusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
-  return `${etcdCluster ?? ''} ${timeline}`;
-}
+/** The fields of a header that show how segments follow each other. */
+type CheckedSegment = LinkedSegment &
+  Pick<Segment, 'etcdCluster' | 'timeline' | 'digest'> & { readonly isIgnored?: boolean };
 
 /**
- * Checks the objects of a cluster's change log, and reports its gaps.
+ * Checks the objects of a cluster's change log, and reports its holes and gaps.
  *
  * @param listed all of its objects; undefined if they are still to be listed
- * @param bySnapshots the revisions that the snapshots hold
+ * @returns the chunk digests of the segments whose rows are corrupt
  */
 export async function checkChangeLog(
   check: ClusterCheck,
   listed: readonly ListedSegment[] | undefined,
-  bySnapshots: readonly HeldRevisions[],
-): Promise<void> {
+  snapshots: readonly SnapshotExtent[],
+): Promise<readonly string[]> {
   const { id, cluster, storage, options, report } = check;
   const place = { store: { storage, id: '', created: '' }, id };
   const all = listed ?? (await catchFinding(() => listSegmentObjects(place, { signal: options.signal })));
   if (isFinding(all)) {
     report.warnings.push(`the change log could not be listed: ${all.found.message}`);
-    return;
+    return [];
   }
-  // Damage notes do not cover segments, so a repair reads them all. The random part of an id spreads segments
+  // Damage notes do not name change-log objects, so a repair reads them all. The random part of an id spreads segments
   // evenly, as a digest does.
   const due = all.filter((each) => options.reads === 'noted' || check.isDue(suffixOfId(each.id)));
   const isDue = new Set(due);
   for (const each of all) if (!isDue.has(each)) report.passed(each.size);
-  const segments: HeldRevisions[] = [];
+  const segments: CheckedSegment[] = [];
   const listedAs = new Map(due.map((each) => [each.id, each]));
+  let ignored = 0;
   const checkSegmentsOfObject = (each: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     tryDecrypt(check, () => {
-      for (const found of openSegments(cluster, each, bytes))
-        if (options.readData === true) requireDecodableSegmentRows(cluster, found);
-      for (const { etcdCluster, timeline, after, to, missed } of decodeValidHeaders(
-        cluster,
-        listedAs.get(each)!,
-        bytes,
-      )) {
-        if (missed === undefined)
-          segments.push({ history: clusterTimelineKey(etcdCluster, timeline), after, to });
-        else report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
-      }
+      const opened = openSegments(cluster, each, bytes);
+      if (options.readData === true) for (const found of opened) requireDecodableSegmentRows(cluster, found);
+      const valid = decodeValidHeaders(cluster, listedAs.get(each)!, bytes);
+      if (valid.length < opened.length) ignored++;
+      const validIds = new Set(valid.map((header) => header.id));
+      for (const header of opened)
+        segments.push({ ...toCheckedSegment(header), isIgnored: !validIds.has(header.id) });
     });
   };
   for (const [magic, objects] of Map.groupBy(due, (each) => (isJoinedId(each.id) ? 'KLJ' : 'KLF'))) {
     const names = new Map(objects.map((each) => [each.id, changeLogObjectName(id, each.id)]));
     await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
-  if (due.length < all.length) return;
-  for (const gap of findGaps(segments, bySnapshots)) report.gaps.push({ cluster: id, ...gap });
+  if (cluster === undefined) return [];
+  if (ignored > 0)
+    report.warnings.push(
+      `${plural(ignored, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
+        'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
+    );
+  const damaged = due.filter((each) => check.findings.has(changeLogObjectName(id, each.id)));
+  const inDamagedObjects = await readSegmentsOfDamagedObjects(cluster, damaged, options.signal);
+  if (due.length === all.length)
+    await reportHolesAndGaps(check, [...segments, ...inDamagedObjects], snapshots, all);
+  return inDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
+}
+
+function toCheckedSegment(header: CheckedSegment): CheckedSegment {
+  const { id, etcdCluster, timeline, after, to, previous, connectedAt, missed, lost, digest } = header;
+  return { id, etcdCluster, timeline, after, to, previous, connectedAt, missed, lost, digest };
+}
+
+/** The headers of a damaged object are often readable, and so are the rows of most segments in a merged one. */
+async function readSegmentsOfDamagedObjects(
+  cluster: Cluster,
+  objects: readonly ListedSegment[],
+  signal: AbortSignal | undefined,
+): Promise<(CheckedSegment & { readonly isCorrupt: boolean })[]> {
+  const found: (CheckedSegment & { readonly isCorrupt: boolean })[] = [];
+  for (const object of objects) {
+    const headers = (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [];
+    for await (const { head, chunk } of readRowsOfSegments(cluster, headers, signal))
+      found.push({ ...toCheckedSegment(head), isCorrupt: chunk === undefined });
+  }
+  return found;
+}
+
+async function reportHolesAndGaps(
+  check: ClusterCheck,
+  segments: readonly CheckedSegment[],
+  snapshots: readonly SnapshotExtent[],
+  listed: readonly ListedSegment[],
+): Promise<void> {
+  const { id, cluster, report, options } = check;
+  const holes = findClusterHoles(segments, snapshots).filter(({ isAcknowledged }) => !isAcknowledged);
+  // A prune may have deleted or merged objects while they were read.
+  const current =
+    holes.length === 0 ? listed : await listSegmentObjects(cluster!, { signal: options.signal });
+  const names = new Set(current.map((each) => each.id));
+  const isUnchanged = listed.every((each) => names.has(each.id));
+  for (const hole of isUnchanged ? holes : []) {
+    const { id: next, previous } = hole.next;
+    // An object that exists has been reported as corrupt.
+    if (previous !== undefined && names.has(previous)) continue;
+    const object = changeLogObjectName(id, previous ?? next);
+    const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${changeLogObjectName(id, next)} is missing.`;
+    addFinding(check, object, { problem: 'missing', message });
+  }
+  for (const { missed, isIgnored } of segments)
+    if (missed !== undefined && isIgnored !== true)
+      report.gaps.push({ cluster: id, after: missed[0], to: missed[1] - 1 });
+  for (const gap of findGaps(
+    segments.filter((each) => isObservation(each) && each.isIgnored !== true),
+    snapshots,
+  ))
+    if (!holes.some(({ after }) => after === gap.after)) report.gaps.push({ cluster: id, ...gap });
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */
@@ -87,16 +146,20 @@ function requireDecodableSegmentRows(
   decodeRowsPayload(rows.index(), rows.values());
 }
 
-function findGaps(
-  segments: readonly HeldRevisions[],
-  bySnapshots: readonly HeldRevisions[],
-): Pick<HeldRevisions, 'after' | 'to'>[] {
-  const gaps: Pick<HeldRevisions, 'after' | 'to'>[] = [];
-  for (const [history, own] of Map.groupBy(segments, (each) => each.history)) {
+function findGaps(segments: readonly CheckedSegment[], snapshots: readonly SnapshotExtent[]): RevisionSpan[] {
+  const gaps: RevisionSpan[] = [];
+  for (const [key, own] of Map.groupBy(segments, (each) =>
+    clusterTimelineKey(each.etcdCluster, each.timeline),
+  )) {
     const last = own.reduce((most, { to }) => Math.max(most, to), 0);
     let reached = own.reduce((least, { after }) => Math.min(least, after), Infinity);
-    const held = [...own, ...bySnapshots.filter((each) => each.history === history)];
-    for (const { after, to } of held.sort((a, b) => a.after - b.after)) {
+    const bySnapshots = snapshots
+      .filter(({ etcd }) => clusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
+      .map(({ encoding, compactRevision, revision: to }) => ({
+        after: encoding === 'rows' ? compactRevision : to,
+        to,
+      }));
+    for (const { after, to } of [...own, ...bySnapshots].sort((a, b) => a.after - b.after)) {
       if (reached >= last) break;
       if (after > reached) gaps.push({ after: reached, to: Math.min(after, last) });
       reached = Math.max(reached, to);

@@ -33,7 +33,8 @@ import {
   createTableChecker,
 } from './check-records-against-tables.ts';
 import { checkRootCopies } from './check-root-files.ts';
-import { checkChangeLog, type HeldRevisions, clusterTimelineKey } from './check-change-log.ts';
+import { type SnapshotExtent } from '../change-log/change-log-holes.ts';
+import { checkChangeLog } from './check-change-log.ts';
 import { checkDigests, checkSmallObjects } from './check-objects.ts';
 import { checkSnapshotMap, checkRecords, decryptSummaryAndEffectiveMap } from './check-records.ts';
 import {
@@ -107,7 +108,7 @@ export async function checkCluster(
   const before = { done: { ...report.done }, left: { ...report.left }, snapshots: report.snapshots.length };
   await checkMetadataObjects(check, knownDamage);
   const held = cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
-  await checkChangeLog(check, followed && (followed.get(id) ?? []), held);
+  const corruptSegments = await checkChangeLog(check, followed && (followed.get(id) ?? []), held);
 
   const found = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
   const known = new Set(found.filter((problem) => isKnownLoss(check, problem)));
@@ -120,7 +121,7 @@ export async function checkCluster(
   report.incomplete.push(...incomplete.map((snapshot) => ({ cluster: id, snapshot })));
   countOrphans(check);
   if (cluster === undefined) return;
-  await writeDamageNotes(check, cluster, found, knownDamage.damaged);
+  await writeDamageNotes(check, cluster, found, knownDamage.damaged, corruptSegments);
   if (!isReported) return;
   const checked: CheckedCluster = {
     problems,
@@ -211,7 +212,7 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   await checkRootCopies(check);
 }
 
-async function checkWithoutKey(check: ClusterCheck): Promise<readonly HeldRevisions[]> {
+async function checkWithoutKey(check: ClusterCheck): Promise<readonly SnapshotExtent[]> {
   await checkRecords(
     check,
     () => undefined,
@@ -223,9 +224,9 @@ async function checkWithoutKey(check: ClusterCheck): Promise<readonly HeldRevisi
 }
 
 /** @returns the revision range that each snapshot covers */
-async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<readonly HeldRevisions[]> {
+async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<readonly SnapshotExtent[]> {
   const claims = createChunkClaimIndex();
-  const held: HeldRevisions[] = [];
+  const held: SnapshotExtent[] = [];
   await checkRecords(
     check,
     (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
@@ -233,11 +234,13 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
       reportRetiredKey(check, cluster, snapshot, record);
       checkSnapshotMap(check, snapshot, record, content, claims);
       if (content === undefined) return;
-      const { etcd, encoding, compactRevision, revision: to } = content.summary;
+      const { id, etcd, encoding, compactRevision, revision } = content.summary;
       held.push({
-        history: clusterTimelineKey(etcd.clusterId, etcd.timeline),
-        after: encoding === 'rows' ? compactRevision : to,
-        to,
+        id,
+        revision,
+        compactRevision,
+        encoding,
+        etcd: { clusterId: etcd.clusterId, timeline: etcd.timeline },
       });
     },
   );
@@ -339,17 +342,19 @@ export async function writeDamageNotes(
   cluster: Cluster,
   problems: readonly CheckProblem[],
   alreadyNoted: ReadonlySet<string>,
+  corruptSegments: readonly string[] = [],
 ): Promise<void> {
   if (options.note === false) return;
   const objects = problems
     .filter(({ kind, problem }) => (kind === 'chunk' || kind === 'table') && !NOT_NOTED.has(problem))
     .map(({ object }) => parseObjectName(object).id)
+    .concat(corruptSegments)
     .filter((digest) => !alreadyNoted.has(digest));
   try {
     for (let start = 0; start < objects.length; start += MAX_NOTED_OBJECTS) {
       const some = objects.slice(start, start + MAX_NOTED_OBJECTS);
       await putDamageNote(cluster, { type: 'damaged', objects: some }, options.now?.() ?? new Date());
-      report.noted.push(...some);
+      report.noted.push(...some.filter((digest) => !corruptSegments.includes(digest)));
     }
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;

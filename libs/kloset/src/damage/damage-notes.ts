@@ -12,7 +12,7 @@ const schema = z.object({
   format: z.literal(1),
   type: z.literal('damaged'),
   time: z.string(),
-  /** Digests of chunks and tables. */
+  /** Digests of chunks and tables, and of the chunks inside change-log segments. */
   objects: z.array(z.string()),
 });
 

@@ -41,6 +41,8 @@ export const summarySchema = z.object({
     clusterId: z.string().optional(),
     /** The timeline number. It increases with each rollback. Imported files and snapshots from version 0.1 have none. */
     timeline: z.number().int().positive().optional(),
+    /** The highest revision that the store already held and that the backup found unchanged in etcd. 0 if there was none. */
+    linkedRevision: revision.optional(),
     /** The leader's Raft index. `etcdutl snapshot restore` resets it, which reveals a rollback. */
     raftIndex: count.optional(),
     member: z.string().optional(),

@@ -53,6 +53,15 @@ export async function requireCurrentMaintenanceKey(
   warn: (sentence: string) => void,
 ): Promise<void> {
   ring.keeperKey(ring.epoch);
+  await requireNoLaterEpochInStore(store, ring, warn);
+}
+
+/** @throws `key.ended` */
+async function requireNoLaterEpochInStore(
+  store: Store,
+  ring: KeyRing,
+  warn: (sentence: string) => void,
+): Promise<void> {
   const next = ring.epoch + 1;
   const found = await readAnnouncement(store, ring, next);
   if (found === undefined || typeof found === 'string') return;
@@ -80,6 +89,8 @@ export function unsignedAnnouncementWarning(name: string): string {
 interface EpochCheck {
   /** The ids of the `epoch` markers in the cluster's listing. */
   readonly epochs: readonly string[];
+  /** A rotation marks only the clusters that exist. Before a cluster's first snapshot, the announcement of the store is read. */
+  readonly isFirstSnapshot?: boolean | undefined;
   /** When the backup began. */
   readonly begun: Date;
   readonly now: Date;
@@ -112,11 +123,12 @@ export async function recheckEpochBeforeCommit(
  */
 export async function requireCurrentEpoch(
   cluster: Cluster,
-  { epochs, begun, now, warn }: EpochCheck,
+  { epochs, isFirstSnapshot = false, begun, now, warn }: EpochCheck,
 ): Promise<void> {
   const { ring, id } = cluster;
   const next = ring.epoch + 1;
-  if (!epochs.includes(epochId(next))) return;
+  if (!epochs.includes(epochId(next)))
+    return isFirstSnapshot ? requireNoLaterEpochInStore(cluster.store, ring, warn) : undefined;
   const warnIgnored = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };

@@ -24,7 +24,7 @@ export type LateArrival = 'after' | 'backdated';
  * @param graceMs Default: one hour
  */
 export function arrivedAfterEpochEnd(
-  { epochs }: Pick<KeyRing, 'epochs'>,
+  { epochs }: { readonly epochs: readonly { readonly epoch: number; readonly created: string }[] },
   epoch: number,
   arrived: Date,
   graceMs = GRACE_MS,

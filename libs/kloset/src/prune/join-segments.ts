@@ -128,7 +128,7 @@ async function readSegmentIds(
   return new Set(heads?.map(({ id }) => id));
 }
 
-/** Splits segments into groups that each fit into one joined object. Groups of one are dropped. */
+/** Splits segments into groups that each fit into one joined object. */
 function groupBySize(segments: readonly ListedSegment[]): readonly (readonly ListedSegment[])[] {
   const parts: ListedSegment[][] = [];
   let left = 0;
@@ -140,7 +140,7 @@ function groupBySize(segments: readonly ListedSegment[]): readonly (readonly Lis
       left = MAX_BYTES - segment.size;
     }
   }
-  return parts.filter(({ length }) => length > 1);
+  return parts;
 }
 
 async function writeJoinedObject(
@@ -149,6 +149,10 @@ async function writeJoinedObject(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { storage } = cluster.store;
+  // A lone segment is merged only after a key rotation. It needs the signature to stay valid in a copy.
+  const { ring } = cluster;
+  const mayHaveOldKey = ring.epoch > 1 && !arrivedAfterEpochEnd(ring, ring.epoch - 1, listed[0]!.modified);
+  if (listed.length === 1 && !mayHaveOldKey) return;
   const bytes = listed.reduce((sum, { size }) => sum + size, 0);
   // Use a separate memory budget, because each read below also reserves memory.
   await withMemoryBudget(`${storage.url}#joined`, bytes, async () => {
@@ -160,7 +164,7 @@ async function writeJoinedObject(
     const valid = segments.filter(
       ({ epoch, arrived }) => !arrivedAfterEpochEnd(cluster.ring, epoch, arrived),
     );
-    if (valid.length < 2) return;
+    if (valid.length < 2 && valid.every(({ epoch }) => epoch === cluster.ring.epoch)) return;
     const { id, parts } = joinSegments(cluster, valid);
     await storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
   });

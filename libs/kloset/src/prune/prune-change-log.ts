@@ -1,7 +1,7 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { changeLogNeededSince } from '../change-log/segment-header-summaries.ts';
 import { isObjectError } from '../errors.ts';
-import { changeLogObjectName } from '../format/object-names.ts';
+import { changeLogObjectName, timeOfId } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
 import { isJoinedObjectIntact, joinOldSegments } from './join-segments.ts';
@@ -42,7 +42,8 @@ interface Options {
  * - It is at least a day older than every snapshot, so it has no base snapshot. The day allows for clock
  *   skew.
  *
- * The age of a joined object counts from when it was joined, which is an hour or more after its segments.
+ * The age of a joined object counts from when it was joined, which is an hour or more after its segments. It expires earlier
+ * if a later object does, so that the change log never gets a hole.
  */
 function expiryPredicate(
   { now, keepMs, oldest, taken }: RecoveryWindow,
@@ -53,9 +54,13 @@ function expiryPredicate(
   const neededFrom = listed.every(isOutsideRecoveryWindow)
     ? Infinity
     : changeLogNeededSince(taken, +now - keepMs);
-  return (object) =>
+  const isExpired = (object: ListedSegment): boolean =>
     (isOutsideRecoveryWindow(object) && +object.modified <= neededFrom) ||
     (oldest !== undefined && +oldest - +object.modified >= DAY_MS);
+  const expiredUntil = listed
+    .filter(isExpired)
+    .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+timeOfId(id), +modified)), 0);
+  return (object) => isExpired(object) || +timeOfId(object.id) < expiredUntil;
 }
 
 /**

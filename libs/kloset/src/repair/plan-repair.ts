@@ -1,3 +1,4 @@
+import { planHoleRepairs } from './change-log-repair.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { checkStore, resolveClusterFolder } from '../check/check-store.ts';
 import { type CheckProblem } from '../check/check-types.ts';
@@ -86,10 +87,13 @@ export async function planRepair(
     const cluster = clusterById({ ...store, onRecovered: store.onRecovered ?? ignoreRecovery }, ring, id);
     const planned = await planClusterRepair(
       cluster,
-      all.filter((problem) => problem.cluster === id),
+      all.filter(
+        (problem) => problem.cluster === id && (problem.kind !== 'followed' || problem.problem !== 'missing'),
+      ),
       options,
     );
-    steps.push(...planned.steps);
+    const repairsSegments = planned.steps.some(({ object }) => parseObjectName(object).kind === 'followed');
+    steps.push(...planned.steps, ...(await planHoleRepairs(cluster, options, repairsSegments)));
     left.push(...planned.left);
     // Keep the damage notes if any object was frozen, because it could not be verified.
     if (frozen.objects === 0) notes.push({ cluster, damaged: planned.damaged });
@@ -104,7 +108,15 @@ export async function planRepair(
 const ignoreRecovery = (): void => undefined;
 
 const STEP_ORDER: readonly RepairStep['do'][] = [
-  ...(['put back', 'remove', 'mark incomplete', 'make chunk', 'make table', 'mark whole'] as const),
+  ...([
+    'put back',
+    'remove',
+    'mark incomplete',
+    'make chunk',
+    'make table',
+    'mark whole',
+    'mark lost',
+  ] as const),
 ];
 
 /** The state of one cluster's repair planning. */

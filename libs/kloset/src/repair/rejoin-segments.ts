@@ -15,27 +15,36 @@ export async function rejoinIntactSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const name = changeLogObjectName(cluster.id, id);
-  const readIntactSegments = async () => {
-    const bytes = await getObject(cluster.store, name, SEGMENT_BYTES.most, signal);
-    const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
-    return verifyAndListSegmentsUnlessRevoked(cluster, { id, modified }, bytes).map(
-      ({ offset, size, ...segment }) => {
-        return { ...segment, chunk: bytes.subarray(offset, offset + size) };
-      },
-    );
+  const bytes = await ignoreObjectError(getObject(cluster.store, name, SEGMENT_BYTES.most, signal), signal);
+  const modified = (await cluster.store.storage.stat(name, { signal }))?.modified ?? new Date();
+  if (bytes !== undefined) await rejoinSegmentsOf(cluster, { id, modified }, bytes, signal);
+}
+
+/** Like {@link rejoinIntactSegments}, for an object that has been read. */
+export async function rejoinSegmentsOf(
+  cluster: Cluster,
+  object: { readonly id: string; readonly modified: Date },
+  bytes: Buffer,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const name = changeLogObjectName(cluster.id, object.id);
+  const unlessDamaged = <T>(read: () => readonly T[]): readonly T[] => {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof KlosetStoreError)) throw error;
+      return [];
+    }
   };
-  const intact = ((await ignoreObjectError(readIntactSegments(), signal)) ?? []).filter(
-    ({ chunk, ...segment }) => {
-      try {
+  const intact = unlessDamaged(() => verifyAndListSegmentsUnlessRevoked(cluster, object, bytes)).flatMap(
+    ({ offset, size, ...segment }) =>
+      unlessDamaged(() => {
+        const chunk = bytes.subarray(offset, offset + size);
         requireChunkMatchesHeader(openSegmentHeader(cluster, segment), chunk, name);
-        return true;
-      } catch (error) {
-        if (!(error instanceof KlosetStoreError)) throw error;
-        return false;
-      }
-    },
+        return [{ ...segment, chunk }];
+      }),
   );
   if (intact.length === 0) return;
-  const { id: kept, parts } = joinSegments(cluster, intact, id);
-  await cluster.store.storage.put(changeLogObjectName(cluster.id, kept), parts, { signal });
+  const { id, parts } = joinSegments(cluster, intact, object.id);
+  await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
 }

@@ -6,6 +6,7 @@ import { deleteMarker } from '../markers/markers.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';
 import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
+import { putChangeLogCopy, putLossRecord } from './change-log-repair.ts';
 import { rejoinIntactSegments } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
@@ -72,6 +73,8 @@ async function executeRepairStep(
       return putIncompleteMarker(cluster, step.snapshot, step.loss, step.keys, now);
     case 'mark whole':
       return deleteMarker(cluster, 'incomplete', step.snapshot);
+    case 'mark lost':
+      return putLossRecord(cluster, step.revisions, step.next);
     case 'remove':
       if (isJoinedId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
       await removeDamaged(cluster, object, maxObjectBytes(object));
@@ -94,5 +97,6 @@ async function restoreFromCopy(
     });
   }
   if (!isMissing && !(await removeDamaged(cluster, name, size))) return;
-  await putObject(cluster.store, name, copy.bytes);
+  if (parseObjectName(name).kind === 'followed') await putChangeLogCopy(cluster, name, copy.bytes, from);
+  else await putObject(cluster.store, name, copy.bytes);
 }

@@ -1,0 +1,122 @@
+/* Compares the rows of a new snapshot with stored history by their checksums, which works across key rotations. */
+import { findFirstRows, type RowOverlap } from '@etcd-kloset/change-log';
+import {
+  type Cluster,
+  createTableLoader,
+  ignoreObjectError,
+  iterateLiveRows,
+  listCheckpoints,
+  readSegmentsAfter,
+  resolveSnapshot,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+import { CRC, FLAGS, FLAG_TOMBSTONE, MAIN, ROW_F64, ROW_U32, type RowSequence, SUB } from '@etcd-kloset/mvcc';
+import { createEventLoopYielder } from '@etcd-kloset/pipeline';
+import { type Parent } from './parent-snapshot.ts';
+import { type StoredRowsResult } from './store-rows.ts';
+
+/** Returns undefined if the stored rows cannot be read. */
+export type CompareRows = (snapshot: SnapshotSummary) => Promise<RowOverlap | undefined>;
+
+/** @param rows undefined if the new database could not be decoded */
+export function createRowComparison(
+  cluster: Cluster,
+  rows: RowSequence | undefined,
+  parent: Parent,
+  { knownRows, sawAll }: Pick<StoredRowsResult, 'knownRows' | 'sawAll'>,
+  signal: AbortSignal | undefined,
+): CompareRows {
+  const results = new Map<string, Promise<RowOverlap | undefined>>();
+  const compare: CompareRows = async (snapshot) => {
+    if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
+    const { count: olderRows, last } = countRowsUpTo(rows, snapshot.revision);
+    const sizes = { storedRows: snapshot.rows.total, storedRevision: snapshot.revision, olderRows };
+    // Nearly always, the deduplication has just found all of these rows in the parent.
+    if (olderRows === 0 || (snapshot.id === parent.summary?.id && sawAll && knownRows === olderRows))
+      return { ...sizes, sharedRows: olderRows, sharedRevision: last, hasDiverged: false };
+    const shared = await ignoreObjectError(findSharedRows(cluster, snapshot, rows, parent, signal), signal);
+    return shared && { ...sizes, ...shared };
+  };
+  return (snapshot) => {
+    if (!results.has(snapshot.id)) results.set(snapshot.id, compare(snapshot));
+    return results.get(snapshot.id)!;
+  };
+}
+
+function countRowsUpTo(
+  rows: RowSequence,
+  revision: number,
+): { readonly count: number; readonly last: number } {
+  const found = { count: 0, last: 0 };
+  for (const { f64, count } of rows.batches()) {
+    for (let row = 0; row < count; row++) {
+      if (f64[row * ROW_F64 + MAIN]! > revision) return found;
+      found.last = f64[row * ROW_F64 + MAIN]!;
+      found.count++;
+    }
+  }
+  return found;
+}
+
+/** Deletions do not count as shared, because unrelated histories can have the same ones. */
+async function findSharedRows(
+  cluster: Cluster,
+  { id, revision, compactRevision }: SnapshotSummary,
+  rows: RowSequence,
+  { listing: { markers } }: Parent,
+  signal: AbortSignal | undefined,
+): Promise<Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged'>> {
+  const { map } = await resolveSnapshot({ cluster, id, markers });
+  const blocks = iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables));
+  const yieldIfDue = createEventLoopYielder(signal);
+  const found = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
+  const readBlock = async () => {
+ const next = await blocks.next();
+ return next.done === true ? undefined : next.value;
+};
+ let [block, index] = [await readBlock(), 0];
+  for (const { f64, u32, count } of rows.batches()) {
+    await yieldIfDue();
+    for (let row = 0; row < count; row++) {
+      const [main, sub] = [f64[row * ROW_F64 + MAIN]!, u32[row * ROW_U32 + SUB]!];
+      if (main > revision) return found;
+      if ((u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) found.olderRows++;
+      const order = (): number => (block ? block.main[index]! - main || block.sub[index]! - sub : 1);
+      while (block && (index >= block.count || order() < 0))
+        if (++index >= block.count) [block, index] = [await readBlock(), 0];
+      // A member may not have finished a compaction, so an additional old row proves nothing.
+      if (!block || order() > 0) found.hasDiverged ||= main > compactRevision;
+      else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) found.hasDiverged = true;
+      else if (block.tombstone[index] === 0)
+        [found.sharedRows, found.sharedRevision] = [found.sharedRows + 1, main];
+    }
+  }
+  return found;
+}
+
+/**
+ * Compares rows with the change log after the snapshot of an empty cluster, which has no rows of its own.
+ *
+ * @returns undefined if there are no changes
+ */
+export async function compareWithChangeLog(
+  cluster: Cluster,
+  empty: SnapshotSummary,
+  rows: RowSequence,
+  signal: AbortSignal | undefined,
+): Promise<RowOverlap | undefined> {
+  const segments = await readSegmentsAfter(cluster, empty, signal);
+  const stored = new Map(segments.flatMap((each) => [...listCheckpoints(each)]));
+  const storedRevision = segments.reduce((highest, { to }) => Math.max(highest, to), 0);
+  const comparable = [...findFirstRows(rows, new Set(stored.keys()))];
+  const shared = comparable.filter(([revision, { crc }]) => stored.get(revision) === crc);
+  if (stored.size === 0 || segments.every(({ after }) => after > 1)) return undefined;
+  return {
+    storedRows: stored.size,
+    storedRevision,
+    sharedRows: shared.length,
+    sharedRevision: shared.at(-1)?.[0] ?? 0,
+    olderRows: comparable.length,
+    hasDiverged: shared.length < comparable.length,
+  };
+}

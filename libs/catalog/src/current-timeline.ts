@@ -1,0 +1,93 @@
+/*
+ * Decides which timeline the cluster is on, and reads as little of the history as a question needs.
+ *
+ * Invariant: the current timeline is the one that etcd showed last to a backup or a follower. An imported file never displaces it,
+ * because nothing links a file to the cluster.
+ */
+import {
+  type Cluster,
+  compareByObservation,
+  type HistoryPiece,
+  isObservation,
+  lastRevisionOf,
+  observedAtMs,
+  readHistory,
+  type SnapshotSummary,
+  type StoredHistory,
+  type Timeline,
+} from '@etcd-kloset/kloset';
+
+export function isImport({ snapshots }: Pick<Timeline, 'snapshots'>): boolean {
+  return snapshots[0]!.etcd.clusterId === undefined;
+}
+
+/** Returns the snapshots of a timeline, and its segments except retractions and records of losses. */
+export function listPieces({ snapshots, segments }: Timeline): HistoryPiece[] {
+  return [...snapshots, ...segments.filter(isObservation)];
+}
+
+export function findNewestPiece(timeline: Timeline): HistoryPiece {
+  return listPieces(timeline).reduce((newest, each) =>
+    compareByObservation(each, newest) > 0 ? each : newest,
+  );
+}
+
+export function highestRevisionOf(timeline: Timeline): number {
+  return listPieces(timeline).reduce((highest, each) => Math.max(highest, lastRevisionOf(each)), 0);
+}
+
+/** @returns the last import if no snapshot was taken from a running cluster */
+export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
+  const live = timelines
+    .filter((each) => !isImport(each))
+    .map((timeline) => ({ timeline, newest: findNewestPiece(timeline) }));
+  // Version 0.1 recorded no evidence against a wrong clock, so the order of its snapshots decides.
+  const isOrderedByTime = live.some(({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined);
+  if (isOrderedByTime) live.sort((a, b) => compareByObservation(a.newest, b.newest));
+  return live.at(-1)?.timeline ?? timelines.at(-1);
+}
+
+/** Returns the imported file that is newer than everything else, both by its time and by its revision. */
+export function findNewerImport(
+  timelines: readonly Timeline[],
+  current: Timeline,
+): SnapshotSummary | undefined {
+  const file = timelines.findLast(isImport)?.snapshots[0];
+  if (file === undefined || isImport(current) || file.insteadOf !== undefined) return undefined;
+  const isLater = observedAtMs(file) > observedAtMs(findNewestPiece(current));
+  return isLater && timelines.every((each) => isImport(each) || highestRevisionOf(each) < file.revision)
+    ? file
+    : undefined;
+}
+
+/** Returns the segments that were observed after a time and that belong to no timeline, because their base snapshot is gone. */
+export function findSegmentsWithoutBase(
+  { timelines, segments }: StoredHistory,
+  afterMs: number,
+): StoredHistory['segments'] {
+  const assigned = new Set(timelines.flatMap((timeline) => timeline.segments));
+  return segments.filter(
+    (each) => !assigned.has(each) && isObservation(each) && observedAtMs(each) > afterMs,
+  );
+}
+
+/**
+ * Reads the history from a snapshot on. If the change log since then does not simply continue these snapshots, it reads all of it.
+ *
+ * @param recent the snapshots from that one on
+ * @throws StorageError; the signal's reason
+ */
+export async function readRecentHistory(
+  cluster: Cluster,
+  recent: readonly SnapshotSummary[],
+  readAllSnapshots: () => Promise<readonly SnapshotSummary[]>,
+  signal: AbortSignal | undefined,
+): Promise<StoredHistory> {
+  const [first] = recent;
+  if (first?.etcd.clusterId !== undefined) {
+    const history = await readHistory(cluster, recent, signal);
+    const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
+    if (!hasFork && findSegmentsWithoutBase(history, observedAtMs(first)).length === 0) return history;
+  }
+  return readHistory(cluster, await readAllSnapshots(), signal);
+}

@@ -1,0 +1,59 @@
+/* Finds the snapshots and segments that cannot be restored because of damage that a listing shows, or that a check has recorded. */
+import { readNewestReports } from '@etcd-kloset/drill';
+import {
+  type Cluster,
+  type ClusterListing,
+  ignoreObjectError,
+  listClusterObjects,
+  parseObjectName,
+  readDamagedDigests,
+  type Timeline,
+} from '@etcd-kloset/kloset';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { listMissingObjects } from './missing-objects.ts';
+
+const READS_AT_ONCE = 16;
+
+/**
+ * The records of older snapshots are read only if there is a sign of damage, because a store may have thousands.
+ *
+ * @returns ids of snapshots and segments
+ * @throws StorageError; the signal's reason
+ */
+export async function findKnownDamage(
+  cluster: Cluster,
+  timelines: readonly Timeline[],
+  signal: AbortSignal | undefined,
+): Promise<ReadonlySet<string>> {
+  const listing = await listClusterObjects(cluster, signal);
+  const noted = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  const snapshots = timelines.flatMap((timeline) => timeline.snapshots.map(({ id }) => id)).sort();
+  const isDamaged = (id: string): Promise<boolean> => isSnapshotDamaged(cluster, listing, noted, id);
+  const isSuspect =
+    noted.size > 0 ||
+    (await readNewestReports(cluster, listing.markers.report, ['check'])).check?.['sound'] === false ||
+    (snapshots.length > 0 && (await isDamaged(snapshots.at(-1)!)));
+  const verdicts = isSuspect ? await mapConcurrently(snapshots, READS_AT_ONCE, isDamaged) : [];
+  return new Set([
+    ...snapshots.filter((_, index) => verdicts[index]),
+    ...timelines.flatMap(({ segments }) =>
+      segments.filter(({ digest }) => noted.has(digest)).map(({ id }) => id),
+    ),
+  ]);
+}
+
+async function isSnapshotDamaged(
+  cluster: Cluster,
+  listing: ClusterListing,
+  noted: ReadonlySet<string>,
+  id: string,
+): Promise<boolean> {
+  const damaged = await ignoreObjectError(listMissingObjects(cluster, listing, id, noted));
+  for (const name of damaged ?? []) {
+    const versions = parseObjectName(name).kind === 'incomplete' ? undefined : cluster.store.storage.versions;
+    // A restore reads the older version of an object that was overwritten or deleted.
+    const older = versions && (await ignoreObjectError(versions.list(name)));
+    if (older?.some(({ isCurrent }) => !isCurrent) !== true) return true;
+  }
+  return damaged === undefined;
+}

@@ -1,0 +1,137 @@
+/* Resolves `latest --revision N`. After a rollback, one number stands for different data, and `latest` means the current timeline. */
+import {
+  lastRevisionOf,
+  observedAtMs,
+  planReplay,
+  type SnapshotSummary,
+  type Timeline,
+} from '@etcd-kloset/kloset';
+import { isSameEtcd } from '@etcd-kloset/change-log';
+import { PipelineError } from '@etcd-kloset/pipeline';
+import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
+import {
+  findCurrentTimeline,
+  findNewestPiece,
+  findSegmentsWithoutBase,
+  highestRevisionOf,
+  isImport,
+} from './current-timeline.ts';
+import { type Named, type Resolved } from './resolve-restore-point.ts';
+import { locateRevision, readRestorePoints, type RevisionLocation } from './restore-point-catalog.ts';
+import { rangeEndTime } from './restore-ranges.ts';
+
+export async function resolveRevision(
+  { cluster, summary }: Named,
+  revision: number,
+  signal: AbortSignal | undefined,
+): Promise<Resolved> {
+  const { ranges, history } = await readRestorePoints(cluster, signal);
+  const timeline = findCurrentTimeline(history.timelines)!;
+  const latest = timeline.snapshots.at(-1)!;
+  const found = locateRevision(ranges, revision);
+  const current = found.find(({ range }) => range.isCurrentTimeline);
+  const earlier = found.filter((each) => each !== current && !isImport(each.range.timeline));
+  const resolved = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
+    snapshot: base.id,
+    revision,
+    at: undefined,
+    warnings,
+  });
+
+  const doubted = [summary, latest].find(
+    (each) => each.insteadOf !== undefined && (each.source === 'cluster' || each === latest),
+  );
+  if (doubted !== undefined) {
+    // A revision that only the history before a data loss has reached is not ambiguous.
+    const certain = found.find(({ range }) =>
+      range.timeline.snapshots.some(({ id }) => id === doubted.insteadOf),
+    );
+    const rivals = history.timelines.filter(({ snapshots }) =>
+      snapshots.some(({ insteadOf }) => insteadOf === doubted.insteadOf),
+    );
+    if (certain === undefined || rivals.some((each) => highestRevisionOf(each) >= revision))
+      await requireUnambiguousName({ cluster, summary: doubted });
+    return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
+  }
+
+  const isRolledBack = earlier.some(
+    ({ base }) => isSameEtcd(base, latest) || (base.insteadOf === undefined && base.id < latest.id),
+  );
+  // In version 0.2, a higher number on an older snapshot means that times and rollbacks contradict each other.
+  const isCertain =
+    latest.etcd.linkedRevision !== undefined ||
+    !earlier.some(
+      ({ base: { etcd } }) =>
+        etcd.clusterId === latest.etcd.clusterId && (etcd.timeline ?? 0) > (latest.etcd.timeline ?? Infinity),
+    );
+  if (earlier.length > 0 && (current === undefined || !isCertain)) {
+    throw new PipelineError(
+      'moment.ambiguous',
+      current === undefined
+        ? `revision ${revision} cannot be restored in the current timeline; it exists only in the history ${isRolledBack ? 'before a rollback' : 'of another cluster'}`
+        : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
+      {
+        advice: `Name the snapshot instead of latest: ${formatTimelineChoices(found)}.`,
+        context: { revision, snapshots: found.map(({ base }) => base.id).join(' ') },
+      },
+    );
+  }
+  const file = current === undefined ? found.findLast(({ base }) => base.insteadOf === undefined) : undefined;
+  if (file !== undefined)
+    return resolved(file.base, [
+      `revision ${revision} is taken from the imported file ${file.base.id}. Nothing links that file to the latest snapshot`,
+    ]);
+
+  const warnings: string[] = [];
+  if (earlier.length > 0)
+    warnings.push(
+      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'the other cluster'}, name snapshot ${formatTimelineChoices(earlier)}`,
+    );
+  const unlinked = current && findUnlinkedSnapshot(timeline, revision);
+  if (unlinked !== undefined)
+    warnings.push(
+      `the store has a gap between revision ${revision} and snapshot ${unlinked.id}, so it cannot show that no restore has undone that revision since`,
+    );
+  const newest = findNewestPiece(timeline);
+  if (findSegmentsWithoutBase(history, observedAtMs(newest)).length > 0)
+    warnings.push(
+      'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
+    );
+  else if (current !== undefined && revision > lastRevisionOf(newest))
+    warnings.push(
+      `etcd was last seen at revision ${lastRevisionOf(newest)}. Revision ${revision} may have been undone since`,
+    );
+  // If no range has the revision, opening the nearest snapshot explains which revisions are missing.
+  const nearest = timeline.snapshots.findLast((each) => Math.max(1, each.compactRevision) <= revision);
+  return resolved(current?.base ?? nearest ?? latest, warnings);
+}
+
+function formatTimelineChoices(locations: readonly RevisionLocation[]): string {
+  return locations
+    .map(
+      ({ range, base }) =>
+        `${base.id} (timeline ${range.timeline.number}, which ends at ${rangeEndTime(range)})`,
+    )
+    .join(' or ');
+}
+
+/** Returns the first snapshot after a revision that no stored rows connect with that revision. */
+function findUnlinkedSnapshot(
+  { snapshots, segments }: Timeline,
+  revision: number,
+): SnapshotSummary | undefined {
+  let reached = 0;
+  for (const [index, snapshot] of snapshots.entries()) {
+    const { compactRevision, etcd } = snapshot;
+    const isLinked =
+      reached > compactRevision ||
+      reached >= lastRevisionOf(snapshot) ||
+      (etcd.linkedRevision ?? 0) >= reached;
+    if (revision < compactRevision && revision <= reached && !isLinked) return snapshot;
+    reached = Math.max(
+      reached,
+      planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity, segments).reached,
+    );
+  }
+  return undefined;
+}

@@ -1,0 +1,181 @@
+/*
+ * Resolves `--time T`, in the timeline on which the cluster was last seen before T.
+ *
+ * Invariant: the result has no warning only if a follower was watching at T, or a snapshot or a Kubernetes lease dates the revision to
+ * within seconds of it.
+ */
+import {
+  CLOCK_MARGIN_MS,
+  ignoreObjectError,
+  lastRevisionOf,
+  observedAtMs,
+  readHistory,
+  type SnapshotSummary,
+  type StoredHistory,
+  type Timeline,
+} from '@etcd-kloset/kloset';
+import { requireUnambiguousName } from '@etcd-kloset/restore';
+import { findFollowerLiveness } from './change-log-state.ts';
+import { findNewestPiece, isImport, listPieces, readRecentHistory } from './current-timeline.ts';
+import { findKnownDamage } from './known-damage.ts';
+import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
+import { listWithNamedSnapshot } from './resolve-newest-write.ts';
+import { type Named, type Resolved } from './resolve-restore-point.ts';
+import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
+import { findStateAtTime, type StateAtTime } from './revision-at-time.ts';
+import { refuseTime } from './time-refusals.ts';
+
+/** The last state that is known from before the requested time. */
+export interface LastKnownState {
+  readonly timeline: Timeline;
+  readonly state: StateAtTime;
+  /** Undefined if that state cannot be restored. */
+  readonly base: SnapshotSummary | undefined;
+}
+
+export async function resolveTime(
+  named: Named,
+  time: Date,
+  signal: AbortSignal | undefined,
+): Promise<Resolved> {
+  const { cluster, summary, isLatest } = named;
+  const all = await listWithNamedSnapshot(named);
+  const isCertainBase = (each: SnapshotSummary): boolean =>
+    each.source === 'cluster' && each.insteadOf === undefined && isTakenBy(each, time);
+  const first = Math.max(
+    0,
+    Math.min(
+      all.findLastIndex(isCertainBase),
+      isLatest ? Infinity : all.findIndex(({ id }) => id === summary.id),
+    ),
+  );
+  let history = await readRecentHistory(cluster, all.slice(first), () => Promise.resolve(all), signal);
+  let damaged = await findKnownDamage(cluster, history.timelines, signal);
+  if (damaged.size > 0 && first > 0) {
+    history = await readHistory(cluster, all, signal);
+    damaged = await findKnownDamage(cluster, history.timelines, signal);
+  }
+  const last = findLastKnownState(named, history, time, damaged);
+  if (isLatest && last !== undefined)
+    await requireUnambiguousName({ cluster, summary: last.timeline.snapshots.at(-1)! });
+  if (last?.base !== undefined && last.state.isContinued)
+    return toRestorePoint(last.base, last.state, describeUncertainty(last.state, time));
+
+  const holders = isLatest
+    ? all.filter(
+        (each) => !isTakenBy(each, time) && (each.source === 'cluster' || each.insteadOf === undefined),
+      )
+    : Date.parse(summary.time) >= +time
+      ? [summary]
+      : [];
+  const holder = holders.find(({ source }, index) => source === 'cluster' || index === 0);
+  if (isLatest && last === undefined && holder !== undefined)
+    await requireUnambiguousName({ cluster, summary: holder });
+  const isUsable = holder !== undefined && (holder.insteadOf === undefined || !isLatest);
+  const ending = last?.base && describeEnding(history, last, time);
+  const renewing = isUsable
+    ? findRevisionByLeaseRenewals(cluster, holder, time, signal)
+    : Promise.resolve(undefined);
+  const renewal = await (ending === undefined ? renewing : ignoreObjectError(renewing, signal));
+  const byLease = renewal instanceof Date ? undefined : renewal;
+  if (byLease !== undefined && +time - +byLease.written <= CLOCK_MARGIN_MS)
+    return { snapshot: holder!.id, revision: byLease.revision, at: byLease, warnings: [] };
+  if (ending !== undefined) return toRestorePoint(last!.base!, last!.state, ending);
+  if (byLease !== undefined && +byLease.written >= +(last?.base === undefined ? 0 : last.state.written)) {
+    const warning = `the last write with a known time before ${time.toISOString()} was at ${byLease.written.toISOString()}. Later writes up to the requested time are left out`;
+    return { snapshot: holder!.id, revision: byLease.revision, at: byLease, warnings: [warning] };
+  }
+  throw await refuseTime({
+    named,
+    time,
+    history,
+    damaged,
+    last,
+    holder,
+    oldestRenewal: renewal instanceof Date ? renewal : undefined,
+  });
+}
+
+function isTakenBy(snapshot: SnapshotSummary, time: Date): boolean {
+  return observedAtMs(snapshot) <= time.getTime();
+}
+
+/** Finds the timeline on which the cluster was last seen before a time, and its state then. */
+export function findLastKnownState(
+  { summary, isLatest }: Pick<Named, 'summary' | 'isLatest'>,
+  { timelines }: StoredHistory,
+  time: Date,
+  damaged: ReadonlySet<string>,
+): LastKnownState | undefined {
+  const candidates = timelines
+    .filter(({ snapshots }) => isLatest || snapshots.some(({ id }) => id === summary.id))
+    .flatMap((timeline) => {
+      const state = findStateAtTime(timeline, time);
+      return state === undefined ? [] : { timeline, state };
+    })
+    .sort((a, b) => a.state.seenAtMs - b.state.seenAtMs);
+  const found =
+    candidates.findLast(({ timeline }) => !isImport(timeline)) ??
+    candidates.findLast(({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined);
+  if (found === undefined) return undefined;
+  const { timeline, state } = found;
+  // If only damaged objects have the revision, the restore names them.
+  const base =
+    chooseBaseSnapshot(listIntactRanges(timeline, damaged), state.revision) ??
+    chooseBaseSnapshot(listRestoreRanges(timeline), state.revision);
+  return { timeline, state, base: isLatest ? base : summary };
+}
+
+function describeUncertainty(
+  { revision, uncertainUpTo, seenAtMs }: StateAtTime,
+  time: Date,
+): string | undefined {
+  if (uncertainUpTo !== undefined)
+    return (
+      `the write times around ${time.toISOString()} are uncertain: the cluster was between revisions ${revision} and ${uncertainUpTo} then. ` +
+      `Revision ${revision} is used, because it includes no later write`
+    );
+  if (+time - seenAtMs <= CLOCK_MARGIN_MS) return undefined;
+  return `no follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
+}
+
+/** Returns a warning if the last state of a timeline is the best answer for a time after it. */
+function describeEnding(
+  { timelines }: StoredHistory,
+  { timeline, state }: LastKnownState,
+  time: Date,
+): string | undefined {
+  const newest = findNewestPiece(timeline);
+  if (isImport(timeline) || lastRevisionOf(newest) > state.revision) return undefined;
+  const lastSeen = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
+  const next = timelines
+    .filter((each) => each !== timeline && !isImport(each))
+    .flatMap((each) =>
+      listPieces(each).map((piece) => ({ atMs: observedAtMs(piece), first: each.snapshots[0]! })),
+    )
+    .filter(({ atMs }) => atMs > state.seenAtMs)
+    .sort((a, b) => a.atMs - b.atMs)[0];
+  if (next === undefined) {
+    const isFollowerDue = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
+    return isFollowerDue
+      ? `${lastSeen}. If it was written to since, the follower has not stored that yet`
+      : undefined;
+  }
+  const isWorthIt = timeline.segments.length > 0 || next.first.insteadOf !== undefined;
+  return isWorthIt && +time < next.atMs
+    ? `${lastSeen}, and had another history by ${new Date(next.atMs).toISOString()}. Writes in between are not stored`
+    : undefined;
+}
+
+function toRestorePoint(
+  base: SnapshotSummary,
+  { revision, written, next, uncertainUpTo }: StateAtTime,
+  warning: string | undefined,
+): Resolved {
+  return {
+    snapshot: base.id,
+    revision,
+    at: { revision, written, next, uncertainUpTo },
+    warnings: warning === undefined ? [] : [warning],
+  };
+}

@@ -1,0 +1,191 @@
+/*
+ * Decides, whenever the follower connects to etcd, whether it may continue its chain of segments.
+ *
+ * Invariant: a chain continues only after etcd has shown the chain's last rows again. The end of the stored history is compared too,
+ * because a backup or another follower may have seen writes that a rollback has since undone.
+ */
+import { isKlosetError } from '@etcd-kloset/errors';
+import { type EtcdClient } from '@etcd-kloset/etcd';
+import { type Cluster, compareCheckpoints } from '@etcd-kloset/kloset';
+import { PipelineError, requireSaneClock } from '@etcd-kloset/pipeline';
+import { withTimeoutOr } from '@etcd-kloset/timing';
+import { type FollowOptions } from './follow-options.ts';
+import { type FollowerClock } from './follower-clock.ts';
+import { type HistoryEnd } from './history-end.ts';
+import { type BaseTimeline, type Position } from './pending-segment.ts';
+import { type PendingSegments } from './pending-segments.ts';
+import {
+  compareWithCluster,
+  type HistoryBreak,
+  readRecentRevisions,
+  RecentRevisions,
+} from './recent-revisions.ts';
+import { findResumePoint, readLatestHistoryEnd, type ResumePoint } from './resume-point.ts';
+import { type StoredTimes } from './stored-until-tracker.ts';
+
+/** A reconnection waits this long for the store. The follower then continues, and readers compare its segments instead. */
+const STORE_WAIT_MS = 10_000;
+
+/** The state that the watcher shares with the writer of segments. */
+export interface FollowerState {
+  readonly pending: PendingSegments;
+  readonly times: StoredTimes;
+  readonly clock: FollowerClock;
+}
+
+/** One unbroken chain of segments, from a base snapshot or a resume point on. */
+export interface Chain {
+  readonly etcdCluster: string;
+  readonly timeline: BaseTimeline;
+  /** Set once the base snapshot is stored. */
+  timelineNumber?: number | undefined;
+  readonly received: RecentRevisions;
+}
+
+export class ChainKeeper {
+  readonly #options: FollowOptions;
+  readonly #state: FollowerState;
+  readonly #fail: (error: unknown) => void;
+  chain: Chain | undefined;
+  /** Set when the chain cannot be continued. */
+  break: HistoryBreak | undefined;
+
+  constructor(options: FollowOptions, state: FollowerState, fail: (error: unknown) => void) {
+    this.#options = options;
+    this.#state = state;
+    this.#fail = fail;
+  }
+
+  /** Continues the current chain, resumes the one in the store, or starts a new one with a full snapshot. */
+  async open(client: EtcdClient): Promise<Chain> {
+    const { note, onGap, signal } = this.#options;
+    if (this.chain !== undefined && this.break === undefined && (await this.confirm(client)))
+      return this.chain;
+    await this.#state.pending.flush(signal);
+    const { clusterId: etcdCluster } = client;
+    // Resuming would meet the same omission again.
+    const resume = this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
+    const stored = resume && (await this.#compareResumePoint(client, resume));
+    if (stored instanceof RecentRevisions) {
+      if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
+      note?.(`resuming continuous backup after revision ${stored.revision}`);
+      return this.#start(etcdCluster, stored, Promise.resolve(resume!.timeline), resume!.previous);
+    }
+    const revision = Number(await client.linearizableRevision());
+    // The row of this revision links the first segment to the snapshot. An empty cluster has none, and a compaction may hide it.
+    const received = await readRecentRevisions(client, revision, signal);
+    const {
+      after = 0,
+      reason,
+      cause,
+    } = this.break ?? stored ?? { reason: 'The store has no usable base snapshot of this cluster.' };
+    if (cause === 'rollback' || cause === 'compaction' || cause === 'omission') onGap?.({ after, reason });
+    note?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
+    // The watch starts at once, because etcd may compact new writes before the backup is finished.
+    return this.#start(etcdCluster, received, this.#takeBaseSnapshot({ etcdCluster, revision }), undefined);
+  }
+
+  /** @returns whether the chain may continue. If not, `break` says why. */
+  async confirm(client: EtcdClient): Promise<boolean> {
+    this.break = await this.#findBreak(client, this.chain!);
+    return this.break === undefined;
+  }
+
+  async #findBreak(
+    client: EtcdClient,
+    { etcdCluster, timelineNumber, received }: Chain,
+  ): Promise<HistoryBreak | undefined> {
+    const { signal } = this.#options;
+    const { revision: after } = received;
+    if (client.clusterId !== etcdCluster)
+      return {
+        after,
+        cause: 'rollback',
+        reason: 'The etcd cluster id has changed: the cluster was restored or replaced.',
+      };
+    // The backup of a base snapshot makes its own comparison with the store.
+    const end = timelineNumber === undefined ? undefined : await this.#readHistoryEnd();
+    if (
+      end?.etcdCluster === etcdCluster &&
+      compareCheckpoints(end.checkpoints, received.checkpoints).sharedRevision < end.revision
+    ) {
+      const stored = await compareWithCluster(client, end, signal);
+      if (!(stored instanceof RecentRevisions) && stored.cause === 'rollback') return { ...stored, after };
+    }
+    const own = await compareWithCluster(client, received, signal);
+    if (!(own instanceof RecentRevisions)) return own;
+    return end?.etcdCluster !== etcdCluster || end.timeline === timelineNumber
+      ? undefined
+      : { after, cause: 'new timeline', reason: `The store has continued with timeline ${end.timeline}.` };
+  }
+
+  async #compareResumePoint(
+    client: EtcdClient,
+    resume: ResumePoint,
+  ): Promise<RecentRevisions | HistoryBreak> {
+    const { signal } = this.#options;
+    const beyond = resume.beyond && (await compareWithCluster(client, resume.beyond, signal));
+    if (beyond !== undefined && !(beyond instanceof RecentRevisions)) return beyond;
+    return compareWithCluster(client, resume, signal, resume.matchesHash);
+  }
+
+  /** @returns undefined if the store is unavailable */
+  #readHistoryEnd(): Promise<HistoryEnd | undefined> {
+    const reading = this.#inStore(readLatestHistoryEnd).catch((error: unknown) => {
+      if (!isKlosetError(error)) throw error;
+      return undefined;
+    });
+    return withTimeoutOr(reading, STORE_WAIT_MS, () => undefined);
+  }
+
+  #readResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
+    return this.#inStore(async (cluster) => {
+      await this.#state.clock.synchronize(cluster.store.storage);
+      await requireSaneClock(cluster.store.storage, () => new Date());
+      return findResumePoint(cluster, etcdCluster, (sentence) => this.#options.warn?.(sentence));
+    });
+  }
+
+  #inStore<T>(work: (cluster: Cluster) => Promise<T>): Promise<T> {
+    const { inStore, limitConcurrency = (limited: () => Promise<T>) => limited(), signal } = this.#options;
+    return limitConcurrency(() =>
+      inStore((cluster) => {
+        signal.throwIfAborted();
+        return work(cluster);
+      }),
+    );
+  }
+
+  #start(
+    etcdCluster: string,
+    received: RecentRevisions,
+    timeline: BaseTimeline,
+    previous: string | undefined,
+  ): Chain {
+    const { revision, checkpoints } = received;
+    const chain: Chain = { etcdCluster, timeline, received };
+    this.break = undefined;
+    this.#state.pending.startChain({ etcdCluster, revision }, timeline, checkpoints.get(revision), previous);
+    this.#state.times.restartAt(
+      revision,
+      timeline.then((number) => (chain.timelineNumber = number) !== undefined),
+    );
+    return (this.chain = chain);
+  }
+
+  async #takeBaseSnapshot({ etcdCluster, revision }: Position): BaseTimeline {
+    try {
+      const { etcd, revision: reached } = await this.#options.backUp(revision);
+      // The snapshot of an empty cluster has revision 0.
+      if (etcd.clusterId === etcdCluster && Math.max(1, reached) >= revision) return etcd.timeline ?? 1;
+      throw new PipelineError(
+        'backup.behind',
+        `the full snapshot has revision ${reached}, but the cluster was already at revision ${revision}`,
+        { retryable: true },
+      );
+    } catch (error) {
+      this.#fail(error);
+      return undefined;
+    }
+  }
+}

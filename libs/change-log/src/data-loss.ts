@@ -1,0 +1,97 @@
+/*
+ * Recognises that etcd lost its data, as opposed to another cluster using the name.
+ *
+ * On kubeadm, a member without its data directory starts empty, and the follower backs that up within seconds. The backup records in
+ * `insteadOf` that it shares no data with the snapshot before. If both come from the same etcd, the data was lost.
+ */
+import { suggestCommand } from '@etcd-kloset/errors';
+import {
+  type Cluster,
+  ignoreObjectError,
+  lastWriteTime,
+  listClusterObjects,
+  planReplay,
+  readSegmentsAfter,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+
+/** How many snapshots are searched for the first one after the loss, or for a readable one before it. */
+const MAX_SNAPSHOTS_READ = 16;
+
+export interface DataLoss {
+  /** The first snapshot after the loss, and when it was taken. */
+  readonly snapshot: string;
+  readonly detectedAt: Date;
+  /** The last stored write before the loss, and the snapshot from which it is restored. */
+  readonly lastWrite: { readonly snapshot: string; readonly revision: number; readonly time: Date };
+  readonly message: string;
+  readonly advice: string;
+}
+
+/**
+ * Returns the data loss that precedes a snapshot, unless the data had been restored or `backup --new-cluster` had accepted the loss. It
+ * needs no owner key, and no request for an ordinary snapshot.
+ *
+ * @throws StorageError; the signal's reason
+ */
+export async function findDataLoss(
+  cluster: Cluster,
+  summary: SnapshotSummary,
+  signal?: AbortSignal,
+): Promise<DataLoss | undefined> {
+  const { insteadOf, cluster: name } = summary;
+  if (insteadOf === undefined) return undefined;
+  const { snapshots } = await listClusterObjects(cluster, signal);
+  const findFirst = async (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) => {
+    for (const id of ids.slice(0, MAX_SNAPSHOTS_READ)) {
+      const found = await ignoreObjectError(readSummary(cluster, id), signal);
+      if (found !== undefined && matches(found)) return found;
+    }
+    return undefined;
+  };
+  const before = await findFirst(
+    snapshots.filter((id) => id <= insteadOf).reverse(),
+    (each) => each.insteadOf === undefined && each.source === 'cluster',
+  );
+  if (before === undefined || !isSameEtcd(before, summary)) return undefined;
+  const isAfterLoss = (each: SnapshotSummary): boolean =>
+    each.insteadOf === insteadOf && isSameEtcd(before, each);
+  const first =
+    (await findFirst(
+      snapshots.filter((id) => id > insteadOf),
+      isAfterLoss,
+    )) ?? summary;
+
+  const { segments, reached: revision } = planReplay(
+    before,
+    Infinity,
+    await readSegmentsAfter(cluster, before, signal),
+  );
+  const time = segments.length === 0 ? new Date(before.time) : lastWriteTime(segments.at(-1)!);
+  const command = suggestCommand('recover', [before.id], { cluster: name, time: 'now' });
+  return {
+    snapshot: first.id,
+    detectedAt: new Date(first.time),
+    lastWrite: { snapshot: before.id, revision, time },
+    message:
+      `etcd lost its data: ${name} was at revision ${revision} at ${time.toISOString()}, ` +
+      `and had started again without that data by ${first.time}`,
+    advice:
+      `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +
+      `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
+  };
+}
+
+/** A restore can change the cluster id, and losing the data then changes it back. The members keep their addresses. */
+export function isSameEtcd(
+  { etcd: a }: Pick<SnapshotSummary, 'etcd'>,
+  { etcd: b }: Pick<SnapshotSummary, 'etcd'>,
+): boolean {
+  const peerUrls = new Set(a.members.flatMap((member) => member.peerUrls));
+  return (
+    b.clusterId !== undefined &&
+    (a.clusterId === b.clusterId ||
+      b.members.some((member) => member.peerUrls.some((url) => peerUrls.has(url))))
+  );
+}

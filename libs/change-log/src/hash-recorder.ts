@@ -1,0 +1,67 @@
+import { type EtcdClient } from '@etcd-kloset/etcd';
+import {
+  collectDistinctVoterHashes,
+  DEFAULT_HASH_INTERVAL_MS,
+  describeDisagreement,
+} from './collect-member-hashes.ts';
+import { type FollowOptions } from './follow-options.ts';
+import { type PendingSegments } from './pending-segments.ts';
+
+/** Records etcd's compactions and hashes for one chain. A restore leaves out the compacted rows, and is verified against the hashes. */
+export class HashRecorder {
+  readonly #options: FollowOptions;
+  readonly #pending: PendingSegments;
+  /** The compaction revision that was recorded last. */
+  #compactRevision = 1;
+  /** The revision of the last compaction, until its hash is recorded. */
+  #unhashedCompaction: number | undefined;
+  /** Times of `performance.now()`. */
+  #checkedAt = -Infinity;
+  #hashedAt = performance.now();
+  #isCollecting = false;
+
+  constructor(options: FollowOptions, pending: PendingSegments) {
+    this.#options = options;
+    this.#pending = pending;
+  }
+
+  /**
+   * @param revision the last one that was received
+   * @param isUninterrupted whether the watch has run on since this call. Otherwise etcd may have answered about another history.
+   */
+  collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
+    if (this.#isCollecting || performance.now() - this.#checkedAt < this.#options.everyMs) return;
+    this.#checkedAt = performance.now();
+    this.#isCollecting = true;
+    this.#pending.expectHashes(
+      this.#collect(client, revision, isUninterrupted)
+        // A failure here needs no report, because the watch fails for the same reason.
+        .catch(() => undefined)
+        .finally(() => (this.#isCollecting = false)),
+    );
+  }
+
+  async #collect(client: EtcdClient, received: number, isUninterrupted: () => boolean): Promise<void> {
+    const { hashIntervalMs = DEFAULT_HASH_INTERVAL_MS, warn } = this.#options;
+    const recordHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
+      const hashes = await collectDistinctVoterHashes(client, revision, onlyFromMemory);
+      if (!isUninterrupted() || hashes.length === 0) return false;
+      this.#hashedAt = performance.now();
+      this.#pending.recordHashes(hashes);
+      const disagreement = describeDisagreement(hashes);
+      if (disagreement !== undefined) warn?.(`${disagreement}: one of them is corrupt`);
+      return true;
+    };
+    const oldest = await client.oldestRevision(this.#compactRevision, received);
+    if (oldest > this.#compactRevision) {
+      const current = Number(await client.linearizableRevision());
+      if (!isUninterrupted()) return;
+      this.#compactRevision = this.#unhashedCompaction = oldest;
+      this.#pending.recordCompaction([current, oldest]);
+    }
+    // etcd has the hash only once the compaction has finished, so the next check asks again.
+    if (this.#unhashedCompaction !== undefined && (await recordHashes(this.#unhashedCompaction, true)))
+      this.#unhashedCompaction = undefined;
+    if (performance.now() - this.#hashedAt >= hashIntervalMs) await recordHashes(received, false);
+  }
+}

@@ -1,0 +1,102 @@
+/* Finds the newest thing that the store knows about a cluster's history, with a few requests. Every writer compares etcd with it. */
+import {
+  type Checkpoints,
+  type Cluster,
+  compareByObservation,
+  type HistoryPiece,
+  ignoreObjectError,
+  isBackdatedId,
+  isSegment,
+  lastRevisionOf,
+  listCheckpoints,
+  planReplay,
+  readNewestSegments,
+  readSegmentsAfter,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+
+/** How many older snapshots are searched for one with a timeline number. */
+const MAX_SNAPSHOTS_READ = 16;
+
+/** The last revisions of a history. */
+export interface HistoryTail {
+  readonly revision: number;
+  readonly checkpoints: Checkpoints;
+  /** Version 0.1 recorded only a keyed hash of the last row, which depends on the key epoch. */
+  readonly lastRow?: { readonly hash: string; readonly epoch: number } | undefined;
+}
+
+export interface HistoryEnd extends HistoryTail {
+  readonly etcdCluster: string;
+  readonly timeline: number;
+  /** The highest timeline number that was found. */
+  readonly highestTimeline: number;
+  /** The piece that was observed last. */
+  readonly newest: HistoryPiece;
+  /** The newest snapshot of a running cluster. It may be from another timeline. */
+  readonly snapshot: SnapshotSummary;
+}
+
+/**
+ * @param latest the snapshot that a writer builds on
+ * @param snapshotIds of all snapshots of the cluster, in order
+ * @returns undefined if the store holds no snapshot that was taken from a running cluster
+ * @throws StorageError; the signal's reason
+ */
+export async function readHistoryEnd(
+  cluster: Cluster,
+  latest: SnapshotSummary | undefined,
+  snapshotIds: readonly string[],
+  signal: AbortSignal | undefined,
+): Promise<HistoryEnd | undefined> {
+  let snapshot = latest?.etcd.clusterId === undefined ? undefined : latest;
+  let recorded = snapshot?.etcd.timeline;
+  for (const id of snapshotIds.slice(-MAX_SNAPSHOTS_READ).reverse()) {
+    if (recorded !== undefined) break;
+    const older =
+      id === latest?.id || isBackdatedId(id)
+        ? undefined
+        : await ignoreObjectError(readSummary(cluster, id), signal);
+    if (older?.etcd.clusterId !== undefined) snapshot ??= older;
+    recorded = older?.etcd.timeline;
+  }
+  if (snapshot === undefined) return undefined;
+  const etcdCluster = snapshot.etcd.clusterId!;
+  const segments =
+    snapshot.etcd.timeline === undefined
+      ? planReplay(snapshot, Infinity, await readSegmentsAfter(cluster, snapshot, signal)).segments.slice(-1)
+      : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
+          (each) => each.etcdCluster === etcdCluster && each.timeline !== undefined,
+        );
+  const timelineOf = (piece: HistoryPiece): number =>
+    (isSegment(piece) ? piece.timeline : undefined) ?? recorded ?? 1;
+  const pieces = [snapshot, ...segments].sort(compareByObservation);
+  const newest = pieces.at(-1)!;
+  const timeline = timelineOf(newest);
+  return {
+    ...describeTail(
+      newest,
+      pieces.filter((each) => timelineOf(each) === timeline),
+    ),
+    etcdCluster,
+    timeline,
+    highestTimeline: Math.max(...pieces.map(timelineOf)),
+    newest,
+    snapshot,
+  };
+}
+
+/** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */
+export function describeTail(last: HistoryPiece, earlier: readonly HistoryPiece[]): HistoryTail {
+  const revision = lastRevisionOf(last);
+  const checkpoints = [...earlier, last].flatMap((each) => [...listCheckpoints(each)]);
+  return {
+    revision,
+    checkpoints: new Map(checkpoints.filter(([each]) => each <= revision)),
+    lastRow:
+      isSegment(last) && last.last !== undefined && last.lastCrc === undefined
+        ? { hash: last.last, epoch: last.epoch }
+        : undefined,
+  };
+}

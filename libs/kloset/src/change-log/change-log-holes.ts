@@ -1,0 +1,112 @@
+/*
+ * Finds the revisions that a change log once held and has lost.
+ *
+ * A follower that cannot continue leaves a gap, and starts again from a new snapshot. That is not damage. A hole is different: a
+ * segment continues another one, and neither that one nor a snapshot holds the revisions before it.
+ */
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { isObservation } from './history-evidence.ts';
+import { type SegmentHeader } from './segment.ts';
+
+/** The revisions greater than `after` and up to `to`. */
+export interface RevisionSpan {
+  readonly after: number;
+  readonly to: number;
+}
+
+export interface ChangeLogHole<Segment> extends RevisionSpan {
+  /** The first segment after the hole. */
+  readonly next: Segment;
+  /** Whether a repair has recorded that no copy of the revisions exists. */
+  readonly isAcknowledged: boolean;
+}
+
+export type LinkedSegment = Pick<
+  SegmentHeader,
+  'id' | 'after' | 'to' | 'previous' | 'connectedAt' | 'missed' | 'lost'
+>;
+
+export type SnapshotExtent = Pick<SnapshotSummary, 'id' | 'revision' | 'compactRevision' | 'encoding'> & {
+  readonly etcd: Pick<SnapshotSummary['etcd'], 'clusterId' | 'timeline'>;
+};
+
+export function spanOfSnapshot({ revision, compactRevision, encoding }: SnapshotExtent): RevisionSpan {
+  const to = Math.max(1, revision);
+  return { after: (encoding === 'rows' ? Math.max(1, compactRevision) : to) - 1, to };
+}
+
+/**
+ * @param segments of one timeline
+ * @param snapshots what the snapshots of that timeline hold
+ * @param isNewestTimeline whether it has the cluster's latest snapshot. Retention deletes the start of the change log, but never the
+ *   part after that snapshot.
+ */
+export function findHoles<Segment extends LinkedSegment>(
+  segments: readonly Segment[],
+  snapshots: readonly RevisionSpan[],
+  isNewestTimeline: boolean,
+): ChangeLogHole<Segment>[] {
+  const observations = segments.filter(isObservation).sort((a, b) => a.after - b.after);
+  const latestRevision = snapshots.reduce((highest, { to }) => Math.max(highest, to), 0);
+  const spans = [...observations, ...snapshots].sort((a, b) => a.after - b.after);
+  const holes: ChangeLogHole<Segment>[] = [];
+  let reached: number | undefined;
+  let nextIndex = 0;
+  for (const { after: to, to: end } of spans) {
+    const after = reached ?? to;
+    reached = Math.max(after, end);
+    if (to <= after) continue;
+    while ((observations[nextIndex]?.after ?? Infinity) < to) nextIndex++;
+    const next = observations[nextIndex];
+    const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && after >= latestRevision);
+    const hasBase = snapshots.some((snapshot) => snapshot.to <= after);
+    if (next === undefined || !hasBase || mayHaveExpired || !continuesLostSegment(next, to, snapshots))
+      continue;
+    const isAcknowledged = segments.some(
+      ({ lost }) => lost !== undefined && lost[0] <= after && to <= lost[1],
+    );
+    if (!segments.some(({ missed }) => missed !== undefined && missed[0] <= after && after < missed[1]))
+      holes.push({ after, to, next, isAcknowledged });
+  }
+  return holes;
+}
+
+/** Revisions are comparable only under the same key. Objects from version 0.1 count as timeline 1. */
+export function clusterTimelineKey(etcdCluster: string | undefined, timeline = 1): string {
+  return `${etcdCluster ?? ''} ${timeline}`;
+}
+
+/** Finds the holes in all recorded timelines of a cluster. */
+export function findClusterHoles<
+  Segment extends LinkedSegment & Pick<SegmentHeader, 'etcdCluster' | 'timeline'>,
+>(segments: readonly Segment[], snapshots: readonly SnapshotExtent[]): ChangeLogHole<Segment>[] {
+  const keyOf = ({ etcd }: SnapshotExtent): string => clusterTimelineKey(etcd.clusterId, etcd.timeline);
+  const live = snapshots
+    .filter(({ etcd }) => etcd.clusterId !== undefined)
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const byTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
+    clusterTimelineKey(etcdCluster, timeline),
+  );
+  return [...byTimeline].flatMap(([key, own]) => {
+    const bases = live.filter((each) => keyOf(each) === key);
+    return findHoles(own, bases.map(spanOfSnapshot), bases.at(-1) === live.at(-1));
+  });
+}
+
+function continuesLostSegment(
+  { after, previous, connectedAt }: LinkedSegment,
+  holeEnd: number,
+  snapshots: readonly RevisionSpan[],
+): boolean {
+  const holdsStart = (span: RevisionSpan): boolean => span.after < after && after <= span.to;
+  // Segments of version 0.2 and earlier do not name their predecessor.
+  if (connectedAt === undefined) return after === holeEnd && !snapshots.some(holdsStart);
+  return (
+    previous !== undefined &&
+    (after === holeEnd || snapshots.some((span) => span.after === holeEnd && holdsStart(span)))
+  );
+}
+
+export function formatRevisionSpan({ after, to }: RevisionSpan): string {
+  return after + 1 === to ? `revision ${to}` : `revisions ${after + 1} to ${to}`;
+}

@@ -1,0 +1,37 @@
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { changeLogObjectName, newTimestampedId } from '../format/object-names.ts';
+import { isObservation } from './history-evidence.ts';
+import { outlineSegment, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
+import { readHeadersOfObject } from './segment-headers.ts';
+import { listSegmentObjects } from './segment-objects.ts';
+
+/** Several followers may store the same revisions, so the newest object alone may not end the change log. */
+const NEWEST_OBJECTS_READ = 3;
+
+/**
+ * Reads the segments in the newest objects of the change log. Unreadable objects are left out.
+ *
+ * @param since older objects are not listed
+ * @throws StorageError; the signal's reason
+ */
+export async function readNewestSegments(
+  cluster: Cluster,
+  since: Date,
+  signal: AbortSignal | undefined,
+): Promise<readonly SegmentOutline[]> {
+  const from = new Date(Math.min(since.getTime(), Date.now()) - SKEW_MS);
+  const after = changeLogObjectName(cluster.id, newTimestampedId(from));
+  // Credentials that were issued before continuous backup was set up may not list this prefix.
+  const listed = (await ignoreObjectError(listSegmentObjects(cluster, { after, signal }), signal)) ?? [];
+  // A wrong clock makes an id misleading, and a store outage or a copy makes the time of arrival misleading.
+  const byArrival = listed.toSorted((a, b) => +a.modified - +b.modified);
+  const newest = new Set([...listed.slice(-NEWEST_OBJECTS_READ), ...byArrival.slice(-NEWEST_OBJECTS_READ)]);
+  const headers = await Promise.all(
+    Array.from(
+      newest,
+      async (object) => (await ignoreObjectError(readHeadersOfObject(cluster, object, signal), signal)) ?? [],
+    ),
+  );
+  return headers.flat().filter(isObservation).map(outlineSegment);
+}

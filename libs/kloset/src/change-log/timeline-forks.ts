@@ -1,0 +1,195 @@
+/*
+ * Separates the histories within one recorded timeline.
+ *
+ * A writer compares etcd only with what the store holds at that moment. It cannot see the changes that another follower still has in
+ * memory, or objects that are unreadable. A rollback can therefore leave two histories under one number, and readers must not trust it.
+ *
+ * Invariants:
+ * - Pieces that contradict each other never stay in one branch.
+ * - A base snapshot and a revision identify one state. If two runs of segments continue one snapshot, the later one is kept.
+ */
+import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import {
+  CLOCK_MARGIN_MS,
+  compareByObservation,
+  compareCheckpoints,
+  type HistoryPiece,
+  isObservation,
+  isSegment,
+  lastRevisionOf,
+  listCheckpoints,
+  observedAtMs,
+} from './history-evidence.ts';
+import { readCheckpoints } from './row-checksums.ts';
+import { type SegmentOutline } from './segment-header-summaries.ts';
+import { decodeWriteTimes } from './write-times.ts';
+
+/** Snapshots and segments that do not contradict each other. */
+export interface Branch {
+  /** Oldest first. */
+  readonly snapshots: readonly SnapshotSummary[];
+  readonly segments: readonly SegmentOutline[];
+  /** Segments that a rollback has undone, and that cannot be restored because later segments have the same base and revisions. */
+  readonly undone?: readonly SegmentOutline[] | undefined;
+}
+
+class PieceList {
+  /** In the order of their observation. */
+  readonly pieces: HistoryPiece[] = [];
+  readonly undone: SegmentOutline[] = [];
+  /** For each piece, the highest revision up to it. It ends the search for overlapping pieces. */
+  readonly #highest: number[] = [];
+
+  add(piece: HistoryPiece): this {
+    this.pieces.push(piece);
+    this.#highest.push(Math.max(lastRevisionOf(piece), this.#highest.at(-1) ?? 0));
+    return this;
+  }
+
+  /** Returns the pieces that reach a revision. Of the many that end there on an idle cluster, one is enough. */
+  findReaching(revision: number): HistoryPiece[] {
+    const found: HistoryPiece[] = [];
+    for (let index = this.pieces.length - 1; (this.#highest[index] ?? -1) >= revision; index--) {
+      const piece = this.pieces[index]!;
+      if (lastRevisionOf(piece) >= revision) found.push(piece);
+      if (this.#highest[index] === revision && listCheckpoints(piece).has(revision)) break;
+    }
+    return found;
+  }
+
+  /** Removes the pieces that match, and returns them. */
+  extract(matches: (piece: HistoryPiece) => boolean): HistoryPiece[] {
+    const all = this.pieces.splice(0);
+    this.#highest.length = 0;
+    for (const piece of all) if (!matches(piece)) this.add(piece);
+    return all.filter(matches);
+  }
+}
+
+/**
+ * Splits pieces with the same cluster id and timeline number into branches. It reads from the store only if a snapshot was taken without
+ * knowledge of earlier pieces.
+ *
+ * @returns the branches that have a snapshot. Nearly always there is one.
+ * @throws StorageError; the signal's reason
+ */
+export async function separateForks(
+  cluster: Cluster,
+  { snapshots, segments }: Branch,
+  signal: AbortSignal | undefined,
+): Promise<Branch[]> {
+  const observations = segments.filter(isObservation);
+  const continued = new Set(
+    observations.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
+  );
+  const findConflicts = async (list: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
+    const linked = isSegment(piece) ? piece.after : (piece.etcd.linkedRevision ?? piece.compactRevision);
+    const earlier = list.findReaching(isSegment(piece) ? linked : Math.max(linked, piece.compactRevision));
+    const conflicts = earlier.filter((each) => contradicts(each, piece));
+    if (conflicts.length > 0 || isSegment(piece)) return conflicts;
+    // A segment that another continues is judged through that one. Version 0.2 compared snapshots without recording it.
+    const unseen = earlier.filter(
+      (each) =>
+        lastRevisionOf(each) > linked &&
+        (isSegment(each)
+          ? !continued.has(`${each.to} ${each.lastCrc}`)
+          : piece.etcd.linkedRevision !== undefined),
+    );
+    return findDifferingPieces(cluster, piece, unseen, signal);
+  };
+
+  const lists = [new PieceList()];
+  for (const piece of [...snapshots, ...observations].sort(compareByObservation)) {
+    const current = lists.at(-1)!;
+    const conflicts = await findConflicts(current, piece);
+    const resumed = conflicts.length === 0 ? current : lists.findLast((list) => endsBefore(list, piece));
+    if (resumed !== undefined) lists.push(...lists.splice(lists.indexOf(resumed.add(piece)), 1));
+    else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
+    else {
+      const undone = current.extract((each) => conflicts.includes(each) || isBeyondFork(each, piece));
+      if (undone.every(isSegment)) current.undone.push(...undone);
+      else
+        lists.splice(
+          -1,
+          0,
+          undone.reduce((list, each) => list.add(each), new PieceList()),
+        );
+      current.add(piece);
+    }
+  }
+  return lists
+    .map(({ pieces, undone }): Branch => {
+      const members = new Set(pieces);
+      return {
+        snapshots: snapshots.filter((each) => members.has(each)),
+        segments: segments.filter((each) => members.has(each) || !isObservation(each)),
+        undone: undone.length === 0 ? undefined : undone,
+      };
+    })
+    .filter((branch) => branch.snapshots.length > 0);
+}
+
+/** Whether a piece continues the last one of a list, as it does when a rollback is undone. */
+function endsBefore({ pieces }: PieceList, piece: HistoryPiece): boolean {
+  const last = pieces.at(-1);
+  if (last === undefined || !isSegment(piece) || piece.before === undefined) return false;
+  return lastRevisionOf(last) === piece.after && listCheckpoints(last).get(piece.after) === piece.before;
+}
+
+function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
+  const end = lastRevisionOf(earlier);
+  return (
+    end > segment.after &&
+    compareCheckpoints(listCheckpoints(earlier), listCheckpoints(segment)).sharedRevision < end
+  );
+}
+
+/** Whether a later piece has other rows than an earlier one, or shows that the revision went back. */
+function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
+  const end = lastRevisionOf(earlier);
+  if (isSegment(earlier) && isSegment(later) && end === later.after)
+    return differ(earlier.lastCrc ?? (earlier.after === end ? earlier.before : undefined), later.before);
+  const { hasDiverged, sharedRevision } = compareCheckpoints(
+    listCheckpoints(earlier),
+    listCheckpoints(later),
+  );
+  // The rows of a corrupt member differ without any rollback.
+  if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
+  const writtenByMs =
+    isSegment(earlier) && earlier.upToDateAt === undefined ? earlier.receivedMs : observedAtMs(earlier);
+  return sharedRevision < end && lastKnownToBeBelow(later, end) > writtenByMs + CLOCK_MARGIN_MS;
+}
+
+function differ(a: number | undefined, b: number | undefined): boolean {
+  return a !== undefined && b !== undefined && a !== b;
+}
+
+/** Returns the last time at which a piece shows the cluster below a revision. */
+function lastKnownToBeBelow(piece: HistoryPiece, revision: number): number {
+  // Without a quorum, the source of a snapshot may be a member that is behind.
+  if (!isSegment(piece))
+    return piece.proof === 'proven' && lastRevisionOf(piece) < revision ? observedAtMs(piece) : 0;
+  if (piece.to < revision && piece.upToDateAt !== undefined) return piece.upToDateAt;
+  const write = decodeWriteTimes(piece.writeTimes).findLast(([written]) => written <= revision);
+  return write === undefined ? 0 : write[1] - (piece.clockError ?? 0);
+}
+
+/** Compares earlier pieces with the rows that a snapshot still has of their revisions. */
+async function findDifferingPieces(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  earlier: readonly HistoryPiece[],
+  signal: AbortSignal | undefined,
+): Promise<HistoryPiece[]> {
+  const comparable = earlier.filter((each) => lastRevisionOf(each) < snapshot.revision);
+  if (comparable.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch') return [];
+  const revisions = comparable.flatMap((each) => [...listCheckpoints(each).keys()]);
+  const read = async () =>
+    readCheckpoints(cluster, (await readSnapshot(cluster, snapshot.id)).map, new Set(revisions));
+  const rows = await ignoreObjectError(read(), signal);
+  return rows === undefined
+    ? []
+    : comparable.filter((each) => compareCheckpoints(listCheckpoints(each), rows).hasDiverged);
+}

@@ -1,0 +1,103 @@
+/* Repairs the holes of a change log from another store, and records those that no store can fill. */
+import { findClusterHoles, type RevisionSpan } from '../change-log/change-log-holes.ts';
+import { joinSegments } from '../change-log/joined-segments.ts';
+import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../change-log/segment.ts';
+import { readSegmentOutlines, type SegmentOutline } from '../change-log/segment-header-summaries.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { TRAILER_BYTES } from '../crypto/digests.ts';
+import { changeLogObjectName, isJoinedId, parseObjectName, timeOfId } from '../format/object-names.ts';
+import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { decodeHeader } from '../objects/header.ts';
+import { listSnapshots } from '../snapshots/snapshots.ts';
+import { putObject } from '../store/read-object.ts';
+import { type Store } from '../store/store.ts';
+import { findIntactCopy } from './intact-copy.ts';
+import { rejoinSegmentsOf } from './rejoin-segments.ts';
+import { type RepairOptions, type RepairStep } from './repair-types.ts';
+
+/**
+ * Plans one step for each object of the other store that fills a hole. A hole that none of them touches is recorded as lost.
+ *
+ * @param hasOtherSteps whether damaged objects are restored or deleted first. The next round then finds the holes that remain.
+ */
+export async function planHoleRepairs(
+  cluster: Cluster,
+  { from, signal }: RepairOptions,
+  hasOtherSteps: boolean,
+): Promise<RepairStep[]> {
+  const segments = hasOtherSteps ? [] : await readSegmentOutlines(cluster, new Date(0), signal);
+  if (segments.length === 0) return [];
+  const listed = [
+    ...(await listSnapshots([cluster])).snapshots,
+    ...(await listSnapshots([cluster], 'forgotten')).snapshots,
+  ];
+  const holes = findClusterHoles(
+    segments,
+    listed.map(({ summary }) => summary),
+  );
+  const source = from && { ...cluster, store: { ...from, cache: undefined } };
+  const copies = source && holes.length > 0 ? await readSegmentOutlines(source, new Date(0), signal) : [];
+  const steps = new Map<string, RepairStep>();
+  for (const { after, to, next, isAcknowledged } of holes) {
+    const filling = copies.filter(
+      (each) =>
+        each.etcdCluster === next.etcdCluster &&
+        each.timeline === next.timeline &&
+        each.after < to &&
+        each.to > Math.max(after, each.after),
+    );
+    const before = steps.size;
+    for (const id of new Set(filling.map(({ rows }) => rows.object))) {
+      const object = changeLogObjectName(cluster.id, id);
+      if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
+      const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, from, signal);
+      if (typeof copy === 'object')
+        steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
+    }
+    const object = changeLogObjectName(cluster.id, next.previous ?? next.id);
+    if (steps.size === before && !isAcknowledged)
+      steps.set(object, { cluster, object, do: 'mark lost', revisions: { after, to }, next });
+  }
+  return [...steps.values()];
+}
+
+/** Records that revisions are lost for good, so that later checks list them as a gap. A copy that turns up later can still fill it. */
+export async function putLossRecord(
+  cluster: Cluster,
+  { after, to }: RevisionSpan,
+  { id, etcdCluster, timeline }: Pick<SegmentOutline, 'id' | 'etcdCluster' | 'timeline'>,
+): Promise<void> {
+  // With the time of the next segment, the record is read and expires together with that one.
+  await putSegment(
+    cluster,
+    { etcdCluster, timeline, after: to, to, times: [], lost: [after, to] },
+    NO_ROWS,
+    timeOfId(id),
+  );
+}
+
+/**
+ * Writes the copy of a change-log object. Readers ignore an object that arrives after its key was rotated, so its segments are then
+ * signed with the current maintenance key, together with the time at which the other store received them.
+ */
+export async function putChangeLogCopy(
+  cluster: Cluster,
+  name: string,
+  bytes: Buffer,
+  from: Store | undefined,
+): Promise<void> {
+  const { id } = parseObjectName(name);
+  const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, name);
+  const arrived = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
+  if (arrived === undefined) {
+await putObject(cluster.store, name, bytes);
+return;
+}
+  if (isJoinedId(id)) return rejoinSegmentsOf(cluster, { id, modified: arrived }, bytes, undefined);
+  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrived)) return;
+  const { head, chunkAt } = splitSegmentObject(bytes, name);
+  const joined = joinSegments(cluster, [
+    { id, arrived, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) },
+  ]);
+  await putObject(cluster.store, changeLogObjectName(cluster.id, joined.id), joined.parts);
+}
