@@ -31,7 +31,7 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
       for (const each of running) each.isPaused = true;
       await scheduler.sleep(event.seconds * 1000);
       for (const each of running) scheduler.resume(each);
-return;
+      return;
     }
     case 'restart etcd':
       return restartEtcd(etcd, event.downSeconds, { type: 'restart' });
@@ -41,7 +41,7 @@ return;
       return restartEtcd(etcd, event.downSeconds, chooseRollback(etcd, event));
     case 'save machine':
       saveMachine(world);
-return;
+      return;
     case 'revert machine':
       return revertMachine(world, event);
     case 'start follower':
@@ -52,17 +52,17 @@ return;
       process.stop.abort();
       scheduler.after(30_000, () => process.kill());
       followers.delete(event.follower);
-return;
+      return;
     case 'kill follower':
       process?.kill();
       followers.delete(event.follower);
-return;
+      return;
     case 'pause follower':
       if (process !== undefined) process.isPaused = true;
-return;
+      return;
     case 'cut follower from etcd':
       if (process !== undefined) process.isCutFromEtcd = true;
-return;
+      return;
     case 'resume followers':
       for (const each of followers.values()) {
         each.process.isCutFromEtcd = false;
@@ -71,19 +71,19 @@ return;
       return;
     case 'set follower clock':
       if (process !== undefined) process.clockErrorMs = event.errorSeconds * 1000;
-return;
+      return;
     case 'set backup clock':
       world.backupClockErrorMs = event.errorSeconds * 1000;
-return;
+      return;
     case 'store outage':
       world.stores.primary.storage.unavailableUntil = scheduler.now + event.seconds * 1000;
-return;
+      return;
     case 'damage':
       damageObject(world, event);
-return;
+      return;
     case 'kill commands':
       for (const command of world.commands.keys()) command.kill();
-return;
+      return;
     case 'compare with model':
       return compareWithModel(world, world.stores[event.store], new Random(event.seed));
     default:

@@ -39,10 +39,10 @@ class RealEtcd {
             typeof value === 'string' ? { key, value, lease: BigInt(lease) } : { delete: key },
           ),
         );
-return;
+        return;
       case 'grant':
         await client.grantLease(LEASE_TTL, BigInt(operation.lease));
-return;
+        return;
       case 'revoke':
         return client.revokeLease(BigInt(operation.lease));
       case 'compact':

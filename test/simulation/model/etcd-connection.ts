@@ -157,9 +157,9 @@ class ModelConnection {
       case 'UserList':
       case 'RoleList':
         return { header, names: [] };
-default:
-    throw new Error(`The model of etcd does not implement ${method.path}.`);
-}
+      default:
+        throw new Error(`The model of etcd does not implement ${method.path}.`);
+    }
   }
 
   range({ key = Buffer.alloc(0), rangeEnd, revision = 0n }: Request): Row[] {
@@ -241,9 +241,11 @@ default:
 function readStartRevision(request: Buffer): number {
   let from = 0;
   const readCreateRequest = (_field: number, create: Uint8Array): void =>
-    readFields(create, { varint: (field, value) => {
-if (field === 3) from = Number(value);
-} });
+    readFields(create, {
+      varint: (field, value) => {
+        if (field === 3) from = Number(value);
+      },
+    });
   readFields(request, { bytes: readCreateRequest });
   return from;
 }

@@ -36,8 +36,8 @@ export class HostProcess extends SimulatedProcess {
 
   static get current(): HostProcess {
     const { process } = scheduler;
-if (!(process instanceof HostProcess)) throw new Error('This code must run in a simulated process.');
-return process;
+    if (!(process instanceof HostProcess)) throw new Error('This code must run in a simulated process.');
+    return process;
   }
 
   get isInstant(): boolean {

@@ -39,12 +39,12 @@ export async function expectWindowKept(
         !isRestorableInAnyEra(after, state),
     );
     if (kind === 'segment' && lost !== undefined) {
- world.report(
+      world.report(
         'retention removes a restore point of the recovery window',
         `revision ${lost.revision} of era ${era} in ${store.name}`,
       );
-return;
-}
+      return;
+    }
   }
 }
 

@@ -71,10 +71,10 @@ async function findSharedRows(
   const yieldIfDue = createEventLoopYielder(signal);
   const found = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
   const readBlock = async () => {
- const next = await blocks.next();
- return next.done === true ? undefined : next.value;
-};
- let [block, index] = [await readBlock(), 0];
+    const next = await blocks.next();
+    return next.done === true ? undefined : next.value;
+  };
+  let [block, index] = [await readBlock(), 0];
   for (const { f64, u32, count } of rows.batches()) {
     await yieldIfDue();
     for (let row = 0; row < count; row++) {

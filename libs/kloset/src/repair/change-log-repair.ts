@@ -90,9 +90,9 @@ export async function putChangeLogCopy(
   const epoch = decodeHeader(isJoinedId(id) ? 'KLJ' : 'KLF', bytes, name);
   const arrived = epoch === cluster.ring.epoch ? undefined : (await from?.storage.stat(name))?.modified;
   if (arrived === undefined) {
-await putObject(cluster.store, name, bytes);
-return;
-}
+    await putObject(cluster.store, name, bytes);
+    return;
+  }
   if (isJoinedId(id)) return rejoinSegmentsOf(cluster, { id, modified: arrived }, bytes, undefined);
   if (arrivedAfterEpochEnd(cluster.ring, epoch, arrived)) return;
   const { head, chunkAt } = splitSegmentObject(bytes, name);
