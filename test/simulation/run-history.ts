@@ -3,11 +3,13 @@ import { describeEvent, type HistoryEvent } from './events.ts';
 import { expectRecovered } from './oracle/compare-with-model.ts';
 import { seedEntropy } from './runtime/replace-globals.ts';
 import { scheduler } from './runtime/scheduler.ts';
+import { clearCachedResults } from './runtime/speed-ups.ts';
 import { World } from './world.ts';
 
 /** Runs a history, compares the result with the model, ends all faults, and requires that the product recovers by itself. */
 export async function runHistory(seed: number, events: readonly HistoryEvent[]): Promise<World> {
   scheduler.reset();
+  clearCachedResults();
   seedEntropy(seed);
   const world = new World(seed);
   const apply = async (event: HistoryEvent): Promise<void> => {

@@ -1,5 +1,6 @@
-/* Substitutes the two modules of the product that lead out of its main thread. Everything else is the real code. */
+/* Substitutes the two modules of the product that lead out of its main thread, and applies the speed-ups. */
 import { registerHooks } from 'node:module';
+import { speedUpModule } from './speed-ups.ts';
 
 const REPLACEMENTS = new Map([
   ['/libs/etcd/src/client/connect-etcd.ts', new URL('../model/etcd-connection.ts', import.meta.url).href],
@@ -16,6 +17,12 @@ export function replaceModules(): void {
       const resolved = nextResolve(specifier, context);
       const url = REPLACEMENTS.get(resolved.url.slice(resolved.url.lastIndexOf('/libs/')));
       return url === undefined ? resolved : { url, shortCircuit: true };
+    },
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context);
+      if (loaded.format !== 'module-typescript') return loaded;
+      const source = Buffer.from(loaded.source as Uint8Array).toString();
+      return { ...loaded, source: speedUpModule(url.slice(url.lastIndexOf('/libs/')), source) };
     },
   });
 }
