@@ -27,6 +27,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { readClusterStates, type StatusOptions } from './cluster-state.ts';
+import { type HostFilesSearch, searchHostFiles } from './problems/host-files.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -56,6 +57,7 @@ async function put(
   hours: number,
   proof: SnapshotSummary['proof'] = 'proven',
   source: SnapshotSummary['source'] = 'cluster',
+  more: Partial<SnapshotSummary> = {},
 ) {
   const time = new Date(now.getTime() - hours * HOUR);
   const needs: NeededObject[] = [
@@ -82,6 +84,7 @@ async function put(
     ...{ rows: { total: 0, new: 0 }, buckets: [], statusHash: 0, stream: { bytes: 0, sha256: '' } },
     ...{ bytes: { stream: 0, added: 0 }, chunks: { new: 0, total: 0 }, hashKV: [], labels: {} },
     ...{ attachments: [], warnings: [], durationMs: 1, tool: { name: 'etcd-kloset', version: '0.1.0' } },
+    ...more,
   };
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   await storage.put(
@@ -246,5 +249,51 @@ describe('the state of a cluster', () => {
     expect(await state(1, { maxDrillAgeMs: 49 * HOUR })).toMatchObject({ drillState: 'too-old' });
     await report(2, { ...drill, passed: false });
     expect(await state(1)).toMatchObject({ drillState: 'failed' });
+  });
+});
+
+describe('the host files of a Kubernetes cluster', () => {
+  const caKey = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
+  const attachments = [{ ...caKey, wholePath: true }];
+  const ofKubernetes = (peerUrl: string, key = 'key1'): Partial<SnapshotSummary> => ({
+    etcd: { members: [{ id: '1', name: 'cp1', learner: false, peerUrls: [peerUrl] }], alarms: [] },
+    kubernetes: { keys: 1, encrypted: [{ provider: 'aescbc', key, resources: ['secrets'], values: 1 }] },
+  });
+  const PEER_URL = 'https://10.0.0.1:2380';
+  const listWarnings = async (): Promise<string[]> =>
+    (await state(24)).health.warnings.map(({ code, cause }) => `${code}: ${cause}`);
+
+  it.each([
+    ['a host', ofKubernetes(PEER_URL), 1],
+    ['a host with IPv6', ofKubernetes('https://[fd00::1]:2380'), 1],
+    ['a host with a preset', { ...ofKubernetes(PEER_URL), attachments }, 0],
+    ['a host whose authority is attached by hand', { ...ofKubernetes(PEER_URL), attachments: [caKey] }, 0],
+    ['a hosted control plane', ofKubernetes('https://etcd-0.etcd.tenant.svc:2380'), 0],
+    ['an etcd without Kubernetes', { ...ofKubernetes(PEER_URL), kubernetes: undefined }, 0],
+  ])('cause a warning only where they are needed and absent: %s', async (_, summary, warnings) => {
+    await put(1, 'proven', 'cluster', summary);
+    expect(await listWarnings()).toEqual(
+      Array(warnings).fill(expect.stringMatching(/^host-files.missing: No backup/)),
+    );
+  });
+
+  it('count in an older snapshot until it is removed or the encryption key changes', async () => {
+    let search: HostFilesSearch | undefined;
+    const backUp = async (hours: number, key: string): Promise<unknown[]> => {
+      const { id } = await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));
+      search = await searchHostFiles(cluster, id, search);
+      return [search.problem, ...(await listWarnings())];
+    };
+    const missing = ['missing', expect.stringContaining('lost hosts cannot be replaced')];
+    expect(await backUp(6, 'key1')).toEqual(missing);
+    const withFiles = await put(5, 'proven', 'cluster', { ...ofKubernetes(PEER_URL), attachments });
+    expect(await backUp(4, 'key1')).toEqual([undefined]);
+    expect(await backUp(3, 'key1')).toEqual([undefined]);
+    expect(await backUp(2, 'key2')).toEqual([
+      'outdated',
+      expect.stringContaining('encrypts data with a key'),
+    ]);
+    await storage.delete(snapshotName(cluster.id, withFiles.id));
+    expect(await backUp(1, 'key2')).toEqual(missing);
   });
 });

@@ -6,6 +6,7 @@ import {
   type ClusterListing,
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findLatestIntact,
+  hasHostFiles,
   ignoreObjectError,
   listClusterObjects,
   type Marker,
@@ -29,6 +30,7 @@ import {
   type Failure,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
+import { findHostFilesProblem } from './problems/host-files.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing or truncated. */
@@ -61,7 +63,10 @@ export interface StoredEvidence {
   readonly bytes: number;
   readonly dataLoss?: DataLoss | undefined;
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
-  readonly operations?: Pick<ClusterEvidence, 'massDeletions' | 'acknowledged' | 'retentionStop'>;
+  readonly operations?: Pick<
+    ClusterEvidence,
+    'massDeletions' | 'acknowledged' | 'retentionStop' | 'hostFilesProblem'
+  >;
 }
 
 /**
@@ -95,6 +100,7 @@ export async function readStoredEvidence(
     expiringLock: newest && (await findExpiringLock(cluster, listing, newest.id, now)),
     operations: {
       retentionStop: await findRetentionStop(cluster),
+      hostFilesProblem: findHostFilesProblem(newest, intact.findLast(hasHostFiles)),
       ...(hasChangeLog && {
         massDeletions: (
           await readMassDeletions(
