@@ -217,6 +217,8 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     });
 
     it("restores the backup's manifests and kubelet configuration despite an interruption, and undoes that", async () => {
+      const runtime = 'containerRuntimeEndpoint: unix:///run/crio/crio.sock\n';
+      writeHostFile(KUBELET_CONFIG, readHostFile(KUBELET_CONFIG) + runtime);
       const upgraded = [API_SERVER_MANIFEST, KUBELET_CONFIG].map(readHostFile);
       const rollback = words(beforeUpgrade, '--cluster', 'prod', ...SSH, '--restore-manifests', '--yes');
       expect(await runUntilOutput('step 5 of ', rollback, environment)).toBe(true);
@@ -227,6 +229,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       ]);
       expect(readHostFile(API_SERVER_MANIFEST)).toContain('kube-apiserver:v1.34.2');
       expect(readHostFile(KUBELET_CONFIG)).toContain('For 1.34.2');
+      expect(readHostFile(KUBELET_CONFIG)).toContain(runtime);
       expect(await prod.get(KEY)).toBe('backed up');
 
       expect(await recover(...LOCAL, '--undo', '--yes')).toMatchObject({ code: 0 });

@@ -14,6 +14,7 @@ import {
   withoutEtcdVariables,
   temporaryFolder,
 } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { AlarmAction, AlarmType } from 'etcd3';
 import { type CommandResult, runUntilOutput, runCommand, runJson } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
@@ -214,6 +215,54 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     expect(undone).toMatchObject({ code: 0 });
     expect(undone.stderr).toContain('kept because they have changed: etc/kubernetes/pki/sa.key');
     expect(readdirSync(at('etc/kubernetes/pki'))).toEqual(['sa.key']);
+  });
+
+  it('leads from the recovery sheet to the lost data after etcd has restarted empty and was backed up', async () => {
+    const store = path.join(folder, 'second-store');
+    const identity = path.join(folder, 'second.key');
+    await runJson(['init', store, '--generate-identity', identity]);
+    const cluster = ['--store', store, '--key-file', identity, '--cluster', 'prod'];
+    const backUp = (): Promise<{ snapshot: string }> =>
+      runJson(['backup', ...cluster, '--endpoints', host.endpoint]);
+    const runPrinted = (command: string, ...more: string[]): Promise<CommandResult> =>
+      runCommand(
+        [...command.replace('identity.txt', identity).split(' ').slice(1), ...more],
+        host.environment,
+      );
+    const { stdout: sheet } = await runCommand([
+      'keys',
+      'writer',
+      ...cluster,
+      '--output',
+      path.join(folder, 'writer.key'),
+    ]);
+    // Retention ignores a collapse of fewer than 100 keys.
+    await Promise.all(Array.from({ length: 110 }, (_, at) => host.put(`key ${at}`, 'kept')));
+    const { snapshot } = await backUp();
+    execFileSync(path.join(host.root, 'bin/systemctl'), ['stop', 'etcd.service']);
+    await pollUntil(() => !host.isRunning);
+    for (const disk of ['etcd', 'etcd-wal'])
+      await rm(path.join(host.root, 'var/lib', disk), { recursive: true });
+    host.switchOn();
+    await host.put('written', 'after the loss');
+    await backUp();
+
+    expect((await recover('--from-member', '--dry-run', ...cluster)).stderr).toMatch(
+      /\(data lost\)[^]*--from-member keeps that loss/,
+    );
+    const [ofSheet] = /etcd-kloset recover .*/.exec(sheet)!;
+    const refused = await runPrinted(ofSheet.replace(/--ssh \S+/, `--host-root ${host.root}`), '--yes');
+    expect([refused.code, refused.stderr]).toEqual([
+      1,
+      expect.stringMatching(`etcd lost its data[^]*recover ${snapshot} .*--time now`),
+    ]);
+    const { stdout } = await recover(snapshot, '--time', 'now', ...cluster);
+    expect(await host.get('key 7')).toBe('kept');
+
+    const forget = ['forget', '--keep-last', '9', ...cluster];
+    expect(await runCommand(forget)).toMatchObject({ code: 1 });
+    expect(await runPrinted(/etcd-kloset forget .*/.exec(stdout)![0])).toMatchObject({ code: 0 });
+    expect(await runCommand(forget)).toMatchObject({ code: 0 });
   });
 
   it('restores a cluster with authentication enabled, and warns that it could not be compared', async () => {

@@ -1,4 +1,4 @@
-/* The `recover` commands that the engine suggests. */
+/* The commands that the engine suggests. */
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
 import { type RestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
@@ -30,4 +30,12 @@ export function suggestForSameHosts(
 ): string {
   const { ssh, sshProgram, hostRoot } = repeatedOptions;
   return suggestCommand('recover', [], { ssh, ...options, sshProgram, hostRoot });
+}
+
+/** A snapshot of an etcd that has lost its data stops retention until an operator accepts it. */
+export function describeRetentionStep({ repeatedOptions }: Session, cluster: string): string {
+  const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
+  const access = { store, storeId, cluster, keyFile, passphraseFile };
+  const command = suggestCommand('forget', [], { keepLast: -1, accept: true, ...access });
+  return `If etcd was backed up without its data, retention has stopped. When you have checked the recovered data, resume it. This removes no snapshot: ${command}`;
 }

@@ -35,7 +35,7 @@ import {
   listMemberWarnings,
   type RecoverySource,
 } from './choose-source.ts';
-import { suggestRecoveryFromMember, suggestRecoveryTo } from './commands.ts';
+import { describeRetentionStep, suggestRecoveryFromMember, suggestRecoveryTo } from './commands.ts';
 import { type Hosts, requireConsentToExclude } from './hosts.ts';
 import { chooseNewestHost, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { isOtherClustersBackup, requireConsentToOtherCluster } from './other-cluster.ts';
@@ -117,6 +117,7 @@ export async function planRecovery(
       attached,
       suggestRecoveryTo(session, point, { restoreManifests: true }),
     ));
+  const isDataLost = hasLostData(newest.state, ownSnapshot?.summary);
   const participants = await listParticipants(session, hosts, point, attached, {
     ...newJournal({
       way: source,
@@ -127,11 +128,13 @@ export async function planRecovery(
       storeWords: isLocal ? listStoreWords(session) : [],
     }),
     ...(plan && { plan: serializePlan(plan) }),
-    nextSteps: versions?.next ?? [],
+    nextSteps: [
+      ...(versions?.next ?? []),
+      ...(isDataLost ? [describeRetentionStep(session, choices.cluster)] : []),
+    ],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants[0]!, oldMembers, members, unreachable);
 
-  const isDataLost = hasLostData(newest.state, ownSnapshot?.summary);
   return {
     participants,
     unreachable,

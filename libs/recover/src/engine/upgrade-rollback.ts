@@ -14,14 +14,14 @@ import { compareVersions, findControlPlaneVersion } from '../host/inspect-kubern
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
+import { KUBELET_CONFIG } from '../host/replace-files.ts';
 import { adaptFilesToNewHost } from '../host/set-up-new-kubeadm-host.ts';
 import { type AttachedFiles, type HostFileSet } from './attached-files.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Session } from './session.ts';
 
-/** The files that `kubeadm upgrade` rewrites, apart from etcd's manifest. The certificates that it renews remain valid. */
+/** `kubeadm upgrade` rewrites these, etcd's manifest and the kubelet's configuration. The certificates that it renews remain valid. */
 const MANIFEST = /\/manifests\/kube-(apiserver|controller-manager|scheduler)\.yaml$/;
-const KUBELET_CONFIG = 'var/lib/kubelet/config.yaml';
 
 export interface VersionFindings {
   readonly warnings: readonly string[];

@@ -15,9 +15,34 @@ import { isFolder } from './member-folders.ts';
 type Contents = readonly (Uint8Array | undefined)[];
 type Version = 'backup' | 'original';
 
+export const KUBELET_CONFIG = 'var/lib/kubelet/config.yaml';
+const RUNTIME_ENDPOINT = /^containerRuntimeEndpoint:.*\n/m;
+
 /** Stores the backup's files on the host. They take effect with {@link replaceFiles}. */
-export function stageReplacements(files: HostFiles, journal: Journal, contents: Contents): Promise<void> {
-  return saveVersion(files, journal, 'backup', contents);
+export async function stageReplacements(
+  files: HostFiles,
+  journal: Journal,
+  contents: Contents,
+): Promise<void> {
+  const at = journal.replacedFiles!.indexOf(`/${KUBELET_CONFIG}`);
+  const adapted = at === -1 ? contents : contents.with(at, await keepRuntimeEndpoint(files, contents[at]!));
+  await saveVersion(files, journal, 'backup', adapted);
+}
+
+/**
+ * kubeadm 1.34 moves the container runtime's socket from the kubelet's flags into its configuration. The flags are not
+ * restored, so the older configuration must get that setting.
+ */
+async function keepRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
+  const current = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
+  const [setting] = RUNTIME_ENDPOINT.exec(current?.toString() ?? '') ?? [];
+  if (setting === undefined) return config;
+  const text = Buffer.from(config).toString();
+  return Buffer.from(
+    RUNTIME_ENDPOINT.test(text)
+      ? text.replace(RUNTIME_ENDPOINT, () => setting)
+      : `${text.trimEnd()}\n${setting}`,
+  );
 }
 
 /** Saves the host's files and installs the backup's. The manifests must be held. It is idempotent. */
