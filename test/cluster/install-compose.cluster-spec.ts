@@ -4,13 +4,13 @@ import { provideTool, run } from '@etcd-kloset/testing';
 import { text } from '../shipping/support/repository.ts';
 import { buildEtcdImage, buildProductImage, buildRedisImage } from './support/images.ts';
 import { useCluster } from './support/test-cluster.ts';
+import { S3_CREDENTIALS } from './support/minio.ts';
 import { waitFor } from './support/wait.ts';
 import {
   fillPlaceholders,
   prepareWorkstation,
   readCommands,
   runInRepository,
-  S3_CREDENTIALS,
   startWorkstationServers,
 } from './support/workstation.ts';
 

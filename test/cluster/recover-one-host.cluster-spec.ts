@@ -1,6 +1,6 @@
-import { randomBytes } from 'node:crypto';
 import {
   ALL_PASSED,
+  encryptSecrets,
   expectOneWorkingCluster,
   listStatuses,
   readMarker,
@@ -8,35 +8,7 @@ import {
   setUpBackups,
   writeMarker,
 } from './support/recovery.ts';
-import { type TestCluster, useCluster } from './support/test-cluster.ts';
-import { waitFor } from './support/wait.ts';
-
-/**
- * Enables encryption by editing the manifest, as the Kubernetes documentation describes. kubeadm's
- * configuration does not record it.
- */
-async function encryptSecrets(cluster: TestCluster): Promise<void> {
-  const [host] = cluster.controlPlanes;
-  const file = '/etc/kubernetes/pki/encryption.yaml';
-  const providers = [
-    { aescbc: { keys: [{ name: 'key1', secret: randomBytes(32).toString('base64') }] } },
-    { identity: {} },
-  ];
-  const resources = [{ resources: ['secrets'], providers }];
-  await host!.writeFile(
-    file,
-    JSON.stringify({ apiVersion: 'apiserver.config.k8s.io/v1', kind: 'EncryptionConfiguration', resources }),
-  );
-  await host!
-    .sh(`sed 's#^    - kube-apiserver$#&\\n    - --encryption-provider-config=${file}#' /etc/kubernetes/manifests/kube-apiserver.yaml > new.yaml
-    mv new.yaml /etc/kubernetes/manifests/kube-apiserver.yaml`);
-  await waitFor('the API server to encrypt', () =>
-    host!.sh(`ps -o args= -C kube-apiserver | grep -F ${file}`),
-  );
-  await waitFor('the Secret', () =>
-    cluster.kubectl('create secret generic password --from-literal=value=opensesame'),
-  );
-}
+import { useCluster } from './support/test-cluster.ts';
 
 describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
   const getCluster = useCluster({ controlPlanes: 1, workers: 1, etcd: '3.6' });
@@ -47,9 +19,6 @@ describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
     await encryptSecrets(cluster);
     const backups = await setUpBackups(cluster);
     await backups.backUp(cp1);
-    await cp1.sh(
-      'grep -qa k8s:enc:aescbc /var/lib/etcd/member/snap/db && ! grep -qa opensesame /var/lib/etcd/member/snap/db',
-    );
     await cp1.powerOff();
     const cp4 = cluster.hosts.host('cp4');
     await cp4.bootBlank();

@@ -45,7 +45,9 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
       new RegExp(`started empty after the snapshot[^]*Recover from the snapshot: .* ${snapshot}`),
     );
     expect(await backups.json(`recover latest ${ALL}`)).toMatchObject({
-      ...{ dryRun: true, snapshot, leftBehind: [] },
+      dryRun: true,
+      snapshot,
+      leftBehind: [],
       hosts: [{ member: 'cp1' }, { member: 'cp2' }, { member: 'cp3' }],
     });
 
@@ -204,22 +206,22 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
     // Neither side is notified when packets are dropped. The agent on cp2 keeps its lock until it has missed
     // its pings.
     const dropPackets = '-p tcp -d 10.77.0.12 --dport 22 -j DROP';
-    const cuts = [
-      killSsh,
-      killSsh,
-      `iptables -A OUTPUT ${dropPackets}`,
-      killSsh,
-      'kill -INT $pid',
-      killSsh,
-      killSsh,
-    ];
+    const otherCuts: Record<number, string> = {
+      3: `iptables -A OUTPUT ${dropPackets}`,
+      5: 'kill -HUP $pid',
+      6: 'kill -INT $pid',
+    };
+    const cuts = Array.from({ length: 9 }, (_, at) => otherCuts[at + 1] ?? killSsh);
     for (const [at, cut] of cuts.entries()) {
       const { code, stdout } = await backups.script(`set -m; : >log; etcd-kloset ${command} >log 2>&1 & pid=$!
         until grep -q '^step ${at + 1} of ${cuts.length}:' log || ! kill -0 $pid; do sleep 0.02; done
         ${cut}; wait $pid; code=$?; iptables -F OUTPUT; cat log; exit $code`);
       expect(stdout).toContain(`step ${at + 1} of ${cuts.length}:`);
-      expect(stdout).toMatch(cut.includes('INT') ? /interrupted/ : /lost the connection to admin@cp2/);
+      expect(stdout).toMatch(/INT|HUP/.test(cut) ? /interrupted/ : /lost the connection to admin@cp2/);
       expect(code).not.toBe(0);
+      expect(stdout).toMatch(
+        at === 0 ? /No host was stopped or changed\.\n$/ : /\nTo resume .*\nTo undo it: .*\n$/,
+      );
       if (at === 0) expect(await readMarker(cluster)).toBe('written since');
     }
     const resumed = await backups.json<RecoverAnswer>(command);

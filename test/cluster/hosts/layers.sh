@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds the read-only layers that test hosts boot from. Each layer is built once and kept in the cache.
 #
-#   layers.sh build CACHE ETCD_BIN                   prints the layers, topmost first, as an overlayfs `lowerdir`
+#   layers.sh build CACHE ETCD_BIN [KUBERNETES]      prints the layers, topmost first, as an overlayfs `lowerdir`
 #   layers.sh image NAME TREE ARCHIVE [ENTRYPOINT]   packs a folder as an OCI archive; ENTRYPOINT is '"a","b"'
 #                                                    IMAGE_CONFIG may hold the whole `config` object as JSON
 #
@@ -9,7 +9,6 @@
 # programs in ETCD_BIN. No container registry is needed.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-KUBERNETES=1.34
 # Raise this number when the content of a layer changes, so that cached layers are rebuilt.
 GENERATION=1
 PACKAGES=systemd,systemd-sysv,dbus,containerd,runc,containernetworking-plugins,iptables,iproute2,procps,curl,ca-certificates
@@ -134,7 +133,7 @@ build_etcd() { # ETCD_BIN VERSION
 
 build() {
   local version
-  CACHE=$1/layers-$GENERATION; TREE=$CACHE/tree
+  KUBERNETES=${3:-1.34}; CACHE=$1/layers-$GENERATION; TREE=$CACHE/tree
   version=$("$2/etcd" --version | sed -n 's/^etcd Version: //p')
   DEBIAN=$CACHE/debian; KIT=$CACHE/kubernetes-$KUBERNETES; ETCD=$CACHE/etcd-$version
   mkdir -p "$CACHE"; exec 9>"$CACHE/lock"; flock 9

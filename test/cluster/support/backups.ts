@@ -1,15 +1,14 @@
-import { copyFileSync, existsSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import path from 'node:path';
-import { requireVersitygw, run } from '@etcd-kloset/testing';
+import { run } from '@etcd-kloset/testing';
 import { type Host, type Hosts, type ShellResult } from './hosts.ts';
-import { waitFor } from './wait.ts';
+import { S3_CREDENTIALS_FILE, startMinio } from './minio.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
 /** The unpacked release archive, as every host sees it. A host uses it only after {@link Backups.installTimer}. */
 const PROGRAM = '/share/etcd-kloset-*-linux-*';
 
-const S3 = { access: 'backups', secret: 'secret-of-the-bucket' };
 const STORE = 's3://backups/etcd?endpoint=http%3A%2F%2F10.77.0.1%3A7070';
 
 const KUBEADM_SETTINGS = `ETCD_KLOSET_ATTACH_PRESET=kubeadm
@@ -19,7 +18,7 @@ ETCDCTL_CERT=/etc/kubernetes/pki/etcd/healthcheck-client.crt
 ETCDCTL_KEY=/etc/kubernetes/pki/etcd/healthcheck-client.key
 `;
 
-/** A store on an S3 server on the workstation, where the operator has the program and the owner's key. */
+/** A store in MinIO on the workstation, where the operator has the program and the owner's key. */
 export class Backups {
   readonly #desk: Host;
 
@@ -27,24 +26,20 @@ export class Backups {
     this.#desk = desk;
   }
 
-  static async create({ desk, share }: Hosts): Promise<Backups> {
-    if (!existsSync(path.join(share, 'versitygw'))) {
+  static async create(hosts: Hosts): Promise<Backups> {
+    const { desk, share } = hosts;
+    if (globSync(path.join(share, path.basename(PROGRAM))).length === 0) {
       await run(process.execPath, ['apps/cli/bundle.ts', '--unpacked', '--output', share, process.arch], {
         cwd: ROOT,
       });
-      copyFileSync(await requireVersitygw(), path.join(share, 'versitygw'));
     }
-    await desk.writeFile(
-      '/root/aws',
-      `[default]\naws_access_key_id = ${S3.access}\naws_secret_access_key = ${S3.secret}\n`,
-    );
+    await desk.writeFile('/root/aws', S3_CREDENTIALS_FILE);
     await desk.writeFile(
       '/root/operator.env',
       `export ETCD_KLOSET_STORE='${STORE}' ETCD_KLOSET_CLUSTER=prod ETCD_KLOSET_KEY_FILE=/root/identity.txt AWS_SHARED_CREDENTIALS_FILE=/root/aws\n`,
     );
-    await desk.sh(`mkdir -p /var/s3/backups; ln -s ${PROGRAM}/etcd-kloset /usr/local/bin/
-      systemd-run --unit s3 /share/versitygw --port :7070 --quiet --access ${S3.access} --secret ${S3.secret} posix /var/s3`);
-    await waitFor('the S3 server', () => desk.sh('curl -s localhost:7070'));
+    await desk.sh(`ln -s ${PROGRAM}/etcd-kloset /usr/local/bin/`);
+    await startMinio(hosts, 'backups');
     await desk.sh(`AWS_SHARED_CREDENTIALS_FILE=aws etcd-kloset init '${STORE}' --generate-identity identity.txt
       . operator.env; etcd-kloset keys writer --output writer.key`);
     return new Backups(desk);

@@ -83,12 +83,10 @@ export class Hosts {
   }
 
   /** Builds the layers if they are not cached. No host runs yet. */
-  static async create(etcd: EtcdVersion): Promise<Hosts> {
-    await requireMachineSupport();
-    const programs = path.dirname((await requireEtcd(etcd)).etcd);
-    const { stdout } = await run(path.join(SCRIPTS, 'layers.sh'), ['build', CLUSTER_CACHE, programs]);
+  static async create(etcd: EtcdVersion, kubernetes?: string): Promise<Hosts> {
+    const layers = await buildLayers(etcd, kubernetes);
     // Disks must be on the file system of the cache to share its hard links.
-    const hosts = new Hosts(mkdtempSync(path.join(CLUSTER_CACHE, 'running-')), stdout.trim());
+    const hosts = new Hosts(mkdtempSync(path.join(CLUSTER_CACHE, 'running-')), layers);
     await hosts.control(['create', hosts.layers]);
     if (KEEPS_HOSTS) console.error(`HOSTS_DIR=${hosts.folder} ${SCRIPTS}/hosts.sh down`);
     else hosts.#startGuard();
@@ -130,6 +128,22 @@ export class Hosts {
     guard.unref();
     (guard.stdin as unknown as { unref(): void }).unref();
   }
+}
+
+/**
+ * @param kubernetes a minor version. Default: that of `hosts/layers.sh`.
+ * @returns the folders of the layers, separated by colons: etcd's image, Kubernetes and Debian
+ */
+export async function buildLayers(etcd: EtcdVersion, kubernetes = ''): Promise<string> {
+  await requireMachineSupport();
+  const programs = path.dirname((await requireEtcd(etcd)).etcd);
+  const { stdout } = await run(path.join(SCRIPTS, 'layers.sh'), [
+    'build',
+    CLUSTER_CACHE,
+    programs,
+    kubernetes,
+  ]);
+  return stdout.trim();
 }
 
 async function requireMachineSupport(): Promise<void> {

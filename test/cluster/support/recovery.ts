@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { Backups } from './backups.ts';
 import { type Host } from './hosts.ts';
 import { type TestCluster } from './test-cluster.ts';
@@ -12,8 +13,12 @@ export interface RecoverAnswer {
 }
 
 export const ALL_PASSED = {
-  ...{ etcd: 'passed', 'api-server': 'passed', service: 'passed' },
-  ...{ leaders: 'passed', nodes: 'passed', backups: 'passed' },
+  etcd: 'passed',
+  'api-server': 'passed',
+  service: 'passed',
+  leaders: 'passed',
+  nodes: 'passed',
+  backups: 'passed',
 };
 
 export function listStatuses({ checks }: Pick<RecoverAnswer, 'checks'>): Record<string, string> {
@@ -35,6 +40,43 @@ export async function writeMarker(cluster: TestCluster, value: string): Promise<
 
 export function readMarker(cluster: TestCluster): Promise<string> {
   return waitFor('the marker', () => cluster.kubectl("get configmap marker -o 'jsonpath={.data.value}'"));
+}
+
+/**
+ * Enables encryption by editing the manifests, as the Kubernetes documentation describes, and creates the Secret
+ * `password` with the value `opensesame`. kubeadm's configuration does not record the change.
+ */
+export async function encryptSecrets(cluster: TestCluster): Promise<void> {
+  const file = '/etc/kubernetes/pki/encryption.yaml';
+  const providers = [
+    { aescbc: { keys: [{ name: 'key1', secret: randomBytes(32).toString('base64') }] } },
+    { identity: {} },
+  ];
+  const resources = [{ resources: ['secrets'], providers }];
+  const configuration = {
+    apiVersion: 'apiserver.config.k8s.io/v1',
+    kind: 'EncryptionConfiguration',
+    resources,
+  };
+  await Promise.all(
+    cluster.controlPlanes.map(async (host) => {
+      await host.writeFile(file, JSON.stringify(configuration));
+      await host.sh(`manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
+        sed 's#^    - kube-apiserver$#&\\n    - --encryption-provider-config=${file}#' $manifest > new.yaml; mv new.yaml $manifest`);
+      await waitFor(`the API server on ${host.name} to encrypt`, () =>
+        host.sh(
+          `ps -o args= -C kube-apiserver | grep -F ${file}; curl -fsSk -m 10 https://localhost:6443/readyz`,
+        ),
+      );
+    }),
+  );
+  await waitFor('the Secret', () =>
+    cluster.kubectl('create secret generic password --from-literal=value=opensesame'),
+  );
+  const [first] = cluster.controlPlanes;
+  const database = '/var/lib/etcd/member/snap/db';
+  await waitFor('the encrypted Secret', () => first!.sh(`grep -qa k8s:enc:aescbc ${database}`));
+  expect((await first!.trySh(`grep -qa opensesame ${database}`)).code).toBe(1);
 }
 
 const CURL =

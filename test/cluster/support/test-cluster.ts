@@ -12,6 +12,8 @@ export interface ClusterLayout {
   readonly workers?: number;
   /** Default: `ETCD_KLOSET_CLUSTER_ETCD`, or 3.5. */
   readonly etcd?: EtcdVersion;
+  /** A minor version. Default: that of `hosts/layers.sh`. */
+  readonly kubernetes?: string;
 }
 
 /**
@@ -35,7 +37,7 @@ export class TestCluster {
   /** No host runs before {@link reset}. */
   static async create(layout: ClusterLayout): Promise<TestCluster> {
     const etcd = layout.etcd ?? (process.env['ETCD_KLOSET_CLUSTER_ETCD'] as EtcdVersion | undefined) ?? '3.5';
-    return new TestCluster(await Hosts.create(etcd), layout);
+    return new TestCluster(await Hosts.create(etcd, layout.kubernetes), layout);
   }
 
   get desk(): Host {

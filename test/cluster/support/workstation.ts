@@ -1,13 +1,11 @@
 import { copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
-import { provideTool, run, requireVersitygw } from '@etcd-kloset/testing';
+import { provideTool, run } from '@etcd-kloset/testing';
 import { inRepository, text } from '../../shipping/support/repository.ts';
 import { type Host, type Hosts } from './hosts.ts';
 import { buildProductImage, buildRedisImage } from './images.ts';
+import { S3_CREDENTIALS, S3_CREDENTIALS_FILE, startMinio } from './minio.ts';
 import { type TestCluster } from './test-cluster.ts';
-import { waitFor } from './wait.ts';
-
-export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'backups', AWS_SECRET_ACCESS_KEY: 'secret-of-the-bucket' };
 
 /** The only changes to the manual's commands: its placeholders become the servers on the workstation. */
 const PLACEHOLDERS: readonly (readonly [string, string])[] = [
@@ -32,8 +30,9 @@ export function runInRepository(host: Host, script: string): Promise<string> {
   return host.sh(`cd /share/repository; export PATH=/share/bin:$PATH ${variables.join(' ')}\n${script}`);
 }
 
-/** Gives the workstation the CLI, helm, the deployment files of the repository, and an S3 server with the bucket `etcd-backups`. */
-export async function prepareWorkstation({ desk, share }: Hosts): Promise<void> {
+/** Gives the workstation the CLI, helm, the deployment files of the repository, and MinIO with the bucket `etcd-backups`. */
+export async function prepareWorkstation(hosts: Hosts): Promise<void> {
+  const { desk, share } = hosts;
   const files = ['charts', 'k8s', 'docker', 'docker-compose.yml'].map((name) => inRepository(name));
   mkdirSync(path.join(share, 'repository'));
   await run('cp', ['-rL', ...files, path.join(share, 'repository')]);
@@ -43,32 +42,29 @@ export async function prepareWorkstation({ desk, share }: Hosts): Promise<void> 
   const programs = {
     node: process.execPath,
     helm: (await provideTool('helm')).programs['helm']!,
-    versitygw: await requireVersitygw(),
   };
   for (const [name, file] of Object.entries(programs))
     await run('install', ['-D', file, path.join(share, 'bin', name)]);
 
-  const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = S3_CREDENTIALS;
-  await desk.writeFile(
-    '.aws/credentials',
-    `[default]\naws_access_key_id = ${id}\naws_secret_access_key = ${secret}\n`,
-  );
-  await desk.sh(`mkdir -p /var/s3/etcd-backups; ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/
-    systemd-run --unit s3 /share/bin/versitygw --quiet --port ${desk.address}:7070 --access ${id} --secret ${secret} posix /var/s3`);
-  await waitFor('the S3 server', () => desk.sh('curl -s desk:7070'));
+  await desk.writeFile('.aws/credentials', S3_CREDENTIALS_FILE);
+  await desk.sh('ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/');
+  await startMinio(hosts, 'etcd-backups');
 }
 
 /**
  * Prepares a cluster for `helm install`: the images on every node, the workstation, DNS for Services, and a Slack receiver that
  * appends each message to /root/slack.jsonl on the workstation. Network policies are not enforced.
+ *
+ * @returns the archives of the images, for nodes that are added later
  */
-export async function prepareForChart({ hosts, controlPlanes, workers }: TestCluster): Promise<void> {
+export async function prepareForChart({ hosts, controlPlanes, workers }: TestCluster): Promise<string[]> {
   await prepareWorkstation(hosts);
   const archives = [await buildProductImage(hosts), await buildRedisImage(hosts)];
-  for (const node of [...controlPlanes, ...workers]) {
-    for (const archive of archives) await node.importImage(archive);
-  }
+  await Promise.all(
+    [...controlPlanes, ...workers].flatMap((node) => archives.map((archive) => node.importImage(archive))),
+  );
   await startWorkstationServers(hosts);
+  return archives;
 }
 
 /** Starts the DNS server for Services and the Slack receiver. */

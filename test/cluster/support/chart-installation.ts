@@ -1,0 +1,74 @@
+/* The installation of the manual's chart page, from which the disaster scenarios start. */
+import { type Host, type ShellResult } from './hosts.ts';
+import { type TestCluster } from './test-cluster.ts';
+import { readCommands, runInRepository } from './workstation.ts';
+
+const [generateKey, writeValues, install, test] = readCommands(
+  'docs/services/kubernetes.md',
+  'Install with Helm',
+);
+
+const FOLLOW_AND_RETENTION = '--set kubeadm.cluster.follow=10s,config.stores.main.retention.keepHourly=48';
+
+/**
+ * Installs the chart as printed, with its Slack webhook. Continuous backup and retention are set as in the page's table.
+ *
+ * @returns the recovery sheet that `helm test` printed
+ */
+export async function installChart(cluster: TestCluster): Promise<string> {
+  for (const command of [generateKey!, writeValues!, `${install!.trim()} ${FOLLOW_AND_RETENTION}`])
+    await runInRepository(cluster.desk, command);
+  return /^Recovery sheet[^]*--undo$/m.exec(await runHelmTest(cluster))![0];
+}
+
+/** Runs `helm test`, which fails unless it takes a verified backup with host files, and notifies Slack. */
+export function runHelmTest({ desk }: TestCluster): Promise<string> {
+  return runInRepository(
+    desk,
+    `${test!.trim()} >~/helm-test.log || { cat ~/helm-test.log >&2; exit 1; }; cat ~/helm-test.log`,
+  );
+}
+
+/** Calls the installed API with the admin key. */
+export async function callApi<Body>({ desk }: TestCluster, method: string, route: string): Promise<Body> {
+  const body = await desk.sh(`get() { kubectl --request-timeout=10s -n etcd-kloset get "$@"; }
+    address=$(get pods -l app.kubernetes.io/component=api -o 'jsonpath={.items[0].status.podIP}')
+    key=$(get secret etcd-kloset-api-keys -o 'jsonpath={.data.admin-key}' | base64 -d)
+    curl -fsS -m 20 -X ${method} -H "Authorization: Bearer $key" "http://$address:8080${route}"`);
+  return JSON.parse(body) as Body;
+}
+
+/** The texts of each message that Slack has received, one per line. */
+export async function readSlackMessages({ desk }: TestCluster): Promise<string[]> {
+  const listTexts = (value: unknown): string[] =>
+    typeof value === 'object' && value !== null ? Object.values(value).flatMap(listTexts) : [String(value)];
+  return (await desk.sh('cat slack.jsonl'))
+    .split('\n')
+    .map((line) => listTexts(JSON.parse(line)).join('\n').replaceAll('&amp;', '&'));
+}
+
+/** The commands of a numbered step of a recovery sheet. */
+export function readSheetCommands(sheet: string, step: number): string[] {
+  const lines = sheet.split(/^\d\. .*\n/m)[step]!.split('\n');
+  const end = lines.findIndex((line) => !line.startsWith('     '));
+  return lines.slice(0, end === -1 ? undefined : end).map((line) => line.trim());
+}
+
+/**
+ * Runs a script in a terminal, and types an answer whenever its output ends with one of the questions. The result's
+ * `stdout` is the whole transcript. An unexpected question ends in a timeout.
+ */
+export async function runInTerminal(
+  host: Host,
+  script: string,
+  answers: Readonly<Record<string, string>>,
+): Promise<ShellResult> {
+  await host.writeFile('/root/typed.sh', script);
+  const cases = Object.entries(answers).map(
+    ([question, answer]) => `*'${question}'*) echo '${answer}' >&3; sleep 2 ;;`,
+  );
+  return host.trySh(`rm -f keyboard; mkfifo keyboard; : >screen
+    TERM=dumb timeout 600 script -qefc 'bash -e /root/typed.sh' /dev/null <keyboard >screen & pid=$!; exec 3>keyboard
+    while kill -0 $pid 2>/dev/null; do case $(tail -n 1 screen | tail -c 80) in ${cases.join(' ')} esac; sleep 0.2; done
+    wait $pid; code=$?; tr -d '\\r' <screen; exit $code`);
+}

@@ -1,0 +1,18 @@
+import path from 'node:path';
+import { requireMinio, run } from '@etcd-kloset/testing';
+import { type Hosts } from './hosts.ts';
+import { waitFor } from './wait.ts';
+
+export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'backups', AWS_SECRET_ACCESS_KEY: 'secret-of-the-bucket' };
+const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = S3_CREDENTIALS;
+export const S3_CREDENTIALS_FILE = `[default]\naws_access_key_id = ${id}\naws_secret_access_key = ${secret}\n`;
+
+/** Starts MinIO on port 7070 of the workstation, with one empty bucket. */
+export async function startMinio({ desk, share }: Hosts, bucket: string): Promise<void> {
+  await run('install', ['-D', await requireMinio(), path.join(share, 'bin/minio')]);
+  const settings = [`ROOT_USER=${id}`, `ROOT_PASSWORD=${secret}`, 'BROWSER=off', 'UPDATE=off', 'CI_CD=on'];
+  await desk.sh(`mkdir -p /var/s3/${bucket}
+    systemd-run --unit s3 --setenv HOME=/root ${settings.map((each) => `--setenv MINIO_${each}`).join(' ')} \\
+      /share/bin/minio server --quiet --address ${desk.address}:7070 /var/s3`);
+  await waitFor('MinIO', () => desk.sh('curl -fsS desk:7070/minio/health/cluster'));
+}
