@@ -30,26 +30,7 @@ describe('a RestoreRun whose controller is killed after every write', () => {
     const before = await hosted.describeMembers();
     await hosted.tenant('create configmap unsaved');
     // The Job gets no pod, and is then made to fail.
-    const metadata = { name: 'no-verification' };
-    const apiVersion = 'admissionregistration.k8s.io/v1';
-    const resourceRules = [
-      { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
-    ];
-    const validations = [{ expression: "!object.metadata.name.contains('-verify-')" }];
-    await hosted.apply(
-      {
-        apiVersion,
-        kind: 'ValidatingAdmissionPolicy',
-        metadata,
-        spec: { matchConstraints: { resourceRules }, validations },
-      },
-      {
-        apiVersion,
-        kind: 'ValidatingAdmissionPolicyBinding',
-        metadata,
-        spec: { policyName: metadata.name, validationActions: ['Deny'] },
-      },
-    );
+    const unblock = await runs.blockVerification();
     await killControllerAfterEachWrite(cluster());
     const planned = await runs.plan('failing', { snapshot }, { statefulSet: 'etcd' });
     await runs.approve(planned);
@@ -74,7 +55,7 @@ describe('a RestoreRun whose controller is killed after every write', () => {
     expect(await hosted.listConfigMaps()).toBe('one unsaved');
     expect(await hosted.describeMembers()).toEqual(before);
     await hosted.expectNoVolumeLost(6);
-    await hosted.kubectl(`delete validatingadmissionpolicybinding ${metadata.name}`);
+    await unblock();
   });
 
   it('restores HyperShift after its BackupTarget is gone', async () => {

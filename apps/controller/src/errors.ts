@@ -47,5 +47,6 @@ export function formatWithAdvice({
   readonly message: string;
   readonly advice?: string | undefined;
 }): string {
-  return advice === undefined ? message : `${message} ${advice}`;
+  const line = message.replaceAll(/\s*\n\s*/g, ' ');
+  return advice === undefined ? line : `${line}${/[.!?]$/.test(line) ? '' : '.'} ${advice}`;
 }

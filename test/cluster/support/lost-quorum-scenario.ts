@@ -7,8 +7,9 @@ import { waitFor } from './wait.ts';
 import { fillPlaceholders, runInRepository } from './workstation.ts';
 
 const RESTORED = { phase: 'Complete', outcome: 'Restored' };
+const TWO_SCREENS = 2 * 60;
 
-/** Restores an etcd after two of its three members are corrupted, restores it again, and reverses that. The tests build on each other. */
+/** Restores an etcd after two of its three members are corrupted, cancels a run, restores it again, and reverses that. The tests build on each other. */
 export function describeLostQuorum(
   createShape: (cluster: TestCluster, hosted: HostedEtcd) => ChartShape,
 ): void {
@@ -41,6 +42,19 @@ export function describeLostQuorum(
   async function waitForScheduledBackup(): Promise<void> {
     const now = Date.now();
     await waitFor('a scheduled backup', async () => Date.parse(await readTarget('newestProven.time')) > now);
+  }
+
+  /** Plans a restore of `latest`, writes the key `/alpha/NAME`, and plans a restore of `now`. */
+  async function expectBackupsOfServedData(name: string): Promise<void> {
+    const expectServedRevision = async (run: string, from: object): Promise<void> => {
+      const { plan, message } = await runs.plan(run, from, { statefulSet: 'etcd' });
+      const [, revision] = /"Revision" : (\d+)/.exec(await shape.etcdctl('get / -w fields'))!;
+      expect(plan?.point?.revision ?? message).toBe(Number(revision));
+    };
+    await expectServedRevision(`latest-${name}`, {});
+    await shape.etcdctl(`put /alpha/${name} x`);
+    await sleep(25_000);
+    await expectServedRevision(`now-${name}`, { time: 'now' });
   }
 
   /** Overwrites both meta pages of a member's database while its process is frozen, and then kills that process. */
@@ -85,6 +99,8 @@ export function describeLostQuorum(
     expect(await runs.restore('disaster', { snapshot: first, time })).toMatchObject(RESTORED);
     expect(await listKeys()).toEqual(['/alpha/first', '/beta/second']);
     await hosted.expectNoVolumeLost(6);
+    const description = await hosted.kubectl('describe restorerun disaster');
+    expect(description.split('\n').length).toBeLessThanOrEqual(TWO_SCREENS);
   });
 
   it('keeps its tenants apart, and its files private', async () => {
@@ -99,17 +115,28 @@ export function describeLostQuorum(
     ).toContain('Permission denied');
   });
 
-  it('is backed up again on its schedule and continuously, and `now` is the data that it serves', async () => {
+  it('is backed up again, and `latest` and `now` are the data that it serves', async () => {
+    await expectBackupsOfServedData('third');
     await waitForScheduledBackup();
-    await shape.etcdctl('put /alpha/third x');
-    const revision = Number(/"Revision" : (\d+)/.exec(await shape.etcdctl('endpoint status -w fields'))![1]);
-    await sleep(25_000);
-    expect((await runs.plan('now', { time: 'now' }, { statefulSet: 'etcd' })).plan?.point.revision).toBe(
-      revision,
-    );
     await waitFor('protection', () =>
       hosted.kubectl('wait backuptarget/etcd --for=condition=Protected --timeout=20s'),
     );
+  });
+
+  it('has a run cancelled after the swap, and `latest` and `now` are its old data', async () => {
+    const keys = await listKeys();
+    const unblock = await runs.blockVerification();
+    await runs.approve(await runs.plan('cancelled', { snapshot: first }, { statefulSet: 'etcd' }));
+    await runs.reach('cancelled', 'VerifyCluster');
+    await waitFor('the restored members', async () => (await listKeys()).join() === '/alpha/first');
+    // Continuous backup would store the discarded data within this time.
+    await sleep(15_000);
+    await hosted.kubectl('delete restorerun cancelled --wait=false');
+    await waitFor('the rollback', async () => !(await hosted.kubectl('get restoreruns -o name')).includes('cancelled'));
+    await unblock();
+    process.stderr.write(`${await runs.describeSteps('cancelled')}\n`);
+    expect(await listKeys()).toEqual(keys);
+    await expectBackupsOfServedData('fourth');
   });
 
   it('is restored a second time', async () => {
@@ -127,7 +154,7 @@ export function describeLostQuorum(
     expect(await runs.restore('reverse', { snapshot: second.safetyBackup!.snapshot })).toMatchObject(
       RESTORED,
     );
-    expect(await listKeys()).toEqual(['/alpha/first', '/alpha/third', '/beta/last-write', '/beta/second']);
-    await hosted.expectNoVolumeLost(12);
+    expect(await listKeys()).toEqual(['/alpha/first', '/alpha/fourth', '/alpha/third', '/beta/last-write', '/beta/second']);
+    await hosted.expectNoVolumeLost(15);
   });
 }

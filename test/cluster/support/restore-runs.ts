@@ -16,7 +16,8 @@ export interface RunStatus {
   readonly plan?: {
     readonly id: string;
     readonly summary: string;
-    readonly point: { readonly snapshot: string; readonly revision: number };
+    /** A refused run has none. */
+    readonly point?: { readonly snapshot: string; readonly revision: number };
   };
   readonly safetyBackup?: { readonly snapshot: string; readonly pinnedUntil?: string };
   readonly approval?: { readonly by: string };
@@ -128,7 +129,7 @@ export class RestoreRuns {
 
   /** Runs the command that the plan ends with. */
   async approve({ plan, message }: RunStatus): Promise<void> {
-    if (plan === undefined) throw new Error(`There is no plan: ${message}`);
+    if (plan?.point === undefined) throw new Error(`There is no plan: ${message}`);
     await this.#cluster.desk.sh(plan.summary.split('To approve it:\n')[1]!);
   }
 
@@ -160,6 +161,31 @@ export class RestoreRuns {
           `${step.name} ${((Date.parse(step.finishedAt) - Date.parse(step.startedAt)) / 1000).toFixed(1)} s ${step.message}`,
       )
       .join('\n');
+  }
+
+  /** Holds runs in the step VerifyCluster, by denying the pod of its Job. @returns a function that ends this */
+  async blockVerification(): Promise<() => Promise<unknown>> {
+    const metadata = { name: 'no-verification' };
+    const apiVersion = 'admissionregistration.k8s.io/v1';
+    const resourceRules = [
+      { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+    ];
+    const validations = [{ expression: "!object.metadata.name.contains('-verify-')" }];
+    await this.#hosted.apply(
+      {
+        apiVersion,
+        kind: 'ValidatingAdmissionPolicy',
+        metadata,
+        spec: { matchConstraints: { resourceRules }, validations },
+      },
+      {
+        apiVersion,
+        kind: 'ValidatingAdmissionPolicyBinding',
+        metadata,
+        spec: { policyName: metadata.name, validationActions: ['Deny'] },
+      },
+    );
+    return () => this.#hosted.kubectl(`delete validatingadmissionpolicybinding ${metadata.name}`);
   }
 
   reach(name: string, step: string): Promise<RunStatus> {

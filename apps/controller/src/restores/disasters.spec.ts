@@ -211,6 +211,8 @@ describe('the backups around a run', () => {
       ['users-backup'],
     ]);
     expect([listWarnings(cluster), cluster.run.status?.safetyBackup]).toEqual([['BackUp'], undefined]);
+    const { message, plan } = cluster.run.status!;
+    expect(message).toContain(`The claims with the label etcd-kloset.io/plan=${plan!.id} keep the earlier data.`);
   });
 
   it.each([

@@ -1,4 +1,5 @@
 import { describeError } from '@etcd-kloset/errors';
+import { GROUP } from '../resources/api-group.ts';
 import { type RestoreRun, type RestoreStatus, type StepRecord } from '../resources/restore-run.ts';
 import { isDeniedByTermination } from './namespace-lock.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
@@ -146,6 +147,8 @@ function* listRemarks(status: RestoreStatus, outcome: keyof typeof OUTCOMES): Ge
   if (outcome === 'Restored' && safetyBackup?.snapshot !== undefined) {
     const pin = safetyBackup.pinnedUntil === undefined ? ', which could not be pinned' : '';
     yield `To reverse the run, restore the snapshot ${safetyBackup.snapshot}${pin}.`;
+  } else if (outcome === 'Restored' && status.volumes?.some(({ old }) => old !== undefined) === true) {
+    yield `There is no safety backup. The claims with the label ${GROUP}/plan=${status.plan!.id} keep the earlier data.`;
   }
   if (outcome === 'RolledBack' && hasStarted(status, 'AwaitBackup') && finalBackup?.proof !== 'proven')
     yield 'No verified backup confirms that etcd is healthy again.';
