@@ -155,7 +155,7 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
     const bind = (namespace: string, role: string, user = CONTROLLER): Promise<string> =>
       attempt(CONTROLLER, namespace, `create rolebinding test-${role} --clusterrole=${role} --user=${user}`);
 
-    it('uses Secrets and creates pods in a namespace that may restore, and scales Deployments anywhere', async () => {
+    it('uses Secrets and creates pods in a namespace that may restore, and lists pods and scales Deployments anywhere', async () => {
       for (const request of [
         'get secrets',
         'create pods',
@@ -166,9 +166,11 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
           request,
           'yes',
         ]);
-      expect(await attempt(CONTROLLER, 'bank', 'auth can-i patch deployments --subresource=scale')).toBe(
-        'yes',
-      );
+      for (const request of ['patch deployments --subresource=scale', 'list pods'])
+        expect([request, await attempt(CONTROLLER, 'bank', `auth can-i ${request}`)]).toEqual([
+          request,
+          'yes',
+        ]);
     });
 
     it.each(['etcd-kloset', 'kube-system', 'bank'])(

@@ -91,13 +91,15 @@ await describeWith(
       ).toEqual([]);
     });
 
-    it('give the controller no access to Secrets or pods in all namespaces, and neither do drills', async () => {
+    it('give the controller no access to Secrets in all namespaces, where it only lists pods, and neither do drills', async () => {
       const withDrills = parseObjects(
         await helmTemplate({ controller: { enabled: true }, drillWorker: { enabled: true } }),
       );
       expect(listPermissions(off, 'ClusterRoleBinding')).toContain('get secrets');
-      for (const objects of [on, withDrills])
-        expect(listPermissions(objects, 'ClusterRoleBinding').join()).not.toMatch(/secrets|pods|jobs/);
+      const sensitive = [on, withDrills].map((objects) =>
+        listPermissions(objects, 'ClusterRoleBinding').filter((each) => /secrets|pods|jobs/.test(each)),
+      );
+      expect(sensitive).toEqual([['list pods'], []]);
     });
 
     it.each([

@@ -33,6 +33,8 @@ rules:
   # Kamaji's tenants and HyperShift's HostedClusters are outside the namespace of their etcd.
   - { apiGroups: [apps], resources: [deployments], verbs: [get] }
   - { apiGroups: [apps], resources: [deployments/scale], verbs: [patch] }
+  # A Deployment's status does not count the pods that are still terminating.
+  - { apiGroups: [''], resources: [pods], verbs: [list] }
   - { apiGroups: [kamaji.clastix.io], resources: [tenantcontrolplanes], verbs: [patch] }
   - { apiGroups: [hypershift.openshift.io], resources: [hostedclusters], verbs: [get, patch] }
   {{- end }}

@@ -132,7 +132,10 @@ export function describeLostQuorum(
     // Continuous backup would store the discarded data within this time.
     await sleep(15_000);
     await hosted.kubectl('delete restorerun cancelled --wait=false');
-    await waitFor('the rollback', async () => !(await hosted.kubectl('get restoreruns -o name')).includes('cancelled'));
+    await waitFor(
+      'the rollback',
+      async () => !(await hosted.kubectl('get restoreruns -o name')).includes('cancelled'),
+    );
     await unblock();
     process.stderr.write(`${await runs.describeSteps('cancelled')}\n`);
     expect(await listKeys()).toEqual(keys);
@@ -154,7 +157,13 @@ export function describeLostQuorum(
     expect(await runs.restore('reverse', { snapshot: second.safetyBackup!.snapshot })).toMatchObject(
       RESTORED,
     );
-    expect(await listKeys()).toEqual(['/alpha/first', '/alpha/fourth', '/alpha/third', '/beta/last-write', '/beta/second']);
+    expect(await listKeys()).toEqual([
+      '/alpha/first',
+      '/alpha/fourth',
+      '/alpha/third',
+      '/beta/last-write',
+      '/beta/second',
+    ]);
     await hosted.expectNoVolumeLost(15);
   });
 }

@@ -212,7 +212,9 @@ describe('the backups around a run', () => {
     ]);
     expect([listWarnings(cluster), cluster.run.status?.safetyBackup]).toEqual([['BackUp'], undefined]);
     const { message, plan } = cluster.run.status!;
-    expect(message).toContain(`The claims with the label etcd-kloset.io/plan=${plan!.id} keep the earlier data.`);
+    expect(message).toContain(
+      `The claims with the label etcd-kloset.io/plan=${plan!.id} keep the earlier data.`,
+    );
   });
 
   it.each([

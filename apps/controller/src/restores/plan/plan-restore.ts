@@ -18,7 +18,7 @@ import { findRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
-import { formatList } from '../steps/workload-steps.ts';
+import { formatList, rehearseStop } from '../steps/workload-steps.ts';
 import { chooseJobPod } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
 import { chooseUsers, requireAcceptedUsers } from '../choose-users.ts';
@@ -86,6 +86,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
       ]),
     ],
   };
+  await rehearseStop(environment.kube, destination);
   const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspected);
   return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }) };
 }

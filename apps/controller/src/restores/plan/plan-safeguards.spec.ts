@@ -1,3 +1,4 @@
+import { KubeApiError } from '../../errors.ts';
 import { type Claim, namespacePath, objectPath, type PodSpec, volumePath } from '../../kube/workloads.ts';
 import { resourcePath } from '../../resources/api-group.ts';
 import { NAMESPACE_UID } from '../../targets/cluster-declaration.ts';
@@ -12,7 +13,7 @@ import {
   TARGET,
   tenantPath,
 } from '../spec-support/control-planes.ts';
-import { type MemoryKube } from '../spec-support/memory-kube.ts';
+import { type Interceptor, type MemoryKube } from '../spec-support/memory-kube.ts';
 import { findRefusal, type PlanCase, planRun } from '../spec-support/plan-run.ts';
 import { FakeRestoreApi } from '../spec-support/restore-api.ts';
 import { formatLocation } from '../placement.ts';
@@ -150,6 +151,19 @@ describe('a plan', () => {
     expect(await findRefusal(addEtcd, { api })).toMatch(
       /^restore-run.authentication: It would.*into.users to None/,
     );
+  });
+
+  it.each([
+    'PATCH /apis/kamaji.clastix.io/v1alpha1/namespaces/tenants/tenantcontrolplanes/blog',
+    'PATCH /apis/apps/v1/namespaces/tenants/deployments/blog/scale',
+    'GET /api/v1/namespaces/tenants/pods',
+    `PATCH /apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/etcd/scale`,
+  ])('is refused if Kubernetes would deny %s while the run stops etcd and its tenants', async (denied) => {
+    const intercept: Interceptor = ({ method, path }, send) => {
+      if (`${method} ${path}` === denied) throw new KubeApiError(denied, 403, 'forbidden');
+      return send();
+    };
+    expect(await findRefusal(addKamaji, { intercept })).toContain(`rejected ${denied}`);
   });
 
   it('counts a tenant’s keys', async () => {

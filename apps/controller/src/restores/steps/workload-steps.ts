@@ -1,9 +1,11 @@
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { formatSelector, objectPath, type Pod, type Workload } from '../../kube/workloads.ts';
-import { type Pause, type Scalable } from '../../resources/restore-run.ts';
+import { type Destination, type Pause, type Scalable } from '../../resources/restore-run.ts';
 import { findOwner } from '../../products/product-steps.ts';
 import { deletePod, forceOutIfStuck, isStranded } from './end-pods.ts';
 import { combineResults, done, settleAll, type Step, type StepResult, waiting } from './step.ts';
+
+const DRY_RUN = '?dryRun=All';
 
 export const pauseOperator: Step = async ({ kube, plan: { destination } }) => {
   for (const pause of destination.pauses) await setPauseField(kube, pause, pause.value);
@@ -49,6 +51,24 @@ export const startEtcd: Step = async ({ kube, plan }) => {
 };
 
 /**
+ * Sends the requests that pause and stop a destination as dry runs. A missing permission or a webhook would otherwise fail the run
+ * after it has stopped some clients.
+ *
+ * @throws ControllerError
+ */
+export async function rehearseStop(
+  kube: KubeRequests,
+  { pauses, clients, volumes }: Destination,
+): Promise<void> {
+  for (const pause of pauses) await setPauseField(kube, pause, pause.value, DRY_RUN);
+  for (const scalable of volumes === undefined ? clients : [...clients, volumes.statefulSet]) {
+    const workload = await scaleWorkload(kube, scalable, 0, DRY_RUN);
+    if (workload !== undefined)
+      await kube.list(objectPath('Pod', scalable.namespace), formatSelector(workload.spec.selector));
+  }
+}
+
+/**
  * Done when the workload's controller has seen that it has no replicas, and its last pod has ended. A member's pod must be gone,
  * because it holds its claim. A client's pod on a lost node is left to Kubernetes.
  */
@@ -86,11 +106,12 @@ async function scaleWorkload(
   kube: KubeRequests,
   { kind, namespace, name }: Scalable,
   replicas: number,
+  query = '',
 ): Promise<Workload | undefined> {
   const path = objectPath(kind, namespace, name);
   const workload = await kube.find<Workload>(path);
   if (workload !== undefined && workload.spec.replicas !== replicas)
-    await kube.patch(`${path}/scale`, { spec: { replicas } });
+    await kube.patch(`${path}/scale${query}`, { spec: { replicas } });
   return workload;
 }
 
@@ -98,6 +119,7 @@ async function setPauseField(
   kube: KubeRequests,
   { path, field }: Pause,
   value: string | undefined,
+  query = '',
 ): Promise<void> {
   const object = await kube.find<unknown>(path);
   const current = field.reduce(
@@ -106,7 +128,7 @@ async function setPauseField(
   );
   if (object === undefined || current === value) return;
   await kube.patch(
-    path,
+    path + query,
     field.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value ?? null) as object,
   );
 }
