@@ -96,6 +96,31 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     expect((await call(api, 'readRestorePlan', status, plan(query))).body.code).toBe(code);
   });
 
+  it('refuse `latest` and `now` after etcd has lost its data, and name the request for its last write', async () => {
+    const lost = await EtcdCluster.start();
+    try {
+      await lost.etcdctl(['put', '/a/first', 'x']);
+      const snapshot = await store.backUp('lost', lost.endpoints);
+      await lost.etcdctl(['put', '/a/last', 'x']);
+      await store.follow('lost', lost.endpoints);
+      const member = lost.members[0]!;
+      await member.stop();
+      await member.removeData();
+      await member.start();
+      await store.backUp('lost', lost.endpoints);
+      for (const query of [plan({ cluster: 'lost' }), plan({ cluster: 'lost', time: 'now' })]) {
+        const { body } = await call(api, 'readRestorePlan', 409, query);
+        expect(body.detail).toContain('etcd lost its data: lost was at revision 3');
+        expect(body.advice).toContain(`the snapshot ${snapshot} with the time "now"`);
+        expect(body.advice).not.toContain('etcd-kloset recover');
+      }
+      const { body } = await call(api, 'readRestorePlan', 200, plan({ cluster: 'lost', time: 'now' }, snapshot));
+      expect(body).toMatchObject({ snapshot, revision: 3 });
+    } finally {
+      await lost.stop();
+    }
+  });
+
   it('give the holder of a ticket only its revision and its prefix', async () => {
     const ticket = await issue({ revision: 4, prefix: '/a/' });
     expect(await listKeys(await download(ticket))).toEqual(['/a/first', '/a/second']);

@@ -9,7 +9,15 @@ import { fillPlaceholders, runInRepository } from './workstation.ts';
 const RESTORED = { phase: 'Complete', outcome: 'Restored' };
 const TWO_SCREENS = 2 * 60;
 
-/** Restores an etcd after two of its three members are corrupted, cancels a run, restores it again, and reverses that. The tests build on each other. */
+interface RestoreRange {
+  readonly currentTimeline: boolean;
+  readonly to: number;
+}
+
+/**
+ * Restores an etcd after two of its three members are corrupted, cancels a run, restores it again, reverses that, and restores it
+ * after it has lost its data. The tests build on each other.
+ */
 export function describeLostQuorum(
   createShape: (cluster: TestCluster, hosted: HostedEtcd) => ChartShape,
 ): void {
@@ -23,6 +31,8 @@ export function describeLostQuorum(
 
   const listKeys = async (): Promise<string[]> =>
     (await shape.etcdctl('get --prefix / --keys-only')).split(/\n+/);
+  const readRevision = async (): Promise<number> =>
+    Number(/"Revision" : (\d+)/.exec(await shape.etcdctl('get / -w fields'))![1]);
   const readAs = (tenant: string, key: string): Promise<string> =>
     cluster().kubectl(
       `-n ${shape.tenantNamespace} exec deployment/${tenant} -- etcdctl get ${key} --keys-only`,
@@ -44,16 +54,24 @@ export function describeLostQuorum(
     await waitFor('a scheduled backup', async () => Date.parse(await readTarget('newestProven.time')) > now);
   }
 
+  /** Waits until the store's current timeline ends with etcd's last write. */
+  async function waitForChangeLog(knownRevision?: number): Promise<void> {
+    const revision = knownRevision ?? (await readRevision());
+    await waitFor(`the change log to reach revision ${revision}`, async () => {
+      const ranges = JSON.parse(await runCli('restore-points --json')) as RestoreRange[];
+      return ranges.some(({ currentTimeline, to }) => currentTimeline && to === revision);
+    });
+  }
+
   /** Plans a restore of `latest`, writes the key `/alpha/NAME`, and plans a restore of `now`. */
   async function expectBackupsOfServedData(name: string): Promise<void> {
     const expectServedRevision = async (run: string, from: object): Promise<void> => {
       const { plan, message } = await runs.plan(run, from, { statefulSet: 'etcd' });
-      const [, revision] = /"Revision" : (\d+)/.exec(await shape.etcdctl('get / -w fields'))!;
-      expect(plan?.point?.revision ?? message).toBe(Number(revision));
+      expect(plan?.point?.revision ?? message).toBe(await readRevision());
     };
     await expectServedRevision(`latest-${name}`, {});
     await shape.etcdctl(`put /alpha/${name} x`);
-    await sleep(25_000);
+    await waitForChangeLog();
     await expectServedRevision(`now-${name}`, { time: 'now' });
   }
 
@@ -89,11 +107,12 @@ export function describeLostQuorum(
     await shape.changeRootPassword?.();
     await waitForScheduledBackup();
     await shape.etcdctl('put /beta/second x');
-    await sleep(25_000);
+    await waitForChangeLog();
+    await sleep(5000);
     const time = new Date().toISOString();
     await sleep(5000);
     await shape.etcdctl('del --prefix /alpha/');
-    await sleep(25_000);
+    await waitForChangeLog();
     await Promise.all([1, 2].map(corrupt));
 
     expect(await runs.restore('disaster', { snapshot: first, time })).toMatchObject(RESTORED);
@@ -165,5 +184,26 @@ export function describeLostQuorum(
       '/beta/second',
     ]);
     await hosted.expectNoVolumeLost(15);
+  });
+
+  it('refuses `latest` and `now` after it has restarted empty, and gets its last write and its users back as the refusal says', async () => {
+    await shape.etcdctl('put /beta/before-the-loss x');
+    await waitForChangeLog();
+    const keys = await listKeys();
+    const databases = await Promise.all([0, 1, 2].map(findDatabase));
+    await hosted.kubectl('scale statefulset etcd --replicas 0');
+    await hosted.kubectl('delete pods --selector app=etcd --now');
+    await cluster().controlPlanes[0]!.sh(`rm -r ${databases.join(' ').replaceAll('/snap/db', '')}`);
+    await hosted.kubectl('scale statefulset etcd --replicas 3');
+    await waitForChangeLog(1);
+
+    const into = { statefulSet: 'etcd' };
+    const refusals = [await runs.plan('empty', {}, into), await runs.plan('empty-now', { time: 'now' }, into)];
+    for (const { message } of refusals) expect(message).toContain('etcd lost its data');
+    const [, snapshot] = /the snapshot (\S+) with the time "now"/.exec(refusals[0]!.message)!;
+    expect(await runs.restore('after-the-loss', { snapshot, time: 'now' })).toMatchObject(RESTORED);
+    expect(await listKeys()).toEqual(keys);
+    await expect(readAs('alpha', '/beta/second')).rejects.toThrow('permission denied');
+    await expectBackupsOfServedData('fifth');
   });
 }

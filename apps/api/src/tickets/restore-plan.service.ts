@@ -1,5 +1,6 @@
-import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
+import { findDataLoss, findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { narrowToPrefix } from '@etcd-kloset/inspect';
+import { clusterByName, KlosetStoreError, readSummary } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import {
   computeSafeBump,
@@ -41,7 +42,11 @@ export class RestorePlanService {
   ): Promise<routes.RestorePlanView> {
     const { cluster, store } = await this.access.find(caller, reference, query);
     const request = { ...query, cluster, store, snapshot: reference };
-    const point = await this.restorePoints.find(withoutClusterLimit(caller), request, signal);
+    const point = await this.restorePoints
+      .find(withoutClusterLimit(caller), request, signal)
+      .catch(async (error: unknown) => {
+        throw (await this.#explainDataLoss(error, request)) ?? error;
+      });
     // A time may resolve to an older snapshot, which can have other labels.
     const found = await this.access.find(caller, point.snapshot, { cluster, store });
     const opened = await this.boot.stores.open(store, 'decrypt');
@@ -106,5 +111,21 @@ export class RestorePlanService {
     } finally {
       free();
     }
+  }
+
+  /** The catalog's advice is a `recover` command, which would replace the etcd of a host and not the one that is being planned. */
+  async #explainDataLoss(
+    error: unknown,
+    scope: { readonly cluster: string; readonly store: string },
+  ): Promise<Error | undefined> {
+    if (!(error instanceof KlosetStoreError) || error.context['reason'] !== 'data-loss') return undefined;
+    const { store, ring } = await this.boot.stores.open(scope.store, 'read');
+    const cluster = clusterByName(store, ring, scope.cluster);
+    const loss = await findDataLoss(cluster, await readSummary(cluster, String(error.context['snapshot'])));
+    if (loss === undefined) return undefined;
+    return new KlosetStoreError(error.code, error.message, {
+      advice: `To restore the last write before the loss, request the snapshot ${loss.lastWrite.snapshot} with the time "now". An earlier time also works.`,
+      context: error.context,
+    });
   }
 }

@@ -170,9 +170,9 @@ describe('the swap of the volumes', () => {
     await cluster.startRun();
     const client = objectPath('Deployment', NAMESPACE, 'kube-apiserver');
     const scaledIn: string[] = [];
-    const intercept: Interceptor = ({ method, path }, send) => {
+    const intercept: Interceptor = ({ method, path, isWrite }, send) => {
       const step = cluster.run.status!.steps?.at(-1)!.name;
-      if (path === `${client}/scale`) scaledIn.push(step!);
+      if (isWrite && path === `${client}/scale`) scaledIn.push(step!);
       if (step === 'VerifyCluster' && method === 'POST' && path.includes('/jobs'))
         cluster.kube.apply(client, { spec: { replicas: 1 } });
       return send();
