@@ -114,7 +114,12 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
         expect(body.advice).toContain(`the snapshot ${snapshot} with the time "now"`);
         expect(body.advice).not.toContain('etcd-kloset recover');
       }
-      const { body } = await call(api, 'readRestorePlan', 200, plan({ cluster: 'lost', time: 'now' }, snapshot));
+      const { body } = await call(
+        api,
+        'readRestorePlan',
+        200,
+        plan({ cluster: 'lost', time: 'now' }, snapshot),
+      );
       expect(body).toMatchObject({ snapshot, revision: 3 });
     } finally {
       await lost.stop();

@@ -55,8 +55,8 @@ export function describeLostQuorum(
   }
 
   /** Waits until the store's current timeline ends with etcd's last write. */
-  async function waitForChangeLog(knownRevision?: number): Promise<void> {
-    const revision = knownRevision ?? (await readRevision());
+  async function waitForChangeLog(): Promise<void> {
+    const revision = await readRevision();
     await waitFor(`the change log to reach revision ${revision}`, async () => {
       const ranges = JSON.parse(await runCli('restore-points --json')) as RestoreRange[];
       return ranges.some(({ currentTimeline, to }) => currentTimeline && to === revision);
@@ -195,10 +195,16 @@ export function describeLostQuorum(
     await hosted.kubectl('delete pods --selector app=etcd --now');
     await cluster().controlPlanes[0]!.sh(`rm -r ${databases.join(' ').replaceAll('/snap/db', '')}`);
     await hosted.kubectl('scale statefulset etcd --replicas 3');
-    await waitForChangeLog(1);
+    await waitFor('a backup of the empty etcd', async () => {
+      const snapshots = JSON.parse(await runCli('snapshots --json')) as { readonly revision: number }[];
+      return snapshots.some(({ revision }) => revision <= 1);
+    });
 
     const into = { statefulSet: 'etcd' };
-    const refusals = [await runs.plan('empty', {}, into), await runs.plan('empty-now', { time: 'now' }, into)];
+    const refusals = [
+      await runs.plan('empty', {}, into),
+      await runs.plan('empty-now', { time: 'now' }, into),
+    ];
     for (const { message } of refusals) expect(message).toContain('etcd lost its data');
     const [, snapshot] = /the snapshot (\S+) with the time "now"/.exec(refusals[0]!.message)!;
     expect(await runs.restore('after-the-loss', { snapshot, time: 'now' })).toMatchObject(RESTORED);
