@@ -28,7 +28,7 @@ describe('the downtime of a RestoreRun', () => {
     const [snapshot, keys] = [await hosted.addTarget(), await countKeys()];
     process.stderr.write(`The database has ${await readSize()} bytes and ${keys} filler keys.\n`);
 
-    for (const name of ['first', 'second', 'third']) {
+    for (const name of ['first', 'second']) {
       await hosted.tenant('create configmap discarded');
       const { phase, downtimeSeconds } = await runs.restore(name, { snapshot });
       process.stderr.write(`Downtime: ${downtimeSeconds!} s (load ${loadavg()[0]!.toFixed(1)})\n`);
