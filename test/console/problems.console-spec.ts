@@ -62,6 +62,23 @@ await describeWith(requirePrograms(), 'open problems in the console', (programs)
     expect(await findAccessibilityProblems(page)).toEqual([]);
   });
 
+  it('lets an operator confirm that a rebuilt cluster is a new one', async () => {
+    const rebuilt = await EtcdCluster.start();
+    try {
+      await rebuilt.etcdctl(['put', '/other', 'data']);
+      await register('shop-19', { endpoints: rebuilt.endpoints });
+      await backupThroughApi(api(), 'shop-19');
+      const page = await install.open();
+      await goTo(page, 'clusters/shop-19');
+      await page.getByText('Unhealthy', { exact: true }).waitFor();
+      await page.getByRole('button', { name: 'It is a new cluster…' }).click();
+      await page.getByRole('button', { name: 'Confirm and back up' }).click();
+      await page.getByText('Healthy', { exact: true }).waitFor();
+    } finally {
+      await rebuilt.stop();
+    }
+  });
+
   it('names Redis while it is down, and promises no next backup', async () => {
     await register('shop-6', { followSeconds: 60 });
     const page = await install.open();

@@ -427,6 +427,22 @@ metadata:
     expect(api.registered.get('shop.web')).toBe(hidden);
   });
 
+  it('confirms a rebuilt cluster for a run, and acknowledges only the deletions before its start', async () => {
+    await declare('web');
+    await reconcile();
+    await reconcile();
+    api.deletions.add('shop.web');
+    const spec = { target: 'web', type: 'Backup', deadlineSeconds: 60, newCluster: true, acknowledge: true };
+    for (const name of ['first', 'second']) kube.put(runPath(name), { spec });
+    await until(() => management.runs.all()!.length === 2);
+    await reconcile(runs);
+    expect(api.backups.map(({ newCluster }) => newCluster)).toEqual([true, true]);
+    expect(api.deletions.size).toBe(0);
+    api.deletions.add('shop.web');
+    await reconcile(runs);
+    expect(api.deletions.size).toBe(1);
+  });
+
   it('requests a second backup if a run joined a backup that was already running', async () => {
     await declare('web');
     await reconcile();

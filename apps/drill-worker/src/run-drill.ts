@@ -1,3 +1,4 @@
+import { mkdir } from 'node:fs/promises';
 import { drillSnapshot, type DrillTools } from '@etcd-kloset/drill';
 import {
   type DrillJob,
@@ -42,11 +43,13 @@ export async function drillCluster(
     ...moment,
   };
   const { probe } = config.workers.drill;
+  const { spoolFolder } = config.limits;
+  if (spoolFolder !== undefined) await mkdir(spoolFolder, { recursive: true, mode: 0o700 });
   const result = await drillSnapshot(cluster, id, {
     tools,
     revision: moment?.revision,
     record: moment === undefined,
-    temporaryFolder: config.limits.spoolFolder,
+    temporaryFolder: spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
     signal,
     ...(probe === undefined ? {} : { probe: { command: probe } }),

@@ -1,13 +1,16 @@
-import { describeMassDeletion } from '@etcd-kloset/catalog';
+import { describeMassDeletion, MASS_DELETION_OPEN_MS } from '@etcd-kloset/catalog';
 import { emitOnce, recordMassDeletion } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
+  hasNamespaceDeletion,
   isRoutinelyDeletedKind,
   MASS_DELETION_LOOKBACK_MS,
   readMassDeletions,
   type SegmentActivity,
 } from '@etcd-kloset/kloset';
 import { type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
+
+const MAX_EARLIER = 20;
 
 /** Reports the mass deletions of one cluster. It never throws, so that a failed check cannot stop continuous backup. */
 export class MassDeletionAlerts {
@@ -19,7 +22,8 @@ export class MassDeletionAlerts {
   /** Checks run one at a time, and at most one waits. */
   #running: Promise<void> = Promise.resolve();
   #isQueued = false;
-  #hasFailed = false;
+  /** The next check covers the deletions since this time. It stays set until a check has succeeded. */
+  #uncheckedSinceMs = Infinity;
 
   constructor(
     boot: Pick<Boot, 'log' | 'redis' | 'stores'>,
@@ -37,7 +41,12 @@ export class MassDeletionAlerts {
     const oldest = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
     this.#recent = [...this.#recent.filter(({ minute }) => minute >= oldest), ...deletions];
     const total = this.#recent.reduce((sum, { deleted }) => sum + deleted, 0);
-    if (this.#hasFailed || (deletions.length > 0 && total >= this.#policy.minKeys)) void this.check();
+    // The removal of a namespace is no news if it has been terminating for hours, which only the longer period shows.
+    if (activity.some(hasNamespaceDeletion)) this.#markUnchecked(Date.now() - MASS_DELETION_OPEN_MS);
+    // After an outage of the store, the follower stores deletions that are older than the usual period.
+    if (deletions.length > 0 && total >= this.#policy.minKeys)
+      this.#markUnchecked(this.#recent[0]!.minute * 60_000);
+    if (this.#uncheckedSinceMs < Infinity) void this.check();
   }
 
   /** Checks the recent change log. At start-up, this finds a deletion that the previous follower stored but did not report. */
@@ -46,11 +55,12 @@ export class MassDeletionAlerts {
     this.#isQueued = true;
     this.#running = this.#running.then(async () => {
       this.#isQueued = false;
+      const sinceMs = Math.min(this.#uncheckedSinceMs, Date.now() - MASS_DELETION_LOOKBACK_MS);
+      this.#uncheckedSinceMs = Infinity;
       try {
-        await this.#emitNewMassDeletions();
-        this.#hasFailed = false;
+        await this.#emitNewMassDeletions(new Date(sinceMs));
       } catch (error) {
-        this.#hasFailed = true;
+        this.#markUnchecked(sinceMs);
         this.#boot.log.warn('The check for mass deletions failed. It is repeated with the next segment.', {
           cluster: this.#cluster.name,
           error,
@@ -60,26 +70,27 @@ export class MassDeletionAlerts {
     return this.#running;
   }
 
+  #markUnchecked(sinceMs: number): void {
+    this.#uncheckedSinceMs = Math.min(this.#uncheckedSinceMs, sinceMs);
+  }
+
   get #policy() {
     return this.#boot.stores.config(this.#cluster.store).massDeletion;
   }
 
-  async #emitNewMassDeletions(): Promise<void> {
+  async #emitNewMassDeletions(since: Date): Promise<void> {
     const { redis, log } = this.#boot;
     const { name: cluster, store } = this.#cluster;
-    // After an outage of the store, the follower stores deletions that are older than the usual period.
-    const oldestMs = Math.min(
-      Date.now() - MASS_DELETION_LOOKBACK_MS,
-      (this.#recent[0]?.minute ?? Infinity) * 60_000,
-    );
-    for (const found of await this.#inStore((opened) =>
-      readMassDeletions(opened, this.#policy, new Date(oldestMs)),
-    )) {
-      const deletion = { cluster, ...describeMassDeletion(cluster, found, this.#policy) };
-      // The record follows a deletion that is still going on. The event is emitted only once.
-      await recordMassDeletion(redis, store, deletion);
-      const emitted = await emitOnce(redis, 'cluster.mass-deletion', { ...deletion, store });
-      if (emitted !== undefined) log.warn('An unusual number of keys was deleted.', { ...deletion, store });
+    const found = await this.#inStore((opened) => readMassDeletions(opened, this.#policy, since));
+    const deletions = found.map((each) => describeMassDeletion(cluster, each, this.#policy));
+    if (deletions.length === 0) return;
+    // The record follows a deletion that is still going on. The event is emitted only once.
+    const earlier = deletions.slice(-1 - MAX_EARLIER, -1);
+    await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier });
+    for (const deletion of deletions) {
+      const data = { ...deletion, cluster, store };
+      const emitted = await emitOnce(redis, 'cluster.mass-deletion', data);
+      if (emitted !== undefined) log.warn('An unusual number of keys was deleted.', data);
     }
   }
 }

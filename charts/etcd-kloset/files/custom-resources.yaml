@@ -396,6 +396,12 @@ spec:
                     maxLength: 500
                     pattern: ^[^\x00-\x1f\x7f-\x9f]*$
                   maxProperties: 50
+                newCluster:
+                  type: boolean
+                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.
+                acknowledge:
+                  type: boolean
+                  description: Acknowledges the mass deletions that are open when the run starts.
                 deadlineSeconds:
                   type: integer
                   description: The run fails if it has not finished this many seconds after it was created.

@@ -371,6 +371,9 @@ spec:
           properties:
             spec:
               properties:
+                acknowledge:
+                  description: Acknowledges the mass deletions that are open when the run starts.
+                  type: boolean
                 deadlineSeconds:
                   default: 14400
                   description: The run fails if it has not finished this many seconds after it was created.
@@ -385,6 +388,9 @@ spec:
                     type: string
                   maxProperties: 50
                   type: object
+                newCluster:
+                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.
+                  type: boolean
                 target:
                   description: The name of a BackupTarget in the same namespace.
                   maxLength: 253

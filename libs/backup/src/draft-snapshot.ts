@@ -1,7 +1,20 @@
 import { availableParallelism } from 'node:os';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { connectEtcd, type EtcdClient, type EtcdConnection, type RankedMember } from '@etcd-kloset/etcd';
-import { type Cluster, clusterByName, type KeyRing, KlosetStoreError, type Store } from '@etcd-kloset/kloset';
+import {
+  connectEtcd,
+  type EtcdClient,
+  type EtcdConnection,
+  type RankedMember,
+  readCertificateExpiry,
+} from '@etcd-kloset/etcd';
+import {
+  type Cluster,
+  clusterByName,
+  type KeyRing,
+  KlosetStoreError,
+  type SnapshotSummary,
+  type Store,
+} from '@etcd-kloset/kloset';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import {
   abortableCluster,
@@ -202,7 +215,8 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   if (changes === undefined) return undefined;
   toClose.push(() => changes.close());
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recorded.warn);
-  const facts = { ...buildSourceFacts(options), ...changes.facts, revisionAtLeast: 0 };
+  const etcd = await withCertificateExpiry(changes.facts.etcd, options);
+  const facts = { ...buildSourceFacts(options), ...changes.facts, etcd, revisionAtLeast: 0 };
   const sink = makeSink(changes.threads, cluster);
   const drafted = await storeChangesAndDraftRecord(
     { ...recorded, cluster, read: parent, sink, facts },
@@ -246,7 +260,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     facts: {
       ...buildSourceFacts(options),
       time: taken.time,
-      etcd: describeSourceCluster(client, source, ranked),
+      etcd: await withCertificateExpiry(await describeSourceCluster(client, source, ranked), options),
       revisionAtLeast: Number(atLeast ?? 0n),
     },
     prove: async (rows, { revision, compactRevision }) => {
@@ -268,6 +282,13 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
 
 function buildSourceFacts({ cluster, labels = {} }: BackupOptions) {
   return { clusterName: cluster, source: 'cluster', labels } as const;
+}
+
+async function withCertificateExpiry(
+  etcd: SnapshotSummary['etcd'],
+  { connection }: BackupOptions,
+): Promise<SnapshotSummary['etcd']> {
+  return { ...etcd, certificateExpiresAt: (await readCertificateExpiry(connection.tls))?.toISOString() };
 }
 
 function warnAboutUnansweredVoters(

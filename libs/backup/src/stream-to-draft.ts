@@ -1,8 +1,15 @@
 import { tmpdir } from 'node:os';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { type Cluster, type HashAnswer, type PlainBucket, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  type HashAnswer,
+  isNearQuota,
+  type PlainBucket,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
 import { type DecodedFile, timeStage } from '@etcd-kloset/pipeline';
+import { estimateLargestPrefixes } from './1-take/largest-prefixes.ts';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from './4-store/chunk-sink.ts';
@@ -65,7 +72,7 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
       verdict,
     );
   }
-  const draft = await draftRecord(options, parent, stored, {
+  const draft = await draftRecord(withLargestPrefixes(options, rows, analysis), parent, stored, {
     encoding: 'rows',
     revision: analysis.revision,
     compactRevision: analysis.compactRevision,
@@ -81,6 +88,19 @@ export async function makeDraft(options: MakeDraftOptions): Promise<MadeDraft> {
     sequence: rows,
   });
   return { draft, loadTable: stored.loadTable };
+}
+
+/** Near the quota, the record also says what fills the database. */
+function withLargestPrefixes(options: MakeDraftOptions, rows: RowSequence, file: DecodedFile): RecordOptions {
+  const { facts, intake } = options;
+  const { database } = facts.etcd;
+  if (!isNearQuota(database)) return options;
+  const prefixes = (file.kubernetes?.prefixes ?? []).map((prefix) => prefix.replace(/\/?$/, '/')).sort();
+  const largestPrefixes = estimateLargestPrefixes(rows, intake.spool, prefixes);
+  return {
+    ...options,
+    facts: { ...facts, etcd: { ...facts.etcd, database: { ...database, largestPrefixes } } },
+  };
 }
 
 /**

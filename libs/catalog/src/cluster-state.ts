@@ -19,7 +19,12 @@ import { assessHealth, type Health } from './problems/health.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
-import { readStoredEvidence, type StoredEvidence } from './stored-evidence.ts';
+import {
+  readStoredEvidence,
+  type StoredEvidence,
+  toDataLossEvidence,
+  toOptionalFollower,
+} from './stored-evidence.ts';
 
 /** The evidence about a cluster, compared with what is expected of it. */
 export interface ClusterState extends StoredEvidence {
@@ -44,6 +49,8 @@ export interface StatusOptions extends HealthPolicy {
   readonly cluster?: string | undefined;
   /** How far the change log may be behind. With it, every cluster must have continuous backup. */
   readonly maxLagMs?: number | undefined;
+  /** The namespaces whose deletion is routine. */
+  readonly ignoreNamespaces?: readonly string[] | undefined;
   readonly now: Date;
   /** The list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
@@ -77,7 +84,7 @@ export async function readStoreStatus(
   const withChangeLog = named.length === 0 ? undefined : await listClustersWithChangeLog(store);
   const stored = new Map<string, StoredEvidence>(only === undefined ? [] : [[only, NOTHING_STORED]]);
   for (const { name, cluster } of named)
-    stored.set(name, await readStoredEvidence(cluster, withChangeLog?.has(cluster.id) === true, now));
+    stored.set(name, await readStoredEvidence(cluster, withChangeLog?.has(cluster.id) === true, options));
   const { url } = store.storage;
   const clusters = Array.from(stored, ([name, each]) => toClusterEvidence(name, url, each, options));
   const storeEvidence = {
@@ -144,11 +151,7 @@ function toClusterEvidence(
       restorable: restorable && toSnapshotEvidence(restorable),
       incomplete: stored.incomplete.map(({ id }) => id),
       revoked: stored.endedKeys,
-      dataLoss: dataLoss && {
-        detectedAt: dataLoss.detectedAt.toISOString(),
-        message: dataLoss.message,
-        snapshot: dataLoss.lastWrite.snapshot,
-      },
+      dataLoss: dataLoss && toDataLossEvidence(dataLoss),
     },
     changeLog,
     follower: toFollowerEvidence(changeLog, options),
@@ -158,7 +161,6 @@ function toClusterEvidence(
   };
 }
 
-/** Without a limit, a follower is late once it has missed the time that it named for its next segment. */
 function toFollowerEvidence(
   changeLog: StoredEvidence['changeLog'],
   { maxLagMs, now }: StatusOptions,
@@ -167,8 +169,7 @@ function toFollowerEvidence(
     return maxLagMs === undefined ? undefined : { storedUntil: changeLog?.time.toISOString(), maxLagMs };
   const { upToDateAt, nextRecordBy, isIdle } = changeLog.follower;
   const storedUntil = upToDateAt.toISOString();
-  if (maxLagMs === undefined)
-    return nextRecordBy && { storedUntil, maxLagMs: +nextRecordBy - +upToDateAt, isOptional: true };
+  if (maxLagMs === undefined) return toOptionalFollower(changeLog.follower);
   const isAlive = isIdle && nextRecordBy !== undefined && now <= nextRecordBy;
   return isAlive ? undefined : { storedUntil, maxLagMs };
 }

@@ -64,7 +64,7 @@ export async function listDeletedKeys(
     await withView(snapshot, revision, async (view) => {
       const isWanted = (key: string): boolean =>
         !found.has(key) &&
-        (routine || !isRoutinelyDeletedKind(resourceKind(Buffer.from(key, 'latin1')))) &&
+        (routine || !isRoutinelyDeletedKind(resourceKind(Buffer.from(key, 'latin1'), view.kubernetes))) &&
         matches(key, view.kubernetes);
       for (const { entry, at } of ((await view.deleted?.(isWanted)) ?? []).toSorted((a, b) => a.at - b.at)) {
         const deletedAt = findTime(at)!;

@@ -17,7 +17,7 @@ export {
   type StatusOptions,
   type StoreStatus,
 } from './cluster-state.ts';
-export { type CatalogFindings, readCatalogFindings } from './stored-evidence.ts';
+export { type CatalogFindings, readCatalogFindings, searchDataLoss } from './stored-evidence.ts';
 export { usesLocks } from './expiring-locks.ts';
 export * from './problems/index.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';

@@ -18,7 +18,7 @@ import {
   type SnapshotSummary,
   type UnreadableSnapshot,
 } from '@etcd-kloset/kloset';
-import { type ChangeLogState, readChangeLogState } from './change-log-state.ts';
+import { type ChangeLogState, type FollowerLiveness, readChangeLogState } from './change-log-state.ts';
 import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { findExpiringLock } from './expiring-locks.ts';
 import { listMissingObjects } from './missing-objects.ts';
@@ -26,6 +26,7 @@ import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
+  type DataLossEvidence,
   type ExpiringLock,
   type Failure,
   toSnapshotEvidence,
@@ -76,7 +77,10 @@ export interface StoredEvidence {
 export async function readStoredEvidence(
   cluster: Cluster,
   hasChangeLog: boolean,
-  now: Date,
+  {
+    now,
+    ignoreNamespaces,
+  }: { readonly now: Date; readonly ignoreNamespaces?: readonly string[] | undefined },
 ): Promise<StoredEvidence> {
   const { counting, intact, revoked, unreadable } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
@@ -105,7 +109,7 @@ export async function readStoredEvidence(
         massDeletions: (
           await readMassDeletions(
             cluster,
-            DEFAULT_MASS_DELETION_THRESHOLDS,
+            { ...DEFAULT_MASS_DELETION_THRESHOLDS, ignoreNamespaces },
             new Date(+now - MASS_DELETION_OPEN_MS),
           )
         ).map((deletion) => ({ ...deletion, since: deletion.since.toISOString() })),
@@ -127,18 +131,21 @@ export interface CatalogFindings {
   readonly latest?: string | undefined;
   readonly forgotten: readonly string[];
   readonly changeLog?: ClusterEvidence['changeLog'];
+  /** Set if a follower had missed the time for its next segment. */
+  readonly silentFollower?: ReturnType<typeof toOptionalFollower>;
   readonly verifiedUpTo?: number | undefined;
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
 }
 
 /** @throws StorageError */
 export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
+  const now = new Date();
   const listing = await listClusterObjects(cluster);
   const latest = await findLatestIntact(cluster, listing);
   const found = {
     latest: latest?.id,
     forgotten: [...(await readForgottenIds(cluster, listing))],
-    expiringLock: latest && (await findExpiringLock(cluster, listing, latest.id, new Date())),
+    expiringLock: latest && (await findExpiringLock(cluster, listing, latest.id, now)),
   };
   const summary =
     latest && hasChangeLog ? await ignoreObjectError(readSummary(cluster, latest.id)) : undefined;
@@ -150,11 +157,44 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
     summary.proof === 'proven' ? summary : undefined,
     [check, drill],
   );
+  const { follower } = changeLog ?? {};
   return {
     ...found,
+    silentFollower:
+      follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
+        ? toOptionalFollower(follower)
+        : undefined,
     changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
     verifiedUpTo,
   };
+}
+
+/** Without a limit, a follower is late once it has missed the time that it named for its next segment. */
+export function toOptionalFollower({
+  upToDateAt,
+  nextRecordBy,
+}: FollowerLiveness): { storedUntil: string; maxLagMs: number; isOptional: boolean } | undefined {
+  return (
+    nextRecordBy && {
+      storedUntil: upToDateAt.toISOString(),
+      maxLagMs: +nextRecordBy - +upToDateAt,
+      isOptional: true,
+    }
+  );
+}
+
+export function toDataLossEvidence({ detectedAt, message, lastWrite }: DataLoss): DataLossEvidence {
+  return { detectedAt: detectedAt.toISOString(), message, snapshot: lastWrite.snapshot };
+}
+
+/** Whether etcd lost its data before a snapshot, for a caller that has only its id. @throws StorageError */
+export async function searchDataLoss(
+  cluster: Cluster,
+  latest: string,
+): Promise<{ readonly latest: string; readonly dataLoss: DataLossEvidence | undefined }> {
+  const summary = await ignoreObjectError(readSummary(cluster, latest));
+  const dataLoss = summary && (await findDataLoss(cluster, summary));
+  return { latest, dataLoss: dataLoss && toDataLossEvidence(dataLoss) };
 }
 
 async function readChangeLogEvidence(

@@ -4,6 +4,7 @@ import { connectEtcd, type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { putRetraction } from '@etcd-kloset/kloset';
 import { type Chain, ChainKeeper, type FollowerState } from './chain-keeper.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
+import { EndedLeases } from './ended-leases.ts';
 import { HashRecorder } from './hash-recorder.ts';
 import { LeaseRequests } from './lease-ttls.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
@@ -118,6 +119,7 @@ export class ClusterWatcher {
       },
     });
     const leases = new LeaseRequests(client);
+    const endedLeases = new EndedLeases(client);
     for await (const change of convertWatchEventsToRows(watched, from)) {
       const { rows, gap } = change;
       if (gap !== undefined) return this.#endAtGap(chain, Number(gap.after), Number(gap.before));
@@ -133,6 +135,7 @@ export class ClusterWatcher {
         change,
         { atMs, isLate, clockErrorMs: clock.errorMs(), notBeforeMs: isLate ? this.#upToDateAt : undefined },
         leases.requestNewLeases(rows),
+        endedLeases.check(change),
       );
       if (!isLate) pending.recordClusterRevision(received.revision, clock.storeNow());
       if (!isBuffered) recorder.collectIfDue(client, received.revision, contact.watchInterruptions());

@@ -9,7 +9,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, putSegment, recheckEpochBeforeCommit } from '@etcd-kloset/kloset';
+import { type Cluster, findNewestSnapshot, putSegment, recheckEpochBeforeCommit } from '@etcd-kloset/kloset';
+import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/pipeline';
 import { type FollowerState } from './chain-keeper.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';
@@ -63,11 +64,13 @@ async function storeSegments(
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
   let isUnavailable = false;
   let stored: number | undefined;
+  let prefixes: string[] | undefined;
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (let next = pending.oldestReadySegment(); next !== undefined; next = pending.oldestReadySegment()) {
+      if ((await next.timeline) !== undefined) prefixes ??= await readKubernetesPrefixes(cluster);
       // A base snapshot may take long, and the clock is checked right before the upload.
       if ((await next.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
-      const description = await next.buildHeader();
+      const description = await next.buildHeader(prefixes);
       // The watcher may have discarded revisions while the description was awaited.
       if (next !== pending.oldestReadySegment() || description.to !== next.endPosition.revision) continue;
       if (description.timeline !== undefined) {
@@ -114,4 +117,10 @@ async function storeSegments(
     }
   }
   if (stored !== undefined) note?.(`stopped; all changes up to revision ${stored} are stored`);
+}
+
+/** A deletion has no value that would reveal the prefix of its API server, so the prefixes come from a snapshot. */
+async function readKubernetesPrefixes(cluster: Cluster): Promise<string[]> {
+  const summary = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
+  return [...new Set([...KNOWN_PREFIXES, ...kubernetesKeyPrefixes(summary ?? {})])];
 }

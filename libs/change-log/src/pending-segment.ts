@@ -14,12 +14,14 @@ import {
   emptyFields,
   parseCanonicalKeyValue,
 } from '@etcd-kloset/mvcc';
+import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/pipeline';
 import { ActivityCounter } from './write-activity-counter.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** The memory that a buffered revision needs in addition to its rows. */
 const REVISION_OVERHEAD_BYTES = 500;
+const MAX_PREFIXES = 256;
 
 /** A place in the history of an etcd cluster. */
 export interface Position {
@@ -47,6 +49,7 @@ interface BufferedRevision extends Arrival {
   readonly bytes: Buffer;
   readonly lengths: readonly number[];
   readonly tombstones: readonly number[];
+  readonly isLeaseEnd: Promise<boolean> | undefined;
 }
 
 /** When the follower was in contact with etcd, and when it will store its next segment. */
@@ -76,7 +79,7 @@ export class PendingSegment {
     this.chain = chain;
   }
 
-  add({ revision, rows }: WatchedRows, arrival: Arrival): void {
+  add({ revision, rows }: WatchedRows, arrival: Arrival, isLeaseEnd?: Promise<boolean>): void {
     const bytes = Buffer.concat(rows.flatMap(({ key, value }) => [key, value]));
     this.revisions.push({
       ...arrival,
@@ -86,6 +89,7 @@ export class PendingSegment {
       bytes,
       lengths: rows.map(({ key, value }) => key.length + value.length),
       tombstones: rows.map(({ key }) => (key.length === TOMBSTONE_KEY_SIZE ? 1 : 0)),
+      isLeaseEnd,
     });
     this.bytes += bytes.length + REVISION_OVERHEAD_BYTES;
   }
@@ -114,12 +118,19 @@ export class PendingSegment {
     };
   }
 
-  /** Returns the header fields, as soon as the base snapshot and the lease TTLs are known. */
-  async buildHeader(): Promise<SegmentDescription> {
+  /**
+   * Returns the header fields, as soon as the base snapshot and the leases are known.
+   *
+   * @param prefixes the key prefixes of the API servers. Those that the segment reveals are added.
+   */
+  async buildHeader(prefixes = [...KNOWN_PREFIXES]): Promise<SegmentDescription> {
     const timely = this.revisions
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
     const clockError = this.revisions.reduce((most, { clockErrorMs = 0 }) => Math.max(most, clockErrorMs), 0);
+    const leaseEnds = new Set<number>();
+    for (const { revision, isLeaseEnd } of this.revisions)
+      if (isLeaseEnd !== undefined && (await isLeaseEnd)) leaseEnds.add(revision);
     const leases = (await Promise.all(this.leases)).filter((answer) => answer !== undefined);
     return {
       etcdCluster: this.from.etcdCluster,
@@ -136,12 +147,13 @@ export class PendingSegment {
       compacted: this.compacted,
       hashes: this.hashes.length === 0 ? undefined : this.hashes,
       leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
-      activity: this.#countActivity(),
+      activity: this.#countActivity(prefixes, leaseEnds),
     };
   }
 
-  #countActivity(): SegmentDescription['activity'] {
+  #countActivity(prefixes: string[], leaseEnds: ReadonlySet<number>): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
+    const fields = emptyFields();
     for (const { revision, atMs, bytes, lengths, tombstones } of this.revisions) {
       let start = 0;
       for (const [row, length] of lengths.entries()) {
@@ -150,11 +162,25 @@ export class PendingSegment {
         const valueStart = start + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
         const end = (start += length);
         findUserKey(bytes, valueStart, end, place);
-        const isUpdate = (): boolean => {
-          const fields = emptyFields();
-          return parseCanonicalKeyValue(bytes, valueStart, end, fields) && fields.version > 1;
-        };
-        counter.add(bytes.subarray(place.keyStart, place.keyEnd), revision, isDeletion, atMs, isUpdate);
+        const change = { key: bytes.subarray(place.keyStart, place.keyEnd), revision, atMs };
+        if (isDeletion) {
+          counter.addDeletion(change, prefixes, leaseEnds.has(revision));
+          continue;
+        }
+        const isParsed = parseCanonicalKeyValue(bytes, valueStart, end, fields);
+        const value = { start: fields.valueStart, end: fields.valueEnd };
+        const key = bytes.toString('latin1', place.keyStart, place.keyEnd);
+        if (
+          isParsed &&
+          key.startsWith('/') &&
+          prefixes.length < MAX_PREFIXES &&
+          !prefixes.some((prefix) => key.startsWith(prefix))
+        ) {
+          const prefix = inferApiServerPrefix(bytes, { start: place.keyStart, end: place.keyEnd }, value);
+          if (prefix !== undefined) prefixes.push(prefix);
+        }
+        const isUpdate = isParsed && fields.version > 1;
+        counter.addWrite(change, prefixes, isUpdate ? bytes.subarray(value.start, value.end) : undefined);
       }
     }
     return counter.entries;

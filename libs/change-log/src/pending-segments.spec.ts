@@ -70,6 +70,31 @@ describe('pending segments', () => {
     ]);
   });
 
+  it("count deletions as kubectl names them, with their namespaces, also under a tenant's prefix", async () => {
+    const deleted = [
+      'services/specs/shop/web',
+      'services/endpoints/shop/web',
+      'minions/node-1',
+      'namespaces/shop',
+    ];
+    const keys = [...deleted.map((key) => `/tenant-a/${key}`), '/tenant-b/secrets/shop/key', '/locks/1'];
+    for (const [index, key] of keys.entries()) {
+      const [rowKey, value] = encodeRow({ main: 11 + index, key, value: undefined });
+      const rows = { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined };
+      pending.add(rows, at(61), [], Promise.resolve(key === '/locks/1'));
+    }
+    pending.closeOpenSegment();
+    const { activity } = await take()!.buildHeader(['/tenant-a/']);
+    expect(activity!.map(({ kind, deleted, namespaces }) => [kind, deleted, namespaces])).toEqual([
+      ['services', 1, [['shop', 1]]],
+      ['endpoints', 1, undefined],
+      ['nodes', 1, undefined],
+      ['namespaces', 1, [['shop', 1]]],
+      ['', 1, undefined],
+      ['leased keys', 1, undefined],
+    ]);
+  });
+
   it('can be discarded from a gap on', async () => {
     for (const main of [11, 12, 13]) pending.add(revision(main), at(main));
     pending.closeOpenSegment();

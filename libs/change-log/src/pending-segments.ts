@@ -126,11 +126,16 @@ export class PendingSegments {
     this.#open!.hashes.push(...hashes);
   }
 
-  add(revision: WatchedRows, arrival: Arrival, leases: readonly LeaseAnswer[] = []): void {
+  add(
+    revision: WatchedRows,
+    arrival: Arrival,
+    leases: readonly LeaseAnswer[] = [],
+    isLeaseEnd?: Promise<boolean>,
+  ): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
     if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
     const open = this.#open!;
-    open.add(revision, arrival);
+    open.add(revision, arrival, isLeaseEnd);
     open.leases.push(...leases);
     open.liveness.upToDateAt =
       this.#head?.revision === open.endPosition.revision ? this.#head.atMs : undefined;

@@ -1,35 +1,92 @@
-import { type SegmentActivity } from '@etcd-kloset/kloset';
+import { isRoutinelyDeletedKind, LEASED_KEYS, type SegmentActivity } from '@etcd-kloset/kloset';
+import { parseObjectKey } from '@etcd-kloset/kubernetes/object-key';
+import { KNOWN_PREFIXES } from '@etcd-kloset/pipeline';
 
 /** Keeps a header small. Further kinds are counted with the keys that have no kind. */
 const MAX_ENTRIES = 256;
-/** `/registry/pods/…`, or `/registry/cert-manager.io/certificates/…` for a custom resource. */
-const KIND = /^\/(?:registry|kubernetes\.io|openshift\.io)\/((?:[a-z0-9-]+\.[a-z0-9.-]+\/)?[a-z0-9]+)\//;
+const MAX_NAMESPACES_PER_ENTRY = 32;
+/** `pods`, or `cert-manager.io/certificates` for a resource whose keys contain its group. */
+const KIND = /^(?:[a-z0-9-]+\.[a-z0-9.-]{1,100}\/)?[a-z0-9]{1,63}$/;
+const NAMESPACE = /^[a-z0-9-]{1,63}$/;
 /** Deleting an object of these kinds deletes many others. */
 const CASCADING_KINDS = new Set(['namespaces', 'apiextensions.k8s.io/customresourcedefinitions']);
-const MAX_PREFIX_BYTES = 160;
+const MAX_KEY_BYTES = 512;
+/** The field `status.phase` of a namespace that is being deleted, in protobuf and in JSON. */
+const TERMINATING = ['\n\vTerminating', '"phase":"Terminating"'];
 
-/** Returns the Kubernetes resource of a key, or an empty string. A writer key can read headers, so they must not contain other names. */
-export function resourceKind(key: Uint8Array): string {
-  const prefix = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_PREFIX_BYTES));
-  return KIND.exec(prefix.toString('latin1'))?.[1] ?? '';
+interface KeyPlace {
+  /** The resource as kubectl names it. It is empty for a key outside Kubernetes. */
+  readonly kind: string;
+  /** The namespace of the object, or the name of a namespace. */
+  readonly namespace?: string | undefined;
+}
+
+/** A writer key can read headers, so the result contains no other part of the key. */
+function locateKey(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
+  const text = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
+    'latin1',
+  );
+  const parsed = parseObjectKey(text, prefixes);
+  if (parsed?.name === undefined) return { kind: '' };
+  const { prefix, group, resource, name } = parsed;
+  const kind = text.startsWith(`${group ?? ''}/`, prefix.length) ? `${group ?? ''}/${resource}` : resource;
+  if (!KIND.test(kind)) return { kind: '' };
+  const namespace = kind === 'namespaces' ? name : parsed.namespace;
+  return { kind, namespace: NAMESPACE.test(namespace ?? '') ? namespace : undefined };
+}
+
+/** Returns the Kubernetes resource of a key, or an empty string. @param prefixes the key prefixes of the API servers */
+export function resourceKind(key: Uint8Array, prefixes: readonly string[] = KNOWN_PREFIXES): string {
+  return locateKey(key, prefixes).kind;
+}
+
+interface Change {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  readonly atMs: number;
 }
 
 /** Counts the writes and deletions of a segment by minute and resource kind. */
 export class ActivityCounter {
   readonly #entries = new Map<string, SegmentActivity>();
 
-  add(key: Uint8Array, revision: number, isDeletion: boolean, atMs: number, isUpdate?: () => boolean): void {
-    const minute = Math.floor(atMs / 60_000);
-    let kind = resourceKind(key);
-    if (this.#entries.size >= MAX_ENTRIES && !this.#entries.has(`${minute} ${kind}`)) kind = '';
-    const entry = this.#entries.get(`${minute} ${kind}`) ?? { minute, kind, written: 0, deleted: 0 };
-    this.#entries.set(`${minute} ${kind}`, entry);
-    entry[isDeletion ? 'deleted' : 'written']++;
-    if (isDeletion) entry.firstDeletion ??= revision;
-    else if (CASCADING_KINDS.has(kind) && isUpdate?.() === true) entry.firstUpdate ??= revision;
+  /** @param update the new value, if the write changed an existing key */
+  addWrite(change: Change, prefixes: readonly string[], update: Buffer | undefined): void {
+    const { kind, namespace } = locateKey(change.key, prefixes);
+    const entry = this.#findEntry(change, kind);
+    entry.written++;
+    if (update === undefined || !CASCADING_KINDS.has(kind)) return;
+    entry.firstUpdate ??= change.revision;
+    if (kind !== 'namespaces' || namespace === undefined) return;
+    if (!TERMINATING.some((marker) => update.includes(marker))) return;
+    const names = (entry.terminating ??= []);
+    if (!names.includes(namespace) && names.length < MAX_NAMESPACES_PER_ENTRY) names.push(namespace);
+  }
+
+  /** @param isLeased whether the key was attached to a lease, which deletes it when it expires */
+  addDeletion(change: Change, prefixes: readonly string[], isLeased: boolean): void {
+    const { kind, namespace } = locateKey(change.key, prefixes);
+    const entry = this.#findEntry(change, isLeased ? LEASED_KEYS : kind);
+    entry.deleted++;
+    entry.firstDeletion ??= change.revision;
+    if (namespace === undefined || entry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
+    const counts = (entry.namespaces ??= []);
+    const count = counts.find(([name]) => name === namespace);
+    if (count !== undefined) count[1]++;
+    else if (counts.length < MAX_NAMESPACES_PER_ENTRY) counts.push([namespace, 1]);
   }
 
   get entries(): SegmentActivity[] {
     return [...this.#entries.values()];
+  }
+
+  #findEntry({ atMs }: Change, ownKind: string): SegmentActivity {
+    const minute = Math.floor(atMs / 60_000);
+    const hasSpace = this.#entries.size < MAX_ENTRIES || this.#entries.has(`${minute} ${ownKind}`);
+    // After a long outage, one segment spans many minutes. A deleted namespace must still be seen, and routine deletions not counted.
+    const kind = hasSpace || ownKind === 'namespaces' || isRoutinelyDeletedKind(ownKind) ? ownKind : '';
+    const entry = this.#entries.get(`${minute} ${kind}`) ?? { minute, kind, written: 0, deleted: 0 };
+    this.#entries.set(`${minute} ${kind}`, entry);
+    return entry;
   }
 }

@@ -1412,6 +1412,8 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
+      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. */
+      newCluster?: boolean;
     };
     CheckRun: {
       clusters: number;
@@ -2850,12 +2852,16 @@ export interface components {
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
         deleted: number;
+        /** @description The namespaces that were deleted. */
+        deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
           [key: string]: number;
         };
+        /** @description The namespaces that lost objects, the most affected one first. */
+        namespaces?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
         /** @description The start of the first minute of the deletion (RFC 3339). */
@@ -2887,12 +2893,16 @@ export interface components {
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
         deleted: number;
+        /** @description The namespaces that were deleted. */
+        deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
           [key: string]: number;
         };
+        /** @description The namespaces that lost objects, the most affected one first. */
+        namespaces?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
         /** @description The start of the first minute of the deletion (RFC 3339). */
@@ -5173,12 +5183,16 @@ export interface components {
       command: string;
       /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
       deleted: number;
+      /** @description The namespaces that were deleted. */
+      deletedNamespaces?: string[];
       /** @description Retention keeps that revision at least until this time (RFC 3339). */
       heldUntil: string;
       /** @description The number of deleted keys by resource kind. */
       kinds: {
         [key: string]: number;
       };
+      /** @description The namespaces that lost objects, the most affected one first. */
+      namespaces?: string[];
       /** @description The last revision before the deletion. */
       revisionBefore: number;
       /** @description The start of the first minute of the deletion (RFC 3339). */
@@ -7976,7 +7990,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -14,7 +14,7 @@ export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
 export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
-export { findRetriedFailures, findUnservedQueues } from './queues/queue-depths.ts';
+export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queues/queue-depths.ts';
 export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
 export { hasLiveFollower } from './stores/follower-assignment.ts';
 export { countStoredChunks } from './staging/staging.ts';

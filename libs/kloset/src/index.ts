@@ -77,6 +77,8 @@ export {
   encodeSummary,
   type HashAnswer,
   type SnapshotSummary,
+  type DatabaseUsage,
+  isNearQuota,
 } from './format/snapshot-summary.ts';
 export {
   encodeColumns,
@@ -373,8 +375,10 @@ export {
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,
   isRoutinelyDeletedKind,
+  LEASED_KEYS,
   MASS_DELETION_LOOKBACK_MS,
   type MassDeletion,
   type MassDeletionPolicy,
   readMassDeletions,
 } from './change-log/mass-deletions.ts';
+export { hasNamespaceDeletion } from './change-log/namespace-deletions.ts';

@@ -74,7 +74,7 @@ const SCENARIOS: Record<string, Scenario> = {
       await writeAndBackUp(cluster);
       return undefined;
     },
-    problem: ['name.ambiguous', 'AmbiguousName'],
+    problem: ['etcd.data-lost', 'EtcdDataLost'],
     refusal: 'snapshot.ambiguous',
   },
   forgotten: {

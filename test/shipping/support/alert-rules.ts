@@ -27,6 +27,8 @@ export function findAlertOf(code: ProblemCode): string {
 interface AlertCase {
   /** One scrape in Prometheus's text format. */
   readonly metrics: string;
+  /** In milliseconds since 1970. Default: now. */
+  readonly scrapedAt?: number;
   readonly alerts: readonly { readonly name: string; readonly severity: string }[];
 }
 
@@ -36,12 +38,12 @@ export async function expectAlerts(
   folder: string,
   cases: readonly AlertCase[],
 ): Promise<void> {
-  const tests = cases.map(({ metrics, alerts }) => ({
+  const tests = cases.map(({ metrics, alerts, scrapedAt = Date.now() }) => ({
     interval: '1m',
     input_series: [...metrics.matchAll(/^([a-z].*) (\S+)$/gm)].map(([, series = '', value]) => ({
       series,
       // promtool's clock starts in 1970.
-      values: `${series.includes('_timestamp_') ? Math.round(Number(value) - Date.now() / 1000) : value}x10`,
+      values: `${series.includes('_timestamp_') ? Math.round(Number(value) - scrapedAt / 1000) : value}x10`,
     })),
     promql_expr_test: [
       {

@@ -1,5 +1,6 @@
-import { type BackupJob, type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
-import { type Principal } from '@etcd-kloset/platform';
+import { type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
+import { acknowledge, clusterByName, newClusterConfirmation } from '@etcd-kloset/kloset';
+import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -11,6 +12,7 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type AcceptedBackup, requestBackup } from './assign-request-to-backup.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
@@ -25,6 +27,7 @@ import {
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
 export class BackupsService {
+  @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
@@ -37,14 +40,16 @@ export class BackupsService {
   async request(
     caller: Principal,
     name: string,
-    labels: BackupJob['labels'],
+    { labels, newCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
     const cluster = await this.clusterAccess.requireCluster(caller, name);
+    const request = ['backup', cluster.name, labels, ...(newCluster === true ? ['new cluster'] : [])];
     return this.redisMonitor.runIfAvailable(() =>
-      this.idempotency.runOnce(caller, idempotencyKey, ['backup', cluster.name, labels], () =>
-        requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels }),
-      ),
+      this.idempotency.runOnce(caller, idempotencyKey, request, async () => {
+        if (newCluster === true) await this.#confirmNewCluster(cluster);
+        return requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels });
+      }),
     );
   }
 
@@ -89,6 +94,17 @@ export class BackupsService {
     return this.redisMonitor.runIfAvailable(() =>
       requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'retry', labels, retryOf }),
     );
+  }
+
+  /** The confirmation goes through the store, because a job in Redis is not trusted. @throws StorageError */
+  async #confirmNewCluster({ name, store }: RegisteredCluster): Promise<void> {
+    const opened = await this.boot.stores.open(store, 'backup');
+    await this.storeIndex.scanCluster(store, name);
+    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
+    if (newest === undefined) return;
+    await acknowledge(clusterByName(opened.store, opened.ring, name), [
+      newClusterConfirmation(newest.insteadOf ?? newest.id),
+    ]);
   }
 
   /** Finds a job that the caller may see. @throws ApiError `job.not-found` */

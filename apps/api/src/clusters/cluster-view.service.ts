@@ -119,7 +119,7 @@ export class ClusterViewService {
     const recorded = (await this.runHistory.readCached(store))?.massDeletions.get(name);
     if (recorded === undefined || +now - Date.parse(recorded.until) > MASS_DELETION_SHOWN_MS)
       return undefined;
-    const { cluster: _, ...deletion } = recorded;
+    const { cluster: _, earlier: _earlier, ...deletion } = recorded;
     return deletion;
   }
 

@@ -1,9 +1,12 @@
 import {
   type ClusterEvidence,
+  followerToken,
   type MaintenanceEvidence,
   massDeletionToken,
   type ProblemCode,
   type ProblemList,
+  searchDataLoss,
+  searchHostFiles,
 } from '@etcd-kloset/catalog';
 import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
 import { acknowledge, type Cluster, clusterByName, readAcknowledgements } from '@etcd-kloset/kloset';
@@ -26,7 +29,7 @@ import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
-import { HostFilesEvidence } from './host-files-evidence.ts';
+import { SnapshotSearches } from './snapshot-searches.ts';
 
 /** A store that hangs must not block a request or a round of the monitor. */
 export const STORE_TIMEOUT_MS = 5000;
@@ -53,7 +56,8 @@ export class ClusterEvidenceService {
   });
   /** Finding the longest interval of a schedule takes milliseconds. */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
-  readonly #hostFiles = new HostFilesEvidence();
+  readonly #hostFiles = new SnapshotSearches(searchHostFiles);
+  readonly #dataLosses = new SnapshotSearches(searchDataLoss);
 
   async read(
     cluster: RegisteredCluster,
@@ -73,6 +77,7 @@ export class ClusterEvidenceService {
       incomplete = [],
       revoked = [],
       findings,
+      silentFollower,
     } = findNewestClusterSnapshots(state, name);
     const indexed = state && findIndexedCluster(state.contents, name);
     const rpoSeconds = effectiveRpoSeconds(cluster);
@@ -80,16 +85,26 @@ export class ClusterEvidenceService {
     const maintenance = toMaintenanceEvidence(runs, name);
     const { drill } = maintenance;
     const deletion = runs?.massDeletions.get(name);
-    const acknowledged = await this.#readAcknowledged(
-      cluster,
-      deletion && massDeletionToken(deletion),
-      previous,
-    );
-    const hostFiles = await this.#hostFiles.read(
-      `${store} ${name}`,
-      newest && getSnapshotEvidence(newest),
-      () => this.#open(cluster),
-    );
+    const deletions = deletion === undefined ? [] : [...(deletion.earlier ?? []), deletion];
+    const tokens = [
+      ...deletions.map(massDeletionToken),
+      ...(silentFollower ? [followerToken(silentFollower)] : []),
+    ];
+    const acknowledged = await this.#readAcknowledged(cluster, tokens, previous);
+    const latest = newest && getSnapshotEvidence(newest);
+    const [key, open] = [`${store} ${name}`, () => this.#open(cluster)];
+    const [hostFiles, loss] = await Promise.all([
+      latest?.needsHostFiles === true ? this.#hostFiles.read(key, latest.id, open) : { problem: undefined },
+      latest?.insteadOf === undefined ? { dataLoss: undefined } : this.#dataLosses.read(key, latest.id, open),
+    ]);
+    const isFollowerUnknown =
+      runs === undefined ||
+      (followSeconds === undefined &&
+        (state?.measures === undefined || acknowledged === undefined) &&
+        previous?.problems.some(
+          ({ acknowledgement, code, clusters }) =>
+            acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
+        ) === true);
     const takenAt = restorable && Date.parse(restorable.time);
     return {
       name,
@@ -108,13 +123,14 @@ export class ClusterEvidenceService {
         scheduleWarning: this.#findScheduleWarning(cluster),
       },
       backups:
-        snapshots === undefined
+        snapshots === undefined || loss === undefined
           ? undefined
           : {
-              latest: newest && getSnapshotEvidence(newest),
+              latest,
               restorable: restorable && getSnapshotEvidence(restorable),
               incomplete,
               revoked,
+              dataLoss: loss.dataLoss,
             },
       lastFailure:
         failure !== undefined && failure.at >= (newest?.time ?? '')
@@ -122,24 +138,25 @@ export class ClusterEvidenceService {
           : undefined,
       changeLog: findings?.changeLog,
       follower:
-        followSeconds === undefined || runs === undefined
-          ? undefined
-          : {
+        followSeconds === undefined
+          ? acknowledged && silentFollower
+          : runs && {
               storedUntil: runs.followed.get(name)?.until,
               maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
               enabledAt: record?.followedSince,
             },
-      massDeletions: deletion && acknowledged && [deletion],
+      massDeletions: acknowledged && deletions,
       acknowledged,
       ...maintenance,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       hostFilesProblem: hostFiles?.problem,
       undecided: [
         ...(hostFiles === undefined ? (['host-files.missing'] as const) : []),
-        // Redis has only the last deletion.
+        // Redis has only the last deletions.
         'etcd.mass-deletion',
         ...(state?.measures === undefined ? MEASURED : []),
-        ...(runs === undefined ? (['change-log.lagging', 'drill.overdue'] as const) : []),
+        ...(runs === undefined ? (['drill.overdue'] as const) : []),
+        ...(isFollowerUnknown ? (['change-log.lagging'] as const) : []),
         ...(drill === undefined ? (['drill.failed'] as const) : []),
         ...(runs?.check === undefined ? (['store.damaged'] as const) : []),
         ...(runs?.prune === undefined ? (['retention.stopped'] as const) : []),
@@ -165,7 +182,7 @@ export class ClusterEvidenceService {
   /** Asks the store only while a problem waits for its acknowledgement. @returns undefined if the store has never answered */
   async #readAcknowledged(
     cluster: RegisteredCluster,
-    newToken: string | undefined,
+    newTokens: readonly string[],
     previous: ProblemList | undefined,
   ): Promise<readonly string[] | undefined> {
     const { name, store } = cluster;
@@ -173,7 +190,7 @@ export class ClusterEvidenceService {
     const open = previous?.problems.filter(
       ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
-    const tokens = [newToken, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
+    const tokens = [...newTokens, ...(open?.map(({ acknowledgement }) => acknowledgement) ?? [])];
     const isWaiting = tokens.some((token) => token !== undefined && known?.tokens.includes(token) !== true);
     const isFresh = known !== undefined && performance.now() - known.readAt < ACKNOWLEDGEMENTS_MS;
     if (!isWaiting || isFresh || this.storeIndex.get(store)?.error !== undefined) return known?.tokens;

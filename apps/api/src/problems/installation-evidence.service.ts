@@ -5,6 +5,7 @@ import {
   copiesQueue,
   drillsQueue,
   findRetriedFailures,
+  findUnrunDrill,
   findUnservedQueues,
   hasLiveFollower,
   type LastRuns,
@@ -28,6 +29,8 @@ import { readReports } from './reported-problems.ts';
 const MINUTE_MS = 60_000;
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
+/** The drill worker repeats a drill that it could not run after a day. */
+const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
 /** The API's own probe only reads, and may have other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
 const REPORTED: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
@@ -107,7 +110,7 @@ export class InstallationEvidenceService {
         [...contents.values()]
           .filter(({ cluster }) => registered.get(cluster) !== name)
           .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(runs, cluster) })),
-      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(inRedis?.waitingTasks ?? [])],
+      failedTasks: [...this.#listFailedTasks(name, runs, now), ...(inRedis?.failedTasks ?? [])],
       copies: comparisons.map(({ from, late, failed }) => ({
         from,
         late: [...new Set(late.map(({ cluster }) => cluster))],
@@ -156,15 +159,20 @@ export class InstallationEvidenceService {
     const backupQueues = [backupsQueue(store), putsQueue({ store, kind })];
     const otherQueues = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
     const failures = await findRetriedFailures(redis, backupQueues);
+    const drill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
+    const unserved = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
     return {
       full: (await new FullStores(redis).get(store))?.error,
       rejectedWrite: failures.find(({ code }) => REJECTED_WRITES.includes(code)),
       unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
-      waitingTasks: (await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS)).map((queue) => ({
-        task: `work in the queue ${queue}`,
-        message: 'No worker takes its jobs.',
-        advice: 'Start a worker for that queue.',
-      })),
+      failedTasks: [
+        ...(drill === undefined ? [] : [{ task: 'drill', ...drill }]),
+        ...unserved.map((queue) => ({
+          task: `work in the queue ${queue}`,
+          message: 'No worker takes its jobs.',
+          advice: 'Start a worker for that queue.',
+        })),
+      ],
     };
   }
 

@@ -37,6 +37,9 @@ const scanReportSchema = z.object({
             changeLog: z
               .object({ unusable: z.string().optional(), mismatch: z.string().optional() })
               .optional(),
+            silentFollower: z
+              .object({ storedUntil: z.string(), maxLagMs: z.number(), isOptional: z.boolean() })
+              .optional(),
             verifiedUpTo: z.number().optional(),
             expiringLock: z.object({ until: z.string().optional() }).optional(),
           }),

@@ -191,6 +191,8 @@ export interface Newest {
   readonly revoked?: readonly string[];
   /** What the catalog found at the last measurement, unless a newer snapshot has made that obsolete. */
   readonly findings?: CatalogFindings | undefined;
+  /** A newer snapshot does not show that the follower runs again. */
+  readonly silentFollower?: CatalogFindings['silentFollower'];
 }
 
 const UNKNOWN: Newest = { newest: undefined, newestProven: undefined, snapshots: undefined };
@@ -222,6 +224,7 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
       .filter(({ id, endedKeys }) => endedKeys === true && !excluded.has(id))
       .map(({ id }) => id),
     findings: findings?.latest === newest?.id ? findings : undefined,
+    silentFollower: findings?.silentFollower,
     newestProven,
     restorable,
     snapshots: isKnown ? countReadable(held) : undefined,

@@ -41,6 +41,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     warnAgeMs: warnAge,
     maxLagMs: maxLag,
     maxDrillAgeMs: requireDrill,
+    ignoreNamespaces: options.ignoreNamespace,
   };
   const writeMetrics = async (result: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;

@@ -5,7 +5,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmation, value, withFormerName } from '../options/option.ts';
+import { confirmation, list, value, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -34,6 +34,7 @@ export const statusOptions = {
   acknowledge: confirmation(
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),
+  ignoreNamespace: list('PATTERN', 'do not report deletions in these namespaces, such as ci-*'),
   textfile: value(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',

@@ -1,7 +1,14 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { formatDeletedKinds, massDeletionPath } from '../deleted/mass-deletion.ts';
 import { clusterPath } from '../ui/cluster-link.tsx';
-import { formatBytes, formatCount, pluralize, formatDuration, asSentence } from '../ui/format.ts';
+import {
+  formatBytes,
+  formatCount,
+  formatNames,
+  pluralize,
+  formatDuration,
+  asSentence,
+} from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
 import { type Tone } from '../ui/status.tsx';
@@ -72,7 +79,10 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     undefined,
     'error',
     'Mass deletion',
-    ({ deleted, kinds }) => `${pluralize(deleted, 'key')} (${formatDeletedKinds(kinds)})`,
+    ({ deleted, kinds, deletedNamespaces }) =>
+      deletedNamespaces === undefined
+        ? `${pluralize(deleted, 'key')} (${formatDeletedKinds(kinds)})`
+        : `${pluralize(deletedNamespaces.length, 'namespace')}: ${formatNames(deletedNamespaces)}`,
   ],
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
   'snapshot.found': [

@@ -1,7 +1,7 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { Button } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
-import { type ReactNode } from 'react';
+import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
@@ -72,8 +72,9 @@ interface RemedyProps extends ProblemProps {
   readonly name: string;
 }
 
-const REMEDIES: Partial<Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode>> = {
+const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode> = {
   'back-up': BackUp,
+  'confirm-new-cluster': ConfirmNewCluster,
   acknowledge: Acknowledge,
   'accept-retention': AcceptRetention,
   drill: Drill,
@@ -107,6 +108,23 @@ function BackUp({ name, cluster }: RemedyProps) {
   const backUp = useBackUp(name);
   return (
     cluster?.status.running === undefined && <RemedyButton label="Back up now" name={name} action={backUp} />
+  );
+}
+
+/** After the confirmation, `latest` means the new cluster, so it takes a second click. */
+function ConfirmNewCluster({ name }: RemedyProps) {
+  const [isConfirming, setConfirming] = useState(false);
+  const backUp = useBackUp(name, { newCluster: true });
+  const toggle = (
+    <Button size="compact-sm" variant="default" onClick={() => setConfirming(!isConfirming)}>
+      {isConfirming ? 'Cancel' : 'It is a new cluster…'}
+    </Button>
+  );
+  return (
+    <>
+      {isConfirming && <RemedyButton label="Confirm and back up" name={name} action={backUp} color="red.9" />}
+      {toggle}
+    </>
   );
 }
 

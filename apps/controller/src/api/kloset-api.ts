@@ -45,7 +45,10 @@ export interface KlosetApi {
     name: string,
     key: string,
     labels?: Readonly<Record<string, string>>,
+    newCluster?: boolean,
   ): Promise<Schemas['AcceptedBackup']>;
+  /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
+  acknowledge(name: string): Promise<void>;
   job(id: string): Promise<JobView>;
   drill(name: string): Promise<void>;
   cluster(name: string): Promise<ClusterView>;
@@ -108,13 +111,16 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
       await bodyOf(client.DELETE('/v1/clusters/{cluster}', { params: { ...clusterParams(name), header } }));
     },
     probe: (name) => bodyOf(client.POST('/v1/clusters/{cluster}/probe', { params: clusterParams(name) })),
-    backUp: (name, idempotencyKey, labels) =>
+    backUp: (name, idempotencyKey, labels, newCluster) =>
       bodyOf(
         client.POST('/v1/clusters/{cluster}/backups', {
           params: { ...clusterParams(name), header: { 'idempotency-key': idempotencyKey } },
-          body: labels === undefined ? {} : { labels: { ...labels } },
+          body: { ...(labels && { labels: { ...labels } }), ...(newCluster && { newCluster }) },
         }),
       ),
+    async acknowledge(name) {
+      await bodyOf(client.POST('/v1/clusters/{cluster}/acknowledgements', { params: clusterParams(name) }));
+    },
     job: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
     async drill(name) {
       await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: clusterParams(name) }));

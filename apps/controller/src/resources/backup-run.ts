@@ -12,6 +12,8 @@ interface RunSpec {
   readonly target: string;
   readonly type: 'Backup' | 'Drill';
   readonly labels?: Readonly<Record<string, string>>;
+  readonly newCluster?: boolean;
+  readonly acknowledge?: boolean;
   readonly deadlineSeconds: number;
 }
 

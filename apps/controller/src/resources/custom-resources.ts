@@ -117,6 +117,15 @@ const RUN_SPEC = object(
       default: 'Backup',
     },
     labels: { ...toStructuralSchema(DEFINITION.properties!['labels']!), maxProperties: 50 },
+    newCluster: {
+      type: 'boolean',
+      description:
+        'Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.',
+    },
+    acknowledge: {
+      type: 'boolean',
+      description: 'Acknowledges the mass deletions that are open when the run starts.',
+    },
     deadlineSeconds: {
       ...integer('The run fails if it has not finished this many seconds after it was created.'),
       ...{ minimum: 1, maximum: 604_800, default: 14_400 },

@@ -10,7 +10,7 @@ export interface NextStatus extends Omit<RunStatus, 'conditions'> {
 
 interface RunContext {
   readonly api: Pick<KlosetApi, 'backUp' | 'job' | 'cluster'>;
-  readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels'> };
+  readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels' | 'newCluster'> };
   /** The name of the cluster in the API. */
   readonly cluster: string;
   readonly now: Date;
@@ -39,7 +39,8 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   if (id === undefined) {
     const refused = await findLabelConflict(api, run, cluster);
     if (refused !== undefined) return toFailedStatus(status, refused, now);
-    const { job, joined } = await api.backUp(cluster, `${run.metadata.uid!}-${asked}`, run.spec.labels);
+    const { labels, newCluster } = run.spec;
+    const { job, joined } = await api.backUp(cluster, `${run.metadata.uid!}-${asked}`, labels, newCluster);
     return {
       ...status,
       phase: 'Running',
@@ -63,6 +64,18 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   return isOver
     ? toFinalStatus(status, job, now)
     : { ...status, waitsFor: `The backup job is ${job.state}.` };
+}
+
+/** Acknowledges the cluster's mass deletions. A repeated attempt finds none, which is no failure. */
+export async function acknowledgeDeletions(
+  api: Pick<KlosetApi, 'acknowledge'>,
+  cluster: string,
+): Promise<void> {
+  try {
+    await api.acknowledge(cluster);
+  } catch (error) {
+    if (!(error instanceof ApiProblem && error.code === 'problem.not-found')) throw error;
+  }
 }
 
 async function findClusterJob(

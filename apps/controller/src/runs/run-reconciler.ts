@@ -11,6 +11,7 @@ import { formatClusterName } from '../targets/cluster-declaration.ts';
 import {
   toFailedStatus,
   isFinished,
+  acknowledgeDeletions,
   advanceBackupRun,
   advanceDrillRun,
   type NextStatus,
@@ -112,6 +113,8 @@ export class RunReconciler {
       return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
     const asked = { api: this.#api, run, cluster, now };
     try {
+      if (run.spec.acknowledge === true && status.phase === 'Pending')
+        await acknowledgeDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
         ? await advanceDrillRun(asked, this.#drillRequestedAt)
         : await advanceBackupRun(asked);

@@ -18,7 +18,9 @@ export class FakeApi implements KlosetApi {
   readonly snapshots = new Map<string, Readonly<Record<string, string>>>();
   /** A log of registrations and removals, in order. */
   readonly writes: string[] = [];
-  readonly backups: { cluster: string; key: string }[] = [];
+  readonly backups: { cluster: string; key: string; newCluster?: boolean | undefined }[] = [];
+  /** The clusters that have a mass deletion which can be acknowledged. */
+  readonly deletions = new Set<string>();
   readonly jobs = new Map<string, Partial<JobView>>();
   answer: ClusterProbe = { reachable: true, members: [], errors: [] };
   /** If set, backup requests join an existing job that has these fields. */
@@ -60,8 +62,14 @@ export class FakeApi implements KlosetApi {
     return Promise.resolve(this.answer);
   }
 
-  backUp(cluster: string, key: string): ReturnType<KlosetApi['backUp']> {
-    this.backups.push({ cluster, key });
+  acknowledge(cluster: string): Promise<void> {
+    return this.deletions.delete(cluster)
+      ? Promise.resolve()
+      : Promise.reject(problem(404, 'problem.not-found'));
+  }
+
+  backUp(...[cluster, key, , newCluster]: Parameters<KlosetApi['backUp']>): ReturnType<KlosetApi['backUp']> {
+    this.backups.push({ cluster, key, newCluster });
     const id = `job ${this.backups.length}`;
     const job = { id, cluster, state: 'running', ...this.joins } as JobView;
     this.jobs.set(id, job);

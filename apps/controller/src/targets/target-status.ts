@@ -162,6 +162,14 @@ const PROBLEM_REASONS: Readonly<Partial<Record<ProblemCode, string>>> = {
   'backup.revoked-key': 'RevokedKeyInUse',
 };
 
+const NEW_CLUSTER_HINT = ' To confirm, create a BackupRun with newCluster: true.';
+/** How the remedies that need a person are carried out in Kubernetes. */
+const REMEDY_HINTS: Readonly<Partial<Record<ProblemCode, string>>> = {
+  'etcd.data-lost': ` To restore, create a RestoreRun.${NEW_CLUSTER_HINT}`,
+  'name.ambiguous': NEW_CLUSTER_HINT,
+  'etcd.mass-deletion': ' To acknowledge, create a BackupRun with acknowledge: true.',
+};
+
 /** Translates the cluster's open problems into the condition `Protected`. */
 function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
   const type = 'Protected';
@@ -174,7 +182,8 @@ function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
     const reason =
       PROBLEM_REASONS[problem.code] ??
       problem.code.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase());
-    return { type, status: 'False', reason, message: formatWithAdvice(problem) + warnings };
+    const hint = REMEDY_HINTS[problem.code] ?? '';
+    return { type, status: 'False', reason, message: formatWithAdvice(problem) + hint + warnings };
   }
   const message = health.summary + warnings;
   const awaitsFollower =

@@ -1,13 +1,13 @@
-import { type EtcdClient, type RankedMember } from '@etcd-kloset/etcd';
-import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
+import { type DatabaseUsage, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { memberLabel } from './spool-snapshot-stream.ts';
 
 /** Builds the description of the source cluster for a snapshot's summary. */
-export function describeSourceCluster(
+export async function describeSourceCluster(
   client: EtcdClient,
   { member, status }: RankedMember,
   ranked: readonly RankedMember[],
-): SnapshotSummary['etcd'] {
+): Promise<SnapshotSummary['etcd']> {
   // Any other member may be behind, which would look like a rollback.
   const leader = ranked.find(({ member: { id }, status: own }) => own?.leader === id)?.status;
   return {
@@ -28,5 +28,23 @@ export function describeSourceCluster(
         peerUrls: [...peerUrls],
       })),
     alarms: ranked.flatMap(({ member: { id }, alarms }) => alarms.map((alarm) => ({ memberId: id, alarm }))),
+    database: await readDatabaseUsage(client, ranked),
   };
+}
+
+/** Members are defragmented one by one, so their sizes differ. The first to reach its quota stops all writes. */
+async function readDatabaseUsage(
+  client: EtcdClient,
+  ranked: readonly RankedMember[],
+): Promise<DatabaseUsage | undefined> {
+  const [fullest] = ranked.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
+  if (fullest?.status === undefined) return undefined;
+  const { dbSize: bytes, dbSizeInUse: bytesInUse } = fullest.status;
+  try {
+    const quotaBytes = await client.quotaBytes(fullest.member);
+    return quotaBytes === undefined ? undefined : { bytes, bytesInUse, quotaBytes };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    return undefined;
+  }
 }

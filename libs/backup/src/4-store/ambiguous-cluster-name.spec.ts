@@ -1,4 +1,4 @@
-import { ownerRing, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { acknowledge, newClusterConfirmation, ownerRing, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
   bindStorageMethods,
@@ -89,6 +89,15 @@ describe('a name that is used for another cluster', () => {
     const back = await backUp('a', rows('prod', 10, 210));
     expect([back.insteadOf, back.rows.new]).toEqual([undefined, 10]);
     expect((await latest()).summary.id).toBe(back.id);
+  });
+
+  it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await backUp('b', rows('rebuilt', 10, 150));
+    await acknowledge(test.cluster, [newClusterConfirmation(prod.id)]);
+    const confirmed = await backUp('b', rows('rebuilt', 10, 160));
+    expect(confirmed.insteadOf).toBeUndefined();
+    expect((await backUp('c', rows('again', 10, 100))).insteadOf).toBe(confirmed.id);
   });
 
   it('refers to the new cluster after --new-cluster, or after the old one was not backed up for a week', async () => {

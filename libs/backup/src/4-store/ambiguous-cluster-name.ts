@@ -4,6 +4,8 @@ import {
   type Cluster,
   ignoreObjectError,
   isBackdatedId,
+  newClusterConfirmation,
+  readAcknowledgements,
   readSummary,
   type SnapshotSummary,
   timeOfId,
@@ -117,6 +119,11 @@ export async function findLastUnambiguousSnapshotId(
   const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
   const overlap = certain && (await newcomer.compareRows(certain));
   return overlap !== undefined && isRestoredFrom(newcomer, certain!, overlap) ? undefined : insteadOf;
+}
+
+/** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
+export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
+  return (await readAcknowledgements(cluster)).includes(newClusterConfirmation(snapshot));
 }
 
 function isRestoredFrom(

@@ -32,6 +32,7 @@ import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
   findLastUnambiguousSnapshotId,
+  isNewClusterConfirmed,
   type OwnParent,
   warnAboutAmbiguousName,
 } from '../4-store/ambiguous-cluster-name.ts';
@@ -253,7 +254,8 @@ async function resolveUnambiguousSnapshot(
     rows,
     compareRows: compareWithStored,
   };
-  return findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read);
+  const certain = await findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read);
+  return certain === undefined || (await isNewClusterConfirmed(cluster, certain)) ? undefined : certain;
 }
 
 function buildSummary(

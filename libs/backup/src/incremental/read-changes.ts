@@ -1,6 +1,12 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { rankSnapshotSources, type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
-import { type Cluster, isObjectError, type SnapshotSummary, createTableLoader } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  isNearQuota,
+  isObjectError,
+  type SnapshotSummary,
+  createTableLoader,
+} from '@etcd-kloset/kloset';
 import { hashKVInSteps } from '@etcd-kloset/mvcc';
 import {
   runWithYields,
@@ -118,7 +124,14 @@ async function attemptReadChanges(
   const ranked = await rankSnapshotSources(client);
   const source = ranked.find(({ excluded }) => excluded === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
-  const etcd = describeSourceCluster(client, source, ranked);
+  const etcd = await describeSourceCluster(client, source, ranked);
+  if (isNearQuota(etcd.database)) {
+    etcd.database.largestPrefixes = summary.etcd.database?.largestPrefixes;
+    if (etcd.database.largestPrefixes === undefined)
+      throw new NoUsableParent(
+        'the database is near its quota, and only a full snapshot shows what fills it',
+      );
+  }
   await requireUnchangedClusterState(client, parent, etcd, ranked);
 
   const received = client.receivedBytes;

@@ -1,6 +1,6 @@
 /* The rules for the snapshots of one cluster. */
 import { formatBytes, formatTime } from '@etcd-kloset/errors';
-import { SKEW_MS } from '@etcd-kloset/kloset';
+import { type DatabaseUsage, isNearQuota, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
 import { asSentence, type Finding, formatList } from './problem.ts';
@@ -48,7 +48,7 @@ export function describeRevokedKey(snapshots: readonly string[]): Finding {
     code: 'backup.revoked-key',
     cause: `A revoked key is still in use. Snapshot ${formatList(snapshots, 1)} cannot be trusted.`,
     remedy:
-      'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen.',
+      'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen. Then forget these snapshots.',
   };
 }
 
@@ -109,9 +109,6 @@ function* findRpoProblems(
   }
 }
 
-/** etcd raises NOSPACE at its quota, and a compaction needs time to free space. */
-export const NEAR_QUOTA_SHARE = 0.8;
-
 function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
   const { id, time: since, insteadOf, alarms, database } = latest;
   if (dataLoss !== undefined)
@@ -149,16 +146,10 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
     };
-  if (database !== undefined && database.bytes >= NEAR_QUOTA_SHARE * database.quotaBytes)
-    yield { ...describeNearQuota(database), since };
+  if (isNearQuota(database)) yield { ...describeNearQuota(database), since };
 }
 
-function describeNearQuota({
-  bytes,
-  bytesInUse,
-  quotaBytes,
-  largestPrefixes = [],
-}: NonNullable<SnapshotEvidence['database']>): Finding {
+function describeNearQuota({ bytes, bytesInUse, quotaBytes, largestPrefixes = [] }: DatabaseUsage): Finding {
   const prefixes = largestPrefixes.map((each) => `${each.prefix} (${formatBytes(each.bytes)})`);
   const largest = prefixes.length === 0 ? '' : ` The largest prefixes are ${asSentence(prefixes.join(', '))}`;
   return {

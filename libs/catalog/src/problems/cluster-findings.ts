@@ -4,6 +4,7 @@ import { formatDuration } from '@etcd-kloset/timing';
 import { assessRpo, findBackupProblems } from './backup-findings.ts';
 import {
   type ClusterEvidence,
+  type FollowerEvidence,
   type HealthPolicy,
   type MaintenanceEvidence,
   type MassDeletionEvidence,
@@ -47,7 +48,8 @@ function describeMassDeletionProblem(deletion: MassDeletionEvidence): Finding {
   const sentences = [
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${formatVerb(deletedNamespaces.length)} deleted.`,
-    `${deleted} object${deleted === 1 ? '' : 's'} ${formatVerb(deleted)} deleted after revision ${revisionBefore} (${formatList(counts, 4)}).`,
+    deleted > 0 &&
+      `${deleted} object${deleted === 1 ? '' : 's'} ${formatVerb(deleted)} deleted after revision ${revisionBefore} (${formatList(counts, 4)}).`,
     others.length > 0 && `The ${formatNamespaces(others)} lost objects.`,
   ];
   return {
@@ -99,8 +101,13 @@ function* findChangeLogProblems({ changeLog, follower }: ClusterEvidence, now: D
         ? 'Continuous backup has stored nothing.'
         : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
     remedy: isOptional ? `${remedy} If it was stopped on purpose, acknowledge that.` : remedy,
-    ...(isOptional && { action: 'acknowledge', acknowledgement: `follower/${storedUntil ?? ''}` }),
+    ...(isOptional && { action: 'acknowledge', acknowledgement: followerToken(follower) }),
   };
+}
+
+/** A follower that runs again and then stops needs a new acknowledgement. */
+export function followerToken({ storedUntil = '' }: FollowerEvidence): string {
+  return `follower/${storedUntil}`;
 }
 
 /** Compares the last drill with the greatest allowed age. */

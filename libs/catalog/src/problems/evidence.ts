@@ -1,4 +1,4 @@
-import { isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type DatabaseUsage, isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type HostFilesProblem, needsHostFiles } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
@@ -121,13 +121,6 @@ export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 
   readonly database?: DatabaseUsage | undefined;
 }
 
-interface DatabaseUsage {
-  readonly bytes: number;
-  readonly bytesInUse: number;
-  readonly quotaBytes: number;
-  readonly largestPrefixes?: readonly { readonly prefix: string; readonly bytes: number }[] | undefined;
-}
-
 export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
   const { id, time, proof, insteadOf, etcd } = summary;
   return {
@@ -138,6 +131,8 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     isImport: isCompleteImport(summary),
     needsHostFiles: needsHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
+    certificateExpiresAt: etcd.certificateExpiresAt,
+    database: etcd.database,
   };
 }
 

@@ -1,7 +1,7 @@
 /* The views of the problem list that other components show: the health of one cluster, and the samples of a metric. */
 import { formatDuration } from '@etcd-kloset/timing';
 import { type ClusterEvidence } from './evidence.ts';
-import { PROBLEM_KINDS, type ProblemCode, type Severity } from './problem-kinds.ts';
+import { PROBLEM_KINDS, type ProblemCode, SEVERITIES, type Severity } from './problem-kinds.ts';
 import { type Problem, type ProblemList } from './problem.ts';
 
 export const HEALTH_STATUSES = ['healthy', 'unhealthy', 'unscheduled', 'starting', 'unknown'] as const;
@@ -97,11 +97,18 @@ export interface ProblemLabels {
   readonly cluster: string;
 }
 
-/** The samples of `kloset_problem`. The consequences of an outage have none, and raise its severity instead. */
+/**
+ * The samples of `kloset_problem`. The consequences of an outage have none, and raise its severity instead. Another consequence has one
+ * only if it is more severe than its cause.
+ */
 export function listProblemSamples(list: ProblemList): ProblemLabels[] {
   const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);
+  const byId = new Map(list.problems.map((problem) => [problem.id, problem]));
   const samples = list.problems.flatMap(({ id, code, severity, store = '', clusters, causedBy }) => {
-    if (outageIds.has(causedBy)) return [];
+    const cause = causedBy === undefined ? undefined : byId.get(causedBy);
+    const isCovered =
+      cause !== undefined && SEVERITIES.indexOf(cause.severity) <= SEVERITIES.indexOf(severity);
+    if (outageIds.has(causedBy) || isCovered) return [];
     const worst = outageIds.has(id)
       ? list.problems.find((each) => [each.id, each.causedBy].includes(id))
       : undefined;

@@ -1,5 +1,5 @@
 export { assessRpo, describeRevokedKey } from './backup-findings.ts';
-export { massDeletionToken } from './cluster-findings.ts';
+export { followerToken, MASS_DELETION_OPEN_MS, massDeletionToken } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,
@@ -11,7 +11,7 @@ export {
   selectProblems,
   toHealthDocument,
 } from './health.ts';
-export { type HostFilesSearch, searchHostFiles } from './host-files.ts';
+export { searchHostFiles } from './host-files.ts';
 export { type Incident, listIncidents } from './link-causes.ts';
 export { listProblems } from './list-problems.ts';
 export {

@@ -33,6 +33,8 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       code: 'cluster.left-out',
       subject: cluster,
       clusters: [cluster],
+      // Its labels are in the definition, so it may belong to any channel.
+      hasUnknownClusters: true,
       cause: `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
       remedy: 'Register the cluster again, or sign its definition.',
     };

@@ -43,20 +43,28 @@ export function linkCauses(candidates: readonly Candidate[], options: LinkOption
         : causes.filter((cause) => explains(cause, candidate, before, options));
     // A failure that persists is a better explanation than an outage that is over.
     const cause = possible.find(({ endedAt }) => endedAt === undefined) ?? possible[0];
-    const problem = { ...candidate.problem, causedBy: cause?.id };
+    // A gap stays in the list for a while. If its cause was reported, it must not become an incident when the cause ends.
+    const isExplainedGap =
+      candidate.problem.code === 'change-log.gap' && (cause !== undefined || before?.severity === 'info');
+    const severity = isExplainedGap ? 'info' : candidate.problem.severity;
+    const problem = { ...candidate.problem, severity, causedBy: cause?.id };
     if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);
     return problem;
   });
   const consequences = Map.groupBy(linked, ({ causedBy }) => causedBy);
-  return linked.flatMap((problem) => {
+  const open = linked.flatMap((problem) => {
     if (problem.endedAt === undefined) return [problem];
     // An interruption is noticed only afterwards, and its consequences only when the stores have been read again.
     const waitMs = problem.severity === 'info' ? CATCH_UP_MS : options.settleMs;
     if (+options.now - Date.parse(problem.endedAt) < waitMs) return [problem];
-    const remaining = consequences.get(problem.id);
-    const clusters = [...new Set(remaining?.flatMap((each) => each.clusters))];
-    return remaining === undefined ? [] : [{ ...problem, clusters, hasUnknownClusters: undefined }];
+    const remaining = consequences.get(problem.id)?.filter(({ severity }) => severity !== 'info') ?? [];
+    const clusters = [...new Set(remaining.flatMap((each) => each.clusters))];
+    return remaining.length === 0 ? [] : [{ ...problem, clusters, hasUnknownClusters: undefined }];
   });
+  const openIds = new Set<string | undefined>(open.map(({ id }) => id));
+  return open.map((problem) =>
+    openIds.has(problem.causedBy) ? problem : { ...problem, causedBy: undefined },
+  );
 }
 
 function explains(
@@ -68,7 +76,7 @@ function explains(
   const { explains: codes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
   if (!codes.includes(problem.code)) return false;
   const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
-  if (!isOutage) return cause.store === problem.store && sharesCluster();
+  if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
   if (hasOwnCause === true) return false;
   const isInPlace = cause.store === undefined || cause.store === problem.store;
   // A copy also depends on the store of its clusters.

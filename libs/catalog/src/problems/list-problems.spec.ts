@@ -250,3 +250,23 @@ it('reports damage in a copy without making the cluster unhealthy, and keeps it 
   expect(derive(2, inOtherStore, { undecided: ['store.damaged'] })).toEqual(['store.damaged a']);
   expect(derive(3, inOtherStore, { otherClusters: [{ name: 'a' }] })).toEqual([]);
 });
+
+it('reports a loss of data as one incident and one alert, also if its snapshot arrives long after the gap', () => {
+  const gap = {
+    code: 'change-log.gap',
+    subject: 'a',
+    cluster: 'a',
+    since: at(1),
+    cause: 'Gap.',
+    remedy: 'Wait.',
+  } as const;
+  const services = { reported: [gap] };
+  expect(derive(5, [cluster('a', 0)], {}, services)).toEqual([]);
+  const dataLoss = { detectedAt: at(6), message: 'etcd lost its data', snapshot: at(0) };
+  const emptied = cluster('a', 6, { changeLog: { unusable: 'a segment has no snapshot' } });
+  const lost = { ...emptied, backups: { ...emptied.backups!, dataLoss } };
+  expect(derive(6, [lost], {}, services)).toEqual(['etcd.data-lost a']);
+  expect(listProblemSamples(list!).map(({ code }) => code)).toEqual(['etcd.data-lost']);
+  list = undefined;
+  expect(derive(6, [cluster('a', 6)], {}, services)).toEqual(['change-log.gap a']);
+});

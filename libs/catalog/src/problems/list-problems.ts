@@ -42,7 +42,8 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
       severity: finding.severity ?? PROBLEM_KINDS[finding.code].severity,
       store: place.store,
       clusters: finding.clusters ?? clusters,
-      hasUnknownClusters: (hasUnknownClusters && finding.clusters === undefined) || undefined,
+      hasUnknownClusters:
+        finding.hasUnknownClusters ?? ((hasUnknownClusters && finding.clusters === undefined) || undefined),
       since: earlier.get(id)?.since ?? finding.since ?? now.toISOString(),
     };
     candidates.set(id, { problem, hasOwnCause, evidenceAt: finding.since });
@@ -90,8 +91,9 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
     .filter(({ problem }) => !isDismissed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
   const linked = linkCauses(current, { now, previous, settleMs, clustersByName });
-  const isPending = ({ id, code, since }: Problem): boolean =>
-    PROBLEM_KINDS[code].settles === true && !openIds.has(id) && +now - Date.parse(since) < settleMs;
+  const isPending = (problem: Problem): boolean =>
+    !openIds.has(problem.id) &&
+    isSettling(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
   return {
     time: now.toISOString(),
     problems: linked
@@ -101,6 +103,20 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
     unconfirmed,
     hasUnknownClusters,
   };
+}
+
+/** The snapshot after a gap shows whether etcd has lost its data, so a gap waits for it for up to this many settling times. */
+const GAP_SETTLING_TIMES = 10;
+
+function isSettling(
+  { code, since }: Problem,
+  cluster: ClusterEvidence | undefined,
+  nowMs: number,
+  settleMs: number,
+): boolean {
+  const awaitsSnapshot = code === 'change-log.gap' && (cluster?.backups?.latest?.time ?? '') < since;
+  const waitMs = awaitsSnapshot ? GAP_SETTLING_TIMES * settleMs : settleMs;
+  return PROBLEM_KINDS[code].settles === true && nowMs - Date.parse(since) < waitMs;
 }
 
 function buildProblemId(code: ProblemCode, { store, cluster }: Place, subject: string | undefined): string {

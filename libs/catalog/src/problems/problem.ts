@@ -62,7 +62,14 @@ export interface UnconfirmedCluster {
 /** What one rule has found. `listProblems` adds the identity, the start time and the relations. */
 export interface Finding extends Pick<
   Problem,
-  'code' | 'cause' | 'remedy' | 'action' | 'restorePoint' | 'acknowledgement' | 'endedAt'
+  | 'code'
+  | 'cause'
+  | 'remedy'
+  | 'action'
+  | 'restorePoint'
+  | 'acknowledgement'
+  | 'endedAt'
+  | 'hasUnknownClusters'
 > {
   /** Distinguishes several problems of one kind in the same place. */
   readonly subject?: string | undefined;

@@ -121,7 +121,7 @@ export interface CommandOptions {
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+    & Lists<'ignoreNamespace' | 'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'storeId'>

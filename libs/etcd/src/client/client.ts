@@ -51,11 +51,11 @@ import {
 import { type ReceivedBytes } from './received-bytes-counter.ts';
 import { KEY_PAGE } from './wire/key-page.ts';
 import { encodeWatchRequest, WATCH_PATH } from './wire/watch-messages.ts';
-import { V2_KEYS_PATH, type V2Data, classifyV2Response } from './http-get.ts';
+import { classifyV2Response, METRICS_PATH, parseQuotaBytes, V2_KEYS_PATH, type V2Data } from './http-get.ts';
 import { type PageQuery, readKeysInBatches, readLargestPage } from './size-limited-reads.ts';
 
-/** The check for v2 data can delay a backup, so its timeout is short. */
-const V2_TIMEOUT_MS = 2_000;
+/** The requests over HTTP can delay a backup, so their timeout is short. */
+const HTTP_TIMEOUT_MS = 2_000;
 
 /** A placeholder key for reads whose only purpose is the revision in the response header. */
 const ANY_KEY = Buffer.from([0]);
@@ -329,7 +329,13 @@ export class EtcdClient {
   /** Checks whether a member has data in the v2 API. Returns `none` if it does not answer in time. */
   async checkV2Data(member: Member): Promise<V2Data> {
     const endpoint = await this.#directory.findEndpoint(member);
-    return classifyV2Response(await endpoint.httpGet(V2_KEYS_PATH, V2_TIMEOUT_MS), this.clusterId);
+    return classifyV2Response(await endpoint.httpGet(V2_KEYS_PATH, HTTP_TIMEOUT_MS), this.clusterId);
+  }
+
+  /** Returns the size at which a member rejects writes, or undefined if it does not say so in time. */
+  async quotaBytes(member: Member): Promise<number | undefined> {
+    const endpoint = await this.#directory.findEndpoint(member);
+    return parseQuotaBytes(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
   }
 
   /** Streams the member's database to `onBlob`. See {@link readSnapshot} for the contract. */

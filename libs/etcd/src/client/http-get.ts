@@ -6,7 +6,7 @@ import { loadHttp, loadHttps } from './lazy-http-modules.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /** Only the start of the body is needed, and a v2 directory listing can be arbitrarily large. */
-const MAX_BODY_BYTES = 4096;
+const MAX_BODY_BYTES = 256 * 1024;
 
 export interface HttpAnswer {
   readonly status: number;
@@ -61,6 +61,15 @@ function readResponse(request: ClientRequest): Promise<HttpAnswer> {
       response.on('error', reject);
     });
   });
+}
+
+/** Before 3.6, etcd reports its quota only as a metric. Every member serves its metrics on its client port too. */
+export const METRICS_PATH = '/metrics';
+
+/** @returns undefined if the answer has no quota, or if the quota is disabled */
+export function parseQuotaBytes(answer: HttpAnswer | undefined): number | undefined {
+  const quotaBytes = Number(/^etcd_server_quota_backend_bytes (\S+)\n/m.exec(answer?.body ?? '')?.[1]);
+  return Number.isSafeInteger(quotaBytes) && quotaBytes > 0 ? quotaBytes : undefined;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { decodeText, normalizePem } from '@etcd-kloset/errors';
+import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import tls from 'node:tls';
 import { type EtcdTls } from './connection-settings.ts';
@@ -38,6 +39,17 @@ async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext>
     return tls.createSecureContext({ ca, cert, key, minVersion: 'TLSv1.2' });
   } catch (cause) {
     throw unusableTlsError(settings, cause);
+  }
+}
+
+/** When the client certificate expires, or undefined if there is none that can be read. */
+export async function readCertificateExpiry({ certFile, cert }: EtcdTls = {}): Promise<Date | undefined> {
+  try {
+    const pem = certFile === undefined ? cert : await readPem(certFile, 'CERTIFICATE');
+    return pem === undefined ? undefined : new X509Certificate(pem).validToDate;
+  } catch {
+    // A connection that needs the certificate reports what is wrong with it.
+    return undefined;
   }
 }
 

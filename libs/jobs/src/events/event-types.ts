@@ -58,6 +58,14 @@ export const massDeletionSchema = z.object({
   kinds: z
     .record(z.string(), z.number())
     .meta({ description: 'The number of deleted keys by resource kind.' }),
+  namespaces: z
+    .array(z.string())
+    .optional()
+    .meta({ description: 'The namespaces that lost objects, the most affected one first.' }),
+  deletedNamespaces: z
+    .array(z.string())
+    .optional()
+    .meta({ description: 'The namespaces that were deleted.' }),
   revisionBefore: z.number().meta({ description: 'The last revision before the deletion.' }),
   heldUntil: z
     .string()
@@ -135,7 +143,7 @@ export const eventSchemas = {
     after: z.number(),
     reason: z.string(),
   }),
-  /** An unusual share of the cluster's keys was deleted within minutes. The counts are those at the time of detection. */
+  /** A namespace was deleted, or an unusual share of the cluster's keys within minutes. The counts are those at the time of detection. */
   'cluster.mass-deletion': massDeletionSchema.extend({ cluster: clusterName, store: storeName }),
   /**
    * Continuous backup is lagging. `until` (RFC 3339) is the time up to which changes are stored, and is

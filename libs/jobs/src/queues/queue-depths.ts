@@ -114,6 +114,19 @@ export async function findRetriedFailures(
   return reasons.filter((reason) => reason !== null).map(parseFailedReason);
 }
 
+/** Why the newest scheduled drill that has failed since a time could not be run. The next drill of its cluster replaces the job. */
+export async function findUnrunDrill(
+  { client, prefix }: RedisHandle,
+  queue: QueueName,
+  since: Date,
+): Promise<JobFailure | undefined> {
+  const ids = await orRedisError(client.zrevrangebyscore(`${prefix}:${queue}:failed`, '+inf', +since));
+  // The id of a scheduled drill is the folder of its cluster.
+  const id = ids.find((each) => /^[0-9a-f]{32}$/.test(each));
+  const reason = id && (await orRedisError(client.hget(`${prefix}:${queue}:${id}`, 'failedReason')));
+  return reason ? parseFailedReason(reason) : undefined;
+}
+
 /**
  * The time at which a job became due. An initial delay, such as a schedule's jitter, does not count as
  * waiting.

@@ -36,8 +36,11 @@ const schemas = {
   backup: z.object({ cluster: z.string(), backup: z.string(), at: z.string(), error: failure }),
   /** The position of continuous backup: all changes up to `revision` and the time `until` are stored. */
   followed: z.object({ cluster: z.string(), revision: z.number(), until: z.string() }),
-  /** The last mass deletion of a cluster. */
-  deletion: massDeletionSchema.extend({ cluster: z.string() }),
+  /** The last mass deletion of a cluster, and those that were found together with it. */
+  deletion: massDeletionSchema.extend({
+    cluster: z.string(),
+    earlier: z.array(massDeletionSchema).optional(),
+  }),
   drill: z.object({
     cluster: z.string(),
     snapshot: z.string(),

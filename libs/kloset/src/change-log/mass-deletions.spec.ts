@@ -81,3 +81,61 @@ describe('findMassDeletions', () => {
     expect(findMassDeletions([...log, ...log], cluster(100), POLICY)).toEqual([]);
   });
 });
+
+describe('a deleted namespace', () => {
+  const marked = (minute: number, name: string): SegmentActivity => ({
+    minute,
+    kind: 'namespaces',
+    written: 1,
+    deleted: 0,
+    firstUpdate: 1000 * minute + 100,
+    terminating: [name],
+  });
+  const deleted = (minute: number, kind: string, name: string, count = 1): SegmentActivity => ({
+    minute,
+    kind,
+    written: 0,
+    deleted: count,
+    firstDeletion: 1000 * minute + 500,
+    namespaces: [[name, count]],
+  });
+  const find = (entries: SegmentActivity[], ignoreNamespaces: string[] = []) =>
+    findMassDeletions(changeLog(repeat(60), entries), cluster(100_000), { ...POLICY, ignoreNamespaces });
+
+  it('is one incident whatever its size, with the same restore point from its marker to its removal', () => {
+    const steps = [marked(10, 'shop'), deleted(11, 'secrets', 'shop', 2), deleted(14, 'namespaces', 'shop')];
+    for (const count of [1, 2, 3])
+      expect(find(steps.slice(0, count))).toMatchObject([
+        { deletedNamespaces: ['shop'], revisionBefore: 10_099 },
+      ]);
+    expect(find(steps)).toMatchObject([{ kinds: { secrets: 2, namespaces: 1 }, namespaces: ['shop'] }]);
+  });
+
+  it('is not reported again when a finalizer lets it go, but when its successor is deleted', () => {
+    const log = [
+      marked(10, 'shop'),
+      marked(30, 'shop'),
+      deleted(40, 'namespaces', 'shop'),
+      marked(50, 'shop'),
+    ];
+    expect(find(log).map(({ revisionBefore }) => revisionBefore)).toEqual([10_099, 50_099]);
+  });
+
+  it('has its own restore point in the minute after another one', () => {
+    expect(find([marked(10, 'shop'), marked(11, 'blog')])).toMatchObject([
+      { deletedNamespaces: ['shop'], revisionBefore: 10_099 },
+      { deletedNamespaces: ['blog'], revisionBefore: 11_099 },
+    ]);
+  });
+
+  it('begins with its first deleted object if the marker is encrypted', () => {
+    const hidden = { ...marked(9, 'shop'), terminating: undefined };
+    const log = [hidden, deleted(10, 'secrets', 'shop'), deleted(11, 'namespaces', 'shop')];
+    expect(find(log)).toMatchObject([{ deletedNamespaces: ['shop'], deleted: 2, revisionBefore: 9099 }]);
+  });
+
+  it('is ignored with all its objects if it matches a pattern', () => {
+    const log = [marked(10, 'ci-7'), deleted(10, 'secrets', 'ci-7', 5000), deleted(11, 'namespaces', 'ci-7')];
+    expect([find(log, ['ci-*']).length, find(log, ['ci']).length]).toEqual([0, 1]);
+  });
+});

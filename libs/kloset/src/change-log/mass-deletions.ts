@@ -4,6 +4,7 @@
  * Invariants:
  * - The follower's alert, the timeline and the prune job's hold all use this one rule on the same stored counts. The hold
  *   therefore does not depend on Redis, or on the alert having been delivered.
+ * - A deleted namespace always counts, unless the policy ignores it.
  * - Deletions of routine kinds never count, and neither does the cluster's usual deletion rate.
  * - `revisionBefore` precedes every counted deletion, and also the update that marked a namespace for deletion. A cluster that was
  *   restored to a later revision would delete the namespace's objects again.
@@ -11,6 +12,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
+import { findNamespaceDeletions, isIgnoredNamespace } from './namespace-deletions.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
 import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
 
@@ -18,6 +20,8 @@ export interface MassDeletionPolicy {
   /** Both thresholds must be reached within five minutes. */
   readonly minKeys: number;
   readonly minPercent: number;
+  /** Namespaces whose deletion, and that of their objects, is routine. `*` matches any characters. */
+  readonly ignoreNamespaces?: readonly string[] | undefined;
   /** How long prune keeps the restore point before a mass deletion, in milliseconds. */
   readonly hold: number;
 }
@@ -32,13 +36,19 @@ export interface MassDeletion {
   readonly deleted: number;
   /** The same by resource kind. Keys outside Kubernetes have the kind `other keys`. */
   readonly kinds: Readonly<Record<string, number>>;
+  /** The namespaces that lost objects, the most affected one first. Absent if there are none, like the next field. */
+  readonly namespaces?: string[] | undefined;
+  readonly deletedNamespaces?: string[] | undefined;
   readonly revisionBefore: number;
 }
 
+/** The kind under which the keys of an ended lease are counted. */
+export const LEASED_KEYS = 'leased keys';
+
 /** Kubernetes deletes objects of these kinds all the time, and recreates those that it needs. */
 const ROUTINE_KINDS: ReadonlySet<string> = new Set([
-  ...['events', 'leases', 'leasecandidates', 'masterleases', 'peerserverleases'],
-  ...['pods', 'jobs', 'replicasets', 'controllerrevisions', 'endpointslices'],
+  ...['events', 'leases', 'leasecandidates', 'masterleases', 'peerserverleases', LEASED_KEYS],
+  ...['pods', 'jobs', 'replicasets', 'controllerrevisions', 'endpoints', 'endpointslices', 'ipaddresses'],
   ...[
     'certificatesigningrequests',
     'volumeattachments',
@@ -51,6 +61,7 @@ export function isRoutinelyDeletedKind(kind: string): boolean {
   return ROUTINE_KINDS.has(kind);
 }
 
+const MAX_NAMESPACES = 100;
 const MINUTE_MS = 60_000;
 const WINDOW_MINUTES = 5;
 /** The usual deletion rate is the median of a window's earlier minutes and this many minutes before it. */
@@ -84,26 +95,29 @@ export function collectActivity(segments: readonly Segment[]): SegmentActivity[]
 export function findMassDeletions(
   segments: readonly Segment[],
   snapshots: readonly Snapshot[],
-  { minKeys, minPercent }: Omit<MassDeletionPolicy, 'hold'>,
+  { minKeys, minPercent, ignoreNamespaces }: Omit<MassDeletionPolicy, 'hold'>,
 ): MassDeletion[] {
-  const byMinute = Map.groupBy(collectActivity(segments), ({ minute }) => minute);
+  const activity = collectActivity(segments).map((entry) => withoutNamespaces(entry, ignoreNamespaces));
+  const byMinute = Map.groupBy(activity, ({ minute }) => minute);
+  const namespaceDeletions = findNamespaceDeletions(byMinute);
+  const listNamespaceDeletions = (from: number, to: number) =>
+    namespaceDeletions.filter(({ first }) => first >= from && first <= to);
   const minutes = [...byMinute.keys()].sort((a, b) => a - b);
   const counts = new Map(minutes.map((minute) => [minute, countDeleted(byMinute.get(minute)!)]));
   const deletionsInMinute = (minute: number): number => counts.get(minute) ?? 0;
-  const found: MassDeletion[] = [];
-  let handledUpTo = -Infinity;
-  for (const minute of minutes) {
-    if (minute <= handledUpTo || deletionsInMinute(minute) === 0) continue;
-    const start = Math.max(minute - WINDOW_MINUTES + 1, handledUpTo + 1);
+  /** The first and last minute of a deletion that reaches the thresholds in this minute. */
+  const findSurge = (minute: number, earliest: number): [number, number] | undefined => {
+    if (deletionsInMinute(minute) === 0) return undefined;
+    const start = Math.max(minute - WINDOW_MINUTES + 1, earliest);
     const usual = median(
       inclusiveRange(Math.max(start - BASELINE_MINUTES, minutes[0]!), minute - 1).map(deletionsInMinute),
     );
     const excessDeletions = (each: number): number => Math.max(0, deletionsInMinute(each) - 2 * usual);
     const total = inclusiveRange(start, minute).reduce((sum, each) => sum + excessDeletions(each), 0);
-    if (total < minKeys) continue;
+    if (total < minKeys) return undefined;
     const before =
       snapshots.findLast(({ time }) => Date.parse(time) < (minute + 1) * MINUTE_MS) ?? snapshots[0];
-    if (100 * total < minPercent * (before?.rows.total ?? 0)) continue;
+    if (100 * total < minPercent * (before?.rows.total ?? 0)) return undefined;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
     const isSubstantial = (each: number): boolean => 10 * excessDeletions(each) >= total;
     let first = inclusiveRange(start, minute).find(isSubstantial)!;
@@ -111,20 +125,49 @@ export function findMassDeletions(
     let last = minute;
     while (isSubstantial(last + 1)) last++;
     if (excessDeletions(last + 1) > 0) last++;
-    found.push(summarizeMassDeletion(byMinute, first, last));
-    handledUpTo = last;
+    return [first, last];
+  };
+  const found: MassDeletion[] = [];
+  let earliest = -Infinity;
+  for (const minute of minutes) {
+    if (minute < earliest) continue;
+    const period =
+      findSurge(minute, earliest) ??
+      (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
+    if (period === undefined) continue;
+    const [first] = period;
+    const last = Math.max(period[1], ...listNamespaceDeletions(...period).map((each) => each.last));
+    const deletedNamespaces = listNamespaceDeletions(first, last).map(({ name }) => name);
+    found.push({
+      ...summarizeMassDeletion(byMinute, first, last, Math.max(first - 1, earliest)),
+      deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
+    });
+    earliest = last + 1;
   }
   return found;
+}
+
+function withoutNamespaces(entry: SegmentActivity, patterns: readonly string[] | undefined): SegmentActivity {
+  const isCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
+  const ignored = entry.namespaces?.filter(([name]) => !isCounted(name)) ?? [];
+  return {
+    ...entry,
+    deleted: ignored.reduce((rest, [, count]) => rest - count, entry.deleted),
+    namespaces: entry.namespaces?.filter(([name]) => isCounted(name)),
+    terminating: entry.terminating?.filter(isCounted),
+  };
 }
 
 function countDeleted(entries: readonly SegmentActivity[]): number {
   return entries.reduce((sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? 0 : deleted), 0);
 }
 
+/** @param markedFrom the first minute in which an update may have begun the deletion */
 function summarizeMassDeletion(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
   first: number,
   last: number,
+  markedFrom: number,
 ): MassDeletion {
   const entriesFrom = (from: number) =>
     inclusiveRange(from, last).flatMap((minute) => byMinute.get(minute) ?? []);
@@ -133,14 +176,19 @@ function summarizeMassDeletion(
   );
   const revisions = [
     ...deletions.map(({ firstDeletion }) => firstDeletion),
-    ...entriesFrom(first - 1).map(({ firstUpdate }) => firstUpdate),
+    ...entriesFrom(markedFrom).map(({ firstUpdate }) => firstUpdate),
   ].filter((revision) => revision !== undefined);
   const byKind = Map.groupBy(deletions, ({ kind }) => kind || 'other keys');
+  const byNamespace = new Map<string, number>();
+  for (const [name, count] of deletions.flatMap(({ namespaces = [] }) => namespaces))
+    byNamespace.set(name, (byNamespace.get(name) ?? 0) + count);
+  const namespaces = [...byNamespace].sort(([, a], [, b]) => b - a).map(([name]) => name);
   return {
     since: new Date(first * MINUTE_MS),
     until: new Date((last + 1) * MINUTE_MS),
     deleted: countDeleted(deletions),
     kinds: Object.fromEntries(Array.from(byKind, ([kind, entries]) => [kind, countDeleted(entries)])),
+    namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
     revisionBefore: Math.max(
       1,
       revisions.reduce((least, revision) => Math.min(least, revision), revisions[0] ?? 0) - 1,

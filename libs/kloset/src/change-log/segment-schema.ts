@@ -11,7 +11,7 @@ const hashSchema = z.object({ revision, compactRevision: revision, hash: crc, me
 const activitySchema = z.object({
   /** Minutes since 1970. */
   minute: count,
-  /** The Kubernetes resource, such as `pods`. It is empty for all other keys. */
+  /** The Kubernetes resource, such as `pods`. Other keys have an empty one, or `leased keys` if their lease ended. */
   kind: z.string(),
   written: count,
   deleted: count,
@@ -19,6 +19,10 @@ const activitySchema = z.object({
   firstDeletion: revision.optional(),
   /** The first revision that updated an existing Namespace or CustomResourceDefinition. Their deletion starts with an update. */
   firstUpdate: revision.optional(),
+  /** The deletions by namespace, except for routine kinds. For the kind `namespaces`, these are the removed namespaces. */
+  namespaces: z.array(z.tuple([z.string(), count])).optional(),
+  /** For the kind `namespaces`: those that were written in the phase Terminating. */
+  terminating: z.array(z.string()).optional(),
 });
 
 /** The header fields that the follower provides. The names are part of the store format. */

@@ -21,6 +21,21 @@ const hashAnswerSchema = z.object({
   source: z.boolean(),
 });
 
+/** How full the database of the fullest member was. */
+const databaseUsageSchema = z.object({
+  bytes,
+  bytesInUse: bytes,
+  quotaBytes: bytes,
+  /** Estimated, with all versions of their keys. They are recorded only near the quota. */
+  largestPrefixes: z.array(z.object({ prefix: z.string(), bytes })).optional(),
+});
+export type DatabaseUsage = z.infer<typeof databaseUsageSchema>;
+
+/** etcd raises NOSPACE at its quota, and an operator needs time to free space. */
+export function isNearQuota(database: DatabaseUsage | undefined): database is DatabaseUsage {
+  return database !== undefined && database.bytes >= 0.8 * database.quotaBytes;
+}
+
 /**
  * The metadata of a snapshot, which is all that listings, status and verification need. It is stored as
  * encrypted JSON in the record. Readers drop unknown fields. The field names are part of the store format and
@@ -54,6 +69,10 @@ export const summarySchema = z.object({
       z.object({ id: z.string(), name: z.string(), learner: z.boolean(), peerUrls: z.array(z.string()) }),
     ),
     alarms: z.array(z.object({ memberId: z.string(), alarm: z.string() })),
+    /** Absent if etcd did not report its quota. */
+    database: databaseUsageSchema.optional(),
+    /** When the client certificate of the backup expires. */
+    certificateExpiresAt: z.iso.datetime().optional(),
   }),
   encoding: z.enum(['rows', 'opaque']),
   /** Why the file was stored as plain bytes instead of rows. */

@@ -17,7 +17,7 @@ const REQUESTS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10
  */
 export const METRICS = {
   problem: gauge('kloset_problem', ['code', 'severity', 'store', 'cluster'], {
-    help: '1 for each open problem. An outage has no cluster, and its consequences have no sample.',
+    help: '1 for each open problem that is not covered by the sample of its cause. An outage has no cluster.',
   }),
   backupAge: gauge('kloset_backup_age_seconds', ['cluster', 'store'], {
     help: 'Seconds since the newest verified or imported snapshot of the cluster was taken, by any program.',

@@ -66,6 +66,10 @@ const jobPage = pageSchema('JobPage', jobSchema);
 const backupRequestSchema = z
   .strictObject({
     labels: labelsSchema.optional().meta({ description: 'Labels to store with the snapshot.' }),
+    newCluster: z.boolean().optional().meta({
+      description:
+        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch.',
+    }),
   })
   .meta({ id: 'BackupRequest' });
 
@@ -115,6 +119,7 @@ export const requestBackup = defineRoute({
     'job.too-many',
     'redis.unreachable',
     'redis.full',
+    'storage.unreachable',
   ],
 });
 

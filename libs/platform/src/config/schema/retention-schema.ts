@@ -85,6 +85,13 @@ export const massDeletionSchema = z
     minPercent: integer(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
       description: 'The minimum number of deleted keys, as a percentage of the rows in the last snapshot.',
     }),
+    ignoreNamespaces: z
+      .array(z.string().regex(/^[a-z0-9*-]{1,63}$/, 'must be the name of a namespace, which may contain *'))
+      .prefault([])
+      .meta({
+        description:
+          'The namespaces whose deletion is routine, such as `ci-*`. Any other deleted namespace is reported, whatever its size.',
+      }),
     hold: duration('0s', '366d').prefault('14d').meta({
       description:
         'How long prune keeps the restore point before a mass deletion, and the change log since then.',

@@ -1,0 +1,43 @@
+import { isKlosetError } from '@etcd-kloset/errors';
+import { type Cluster } from '@etcd-kloset/kloset';
+import { withTimeoutOr } from '@etcd-kloset/timing';
+import { LRUCache } from 'lru-cache';
+
+/** A longer search continues in the background, and a later request gets its result. */
+const WAIT_MS = 1000;
+
+type Search<Result> = (cluster: Cluster, latest: string, previous: Result | undefined) => Promise<Result>;
+
+/** Searches the store for evidence that a snapshot's summary lacks, once for each latest snapshot of a cluster. */
+export class SnapshotSearches<Result extends { readonly latest: string }> {
+  readonly #search: Search<Result>;
+  readonly #results = new LRUCache<string, Result>({ max: 10_000 });
+  readonly #running = new Set<string>();
+
+  constructor(search: Search<Result>) {
+    this.#search = search;
+  }
+
+  /**
+   * @param key identifies the cluster and its store
+   * @returns undefined while the answer is not known
+   */
+  async read(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<Result | undefined> {
+    if (this.#results.get(key)?.latest !== latest && !this.#running.has(key))
+      await withTimeoutOr(this.#run(key, latest, openCluster), WAIT_MS, () => undefined);
+    const result = this.#results.get(key);
+    return result?.latest === latest ? result : undefined;
+  }
+
+  async #run(key: string, latest: string, openCluster: () => Promise<Cluster>): Promise<void> {
+    this.#running.add(key);
+    try {
+      this.#results.set(key, await this.#search(await openCluster(), latest, this.#results.get(key)));
+    } catch (error) {
+      // The store index reports a store or a record that cannot be read.
+      if (!isKlosetError(error)) throw error;
+    } finally {
+      this.#running.delete(key);
+    }
+  }
+}

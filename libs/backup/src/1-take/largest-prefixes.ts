@@ -1,0 +1,66 @@
+import { readSync } from 'node:fs';
+import { type DatabaseUsage } from '@etcd-kloset/kloset';
+import {
+  FLAG_TOMBSTONE,
+  FLAGS,
+  findUserKey,
+  LENGTH,
+  LOCATION,
+  REVISION_KEY_SIZE,
+  ROW_F64,
+  ROW_U32,
+  type RowSequence,
+  TOMBSTONE_KEY_SIZE,
+} from '@etcd-kloset/mvcc';
+
+/** With this many samples, a share is accurate to about one percent of the database. */
+const SAMPLES = 4000;
+const LISTED_PREFIXES = 3;
+const KEY_BYTES = 1024;
+const OTHER_KEYS = 'other keys';
+
+/**
+ * Estimates which key prefixes fill a database, with their old versions. It reads the rows at evenly spaced byte positions.
+ *
+ * @param spool the file that contains the rows
+ * @param kubernetesPrefixes the key prefixes of the API servers, each with a slash at both ends
+ */
+export function estimateLargestPrefixes(
+  rows: RowSequence,
+  spool: number,
+  kubernetesPrefixes: readonly string[],
+): NonNullable<DatabaseUsage['largestPrefixes']> {
+  let totalBytes = 0;
+  for (const { count, u32 } of rows.batches())
+    for (let row = 0; row < count; row++) totalBytes += u32[row * ROW_U32 + LENGTH]!;
+  const step = Math.ceil(totalBytes / SAMPLES);
+  const sizes = new Map<string, number>();
+  const buffer = Buffer.alloc(KEY_BYTES);
+  const place = { keyStart: 0, keyEnd: 0 };
+  let position = 0;
+  for (const { count, u32, f64 } of rows.batches())
+    for (let row = 0; row < count; row++) {
+      const length = u32[row * ROW_U32 + LENGTH]!;
+      const samples = Math.floor((position + length) / step) - Math.floor(position / step);
+      position += length;
+      if (samples === 0) continue;
+      const end = readSync(spool, buffer, 0, Math.min(length, KEY_BYTES), f64[row * ROW_F64 + LOCATION]!);
+      const start = u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+      const key = findUserKey(buffer, start, end, place)
+        ? buffer.toString('latin1', place.keyStart, place.keyEnd)
+        : '';
+      const prefix = findPrefix(key, kubernetesPrefixes);
+      sizes.set(prefix, (sizes.get(prefix) ?? 0) + samples * step);
+    }
+  return Array.from(sizes, ([prefix, bytes]) => ({ prefix, bytes }))
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, LISTED_PREFIXES);
+}
+
+/** A writer key can read the result, so it ends at a Kubernetes resource, or else after the first path component. */
+function findPrefix(key: string, kubernetesPrefixes: readonly string[]): string {
+  const root = kubernetesPrefixes.findLast((prefix) => key.startsWith(prefix));
+  if (root === undefined) return /^\/?[\w.-]{1,63}\//.exec(key)?.[0] ?? OTHER_KEYS;
+  const resource = /^(?:[\w-]+\.[\w.-]{1,253}\/)?[\w-]{1,63}\//.exec(key.slice(root.length))?.[0];
+  return root + (resource ?? '');
+}

@@ -1,0 +1,54 @@
+import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
+import { findUserKey, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
+import { createLimiter } from '@etcd-kloset/timing';
+import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
+import { resourceKind } from './write-activity-counter.ts';
+
+/** Further deletions count as ordinary ones, so that their segment does not wait for long. */
+const MAX_WAITING = 10_000;
+const REQUESTS_AT_ONCE = 4;
+
+/** Recognises the deletions that the end of a lease causes. A watch reports them like any other, so etcd is asked for the deleted key. */
+export class EndedLeases {
+  readonly #client: Pick<EtcdClient, 'readKeys'>;
+  readonly #limit = createLimiter(REQUESTS_AT_ONCE);
+  #waiting = 0;
+  /** After a failure, the requests that were already waiting are dropped. */
+  #failures = 0;
+
+  constructor(client: Pick<EtcdClient, 'readKeys'>) {
+    this.#client = client;
+  }
+
+  /** Whether a revision only deleted keys of one lease. Kubernetes gives leases only to routine kinds, so its keys cost no request. */
+  check({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
+    if (this.#waiting >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
+      return undefined;
+    const keys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
+    if (keys.some((key) => key.length === 0 || resourceKind(key) !== '')) return undefined;
+    const failures = this.#failures;
+    this.#waiting++;
+    return this.#limit(
+      async () => failures === this.#failures && this.#shareLease(keys, revision - 1n),
+    ).finally(() => this.#waiting--);
+  }
+
+  async #shareLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {
+    const leases = new Set<bigint>();
+    try {
+      for (const key of keys)
+        leases.add((await this.#client.readKeys({ key, revision })).keys[0]?.lease ?? 0n);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      if (error.code !== 'etcd.compacted') this.#failures++;
+      return false;
+    }
+    return leases.size === 1 && !leases.has(0n);
+  }
+}
+
+function copyUserKey({ value }: WatchedRow): Uint8Array {
+  const place = { keyStart: 0, keyEnd: 0 };
+  findUserKey(value, 0, value.length, place);
+  return Uint8Array.from(value.subarray(place.keyStart, place.keyEnd));
+}

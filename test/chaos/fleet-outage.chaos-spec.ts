@@ -1,0 +1,87 @@
+import { rename } from 'node:fs/promises';
+import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
+import { CHANNELS, formatTitle } from '../e2e/support/monitoring/receivers.ts';
+
+const NAMES = Array.from({ length: 300 }, (_, index) => `cluster-${index}`);
+const RPO_MINUTES = 30;
+const STEP_MINUTES = 4.5;
+const TIMEOUT_MS = 20 * MINUTE_MS;
+
+interface Outage {
+  readonly title: string;
+  readonly begin: (site: Installation) => Promise<unknown>;
+  readonly end: (site: Installation) => Promise<unknown>;
+}
+
+const OUTAGES: readonly Outage[] = [
+  {
+    title: 'Store unavailable',
+    begin: ({ store }) => rename(store.folder, `${store.folder}-away`),
+    end: ({ store }) => rename(`${store.folder}-away`, store.folder),
+  },
+  {
+    title: 'Redis is unavailable',
+    begin: ({ system }) => system.redisServer.kill(),
+    end: ({ system }) => system.redisServer.restart(),
+  },
+];
+
+/** Starts the services with clusters that are all due every 20 minutes, and waits for their first backups. */
+async function startFleet(site: Installation): Promise<void> {
+  await site.start();
+  const settings = { schedule: { cron: '*/20 * * * *' }, objective: `${RPO_MINUTES}m` };
+  site.configure((configuration) => {
+    const cluster = { ...configuration.clusters['prod']!, ...settings };
+    configuration.clusters = Object.fromEntries(NAMES.map((name) => [name, structuredClone(cluster)]));
+  });
+  await site.jump(21 * MINUTE_MS - (site.clock.now() % (20 * MINUTE_MS)));
+  await site.run(['api', ...WORKERS]);
+  for (const name of NAMES) await site.call('POST', `/v1/clusters/${name}/backups`);
+  const isBackedUp = (): boolean => site.listObjects('snapshots').length >= NAMES.length;
+  await site.until('the first backups', isBackedUp, TIMEOUT_MS / 2);
+  await site.awaitRound();
+}
+
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), '300 clusters', () => {
+  let site: Installation;
+  beforeEach(() => startFleet((site = new Installation())), TIMEOUT_MS);
+  afterEach(() => site.stop());
+
+  it.each(OUTAGES)(
+    'give each channel one incident and one resolution for an outage that outlasts the RPO: $title',
+    async ({ title, begin, end }) => {
+      const { receivers } = site;
+      const awaitMessages = (count: number, timeoutMs?: number): Promise<void> =>
+        site.until(
+          `message ${count} reaches every channel`,
+          () => CHANNELS.every((name) => receivers.listTitles(name).length >= count),
+          timeoutMs,
+        );
+      await begin(site);
+      await awaitMessages(1);
+      expect(receivers.listBodies('slack')[0]).toContain('300 clusters');
+      for (let minutes = 0; minutes <= RPO_MINUTES; minutes += STEP_MINUTES) {
+        await site.jump(STEP_MINUTES * MINUTE_MS);
+        // The heartbeat shows that the API has had a round, also without Redis.
+        const { length } = receivers.pings;
+        await site.until('the next heartbeat', () => receivers.pings.length > length);
+        expect(receivers.pings.at(-1)).toBe('fail');
+      }
+      const late = await site.call<{ items: { causedBy?: string }[] }>('GET', '/v1/problems?limit=200');
+      expect(late.items.filter(({ causedBy }) => causedBy !== undefined)).toHaveLength(199);
+
+      await end(site);
+      await awaitMessages(2, TIMEOUT_MS / 2);
+      await site.awaitRound();
+      expect(site.listObjects('snapshots').length).toBeGreaterThanOrEqual(2 * NAMES.length);
+      for (const name of CHANNELS)
+        expect([name, receivers.listTitles(name)]).toEqual([
+          name,
+          [formatTitle('critical', title), formatTitle('resolved', title)],
+        ]);
+      expect(receivers.pings.at(-1)).toBe('success');
+    },
+    TIMEOUT_MS,
+  );
+});

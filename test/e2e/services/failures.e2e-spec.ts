@@ -1,0 +1,10 @@
+import { PROBLEM_CODES } from '@etcd-kloset/catalog';
+import { FAILURES } from '../support/monitoring/failure-table.ts';
+
+// `npm run test:chaos` runs the rows.
+describe('the table of failures', () => {
+  it('has a row for every kind of problem', () => {
+    const rows = Object.values(FAILURES).flat();
+    expect(PROBLEM_CODES.filter((code) => !rows.some((row) => row.code === code))).toEqual([]);
+  });
+});

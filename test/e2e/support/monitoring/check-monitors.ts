@@ -1,0 +1,154 @@
+/* Runs one row of the table of failures against every way of monitoring that the manual describes. */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { PROBLEM_KINDS, type ProblemCode, type Severity } from '@etcd-kloset/catalog';
+import { findInvalidCommands } from '@etcd-kloset/cli/testing';
+import { buildTargetStatus } from '@etcd-kloset/controller';
+import { type ServiceName } from '@etcd-kloset/platform';
+import { expectAlerts, findAlertOf } from '../../../shipping/support/alert-rules.ts';
+import { text } from '../../../shipping/support/repository.ts';
+import { Installation, type InstallationOptions, type OpenProblem, WORKERS } from './installation.ts';
+import { CHANNELS, formatTitle } from './receivers.ts';
+
+export interface FailureRow {
+  readonly title: string;
+  readonly code: ProblemCode;
+  /** Default: that of the code. */
+  readonly severity?: Severity;
+  readonly options?: (site: Installation) => InstallationOptions | Promise<InstallationOptions>;
+  /** Runs before the services start. Default: a backup. */
+  readonly prepare?: (site: Installation) => Promise<unknown>;
+  /** The services besides the API. */
+  readonly services?: readonly ServiceName[];
+  /** Absent if the failure has happened while no service was running. */
+  readonly cause?: (site: Installation) => Promise<unknown>;
+  readonly remedy: (site: Installation) => Promise<unknown>;
+  /** A part of the message that people get. */
+  readonly says?: string | RegExp;
+  /** What `status` reports, with which options of the manual besides those of its cron job. `false`: only the services can know it. */
+  readonly status?:
+    | false
+    | { readonly code?: ProblemCode; readonly severity?: Severity; readonly options?: readonly string[] };
+}
+
+/** @param promtool the path of the program */
+export async function checkMonitors(row: FailureRow, promtool: string): Promise<void> {
+  const site = new Installation();
+  try {
+    await site.start(await row.options?.(site));
+    await (row.prepare === undefined ? site.backUp() : row.prepare(site));
+    await site.run(['api', ...(row.services ?? [])]);
+    if (row.cause !== undefined) {
+      if (row.services?.includes('follower') === true) await site.awaitFollower();
+      await site.until('the first heartbeat', () => site.receivers.pings.length > 0);
+      await row.cause(site);
+    }
+    const severity = row.severity ?? PROBLEM_KINDS[row.code].severity;
+    const { title } = PROBLEM_KINDS[row.code];
+    const [opened, resolved] = [formatTitle(severity, title), formatTitle('resolved', title)];
+    // By default, PagerDuty gets no warnings, and no channel gets information.
+    const channels = CHANNELS.filter(
+      (name) => severity !== 'info' && (name !== 'pager' || severity !== 'warning'),
+    );
+    const awaitMessage = async (message: string): Promise<void> => {
+      for (const name of channels)
+        await site.until(`${name} gets ${message}`, () => site.receivers.listTitles(name).includes(message));
+    };
+    const findProblem = async (): Promise<OpenProblem | undefined> =>
+      (await site.listProblems()).find(({ code }) => code === row.code);
+
+    await site.until(`the API lists ${row.code}`, async () => (await findProblem()) !== undefined);
+    await awaitMessage(opened);
+    const problem = (await findProblem())!;
+    if (row.says !== undefined) expect(site.receivers.listBodies('slack')[0]).toMatch(row.says);
+    expect(await findInvalidCommands(problem, { isComplete: true })).toEqual([]);
+    await checkServices(site, row.code, { problem, severity }, promtool);
+    await checkStatus(site, row, true, promtool);
+
+    await row.remedy(site);
+    await site.until(`the API no longer lists ${row.code}`, async () => (await findProblem()) === undefined);
+    await awaitMessage(resolved);
+    await checkServices(site, row.code, undefined, promtool);
+    await checkStatus(site, row, false, promtool);
+    await site.awaitRound();
+    for (const name of CHANNELS)
+      expect([name, site.receivers.listTitles(name)]).toEqual([
+        name,
+        channels.includes(name) ? [opened, resolved] : [],
+      ]);
+  } finally {
+    await site.stop();
+  }
+}
+
+/** The heartbeat, the alert rules on the API's metrics, and the controller's condition. */
+async function checkServices(
+  site: Installation,
+  code: ProblemCode,
+  open: { readonly problem: OpenProblem; readonly severity: Severity } | undefined,
+  promtool: string,
+): Promise<void> {
+  const isCritical = open?.severity === 'critical';
+  const ping = isCritical ? 'fail' : 'success';
+  await site.until(`the heartbeat reports ${ping}`, () => site.receivers.pings.at(-1) === ping);
+
+  const targets = ['api', ...WORKERS].map((service) => `up{job="etcd-kloset-${service}"} 1\n`);
+  const metrics = targets.join('') + (await site.call<string>('GET', '/metrics'));
+  await checkAlerts(site, metrics, code, open?.severity, promtool);
+
+  // The controller registers its clusters again, so it never sees one that is left out.
+  if (open?.problem.code === 'cluster.left-out') return;
+  const view = await site.readCluster();
+  const target = { metadata: { name: 'prod', generation: 1 }, spec: {} } as never;
+  const firstBackup = { snapshot: 'any' } as never;
+  const findings = { cluster: 'prod', view, probe: undefined, problem: undefined, missing: [], firstBackup };
+  const condition = buildTargetStatus(target, findings).conditions!.find(({ type }) => type === 'Protected')!;
+  expect(condition).toMatchObject({ status: isCritical ? 'False' : 'True' });
+  if (open?.problem.clusters.includes('prod') === true && open.problem.endedAt === undefined)
+    expect(condition.message).toContain(open.problem.remedy);
+}
+
+/** The cron job of the manual: its exit code, its JSON, and the alert rules on its text file. */
+async function checkStatus(
+  site: Installation,
+  row: FailureRow,
+  isOpen: boolean,
+  promtool: string,
+): Promise<void> {
+  const expected = row.status ?? {};
+  if (expected === false) return;
+  const { code = row.code, severity = PROBLEM_KINDS[code].severity, options = [] } = expected;
+  const manual = text('docs/backup.md');
+  if (options.length > 0) expect(manual).toContain(`\`${options.join(' ')}\``);
+  const file = path.join(site.folder, 'status.prom');
+  const printed = /^\*\/5 .* etcd-kloset (status .*--textfile) /m.exec(manual)![1]!.split(' ');
+  const result = await site.startCommand([...printed, file, ...options, '--json'], {
+    ETCD_KLOSET_KEY_FILE: site.store.writerKeyFile,
+  }).result;
+  expect(result).toMatchObject({ code: isOpen && severity === 'critical' ? 1 : 0 });
+  // If the store cannot be opened, the JSON is the error.
+  if (code !== 'store.unavailable') {
+    const { problems } = JSON.parse(result.stdout) as {
+      problems: { code: string; causedBy: string | null }[];
+    };
+    const causes = problems.filter(({ causedBy }) => causedBy === null);
+    expect(causes).toMatchObject(isOpen ? [{ code, severity }] : []);
+  }
+  await checkAlerts(site, await readFile(file, 'utf8'), code, isOpen ? severity : undefined, promtool);
+}
+
+/** @param severity that of the problem while it is open */
+async function checkAlerts(
+  site: Installation,
+  metrics: string,
+  code: ProblemCode,
+  severity: Severity | undefined,
+  promtool: string,
+): Promise<void> {
+  const isCritical = severity === 'critical' || code === 'channel.failing';
+  const alerts =
+    severity === undefined || severity === 'info'
+      ? []
+      : [{ name: findAlertOf(code), severity: isCritical ? 'critical' : 'warning' }];
+  await expectAlerts(promtool, site.folder, [{ metrics, alerts, scrapedAt: site.clock.now() }]);
+}

@@ -1,0 +1,211 @@
+/* The rows of the table of failures that begin in etcd. */
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { EtcdCluster, run } from '@etcd-kloset/testing';
+import { type FailureRow } from './check-monitors.ts';
+import { HOUR_MS, type Installation, WORKERS } from './installation.ts';
+
+export const FOLLOWING = {
+  prepare: (site: Installation) => Promise.resolve(site.configureCluster({ follow: '10s' })),
+  services: [...WORKERS, 'follower'],
+} as const;
+
+const SMALL_QUOTA = { etcd: { flags: ['--quota-backend-bytes=4000000', '--backend-batch-limit=1'] } };
+
+/** Overwrites a key in the database file of a member that is not the leader. bbolt has no checksum that would detect this. */
+export async function falsifyMember({ etcd }: Installation): Promise<() => Promise<void>> {
+  const index = (await etcd.leader()) === 0 ? 1 : 0;
+  const replace = async (from: string, to: string): Promise<void> => {
+    const member = etcd.members[index]!;
+    const file = path.join(member.dataDir, 'member/snap/db');
+    await member.stop();
+    await writeFile(file, (await readFile(file, 'latin1')).replaceAll(from, to), 'latin1');
+    await member.start();
+  };
+  await (await etcd.client(index)).range('/k/0');
+  await replace('/k/17', '/k/#7');
+  return () => replace('/k/#7', '/k/17');
+}
+
+async function fillDatabase({ client }: Installation, bytes: number): Promise<void> {
+  for (let index = 0; (await client.status()).dbSize < bytes; index++)
+    await client.put(`/logs/${index}`, 'x'.repeat(20_000));
+}
+
+async function freeSpace(site: Installation): Promise<void> {
+  await site.client.compact((await site.client.delete('/logs/', '/logs0')).revision, true);
+  await site.client.defragment();
+  await site.etcd.etcdctl(['alarm', 'disarm']);
+  await site.backUp();
+}
+
+const repairs = new WeakMap<Installation, () => Promise<void>>();
+
+/** Backs up with a new client certificate that is valid for so many days. */
+async function backUpWithCertificate(site: Installation, days: number): Promise<void> {
+  const { ca } = site.etcd.certificates!;
+  const { key } = site.etcd.clientCertificate!;
+  const cert = path.join(site.folder, 'client.crt');
+  const issuer = ['-CA', ca, '-CAkey', ca.replace(/crt$/, 'key')];
+  await run('openssl', [
+    'req',
+    '-x509',
+    '-key',
+    key,
+    '-subj',
+    '/CN=root',
+    '-days',
+    `${days}`,
+    '-out',
+    cert,
+    ...issuer,
+  ]);
+  await site.backUp('--cacert', ca, '--cert', cert, '--key', key);
+}
+
+export const ETCD_FAILURES: readonly FailureRow[] = [
+  {
+    title: 'etcd starts without its data',
+    code: 'etcd.data-lost',
+    ...FOLLOWING,
+    async cause({ etcd }) {
+      const [member] = etcd.members;
+      await member!.stop();
+      await member!.removeData();
+      await member!.start();
+    },
+    says: /etcd-kloset recover \S+ --store \S+ --cluster prod --time now/,
+    remedy: (site) => site.call('POST', '/v1/clusters/prod/backups', { newCluster: true }),
+  },
+  {
+    title: 'another etcd is backed up under the name',
+    code: 'name.ambiguous',
+    async cause(site) {
+      site.etcd = site.own(await EtcdCluster.start());
+      await site.etcd.etcdctl(['put', '/other', 'data']);
+      await site.backUp();
+    },
+    remedy: (site) => site.backUp('--new-cluster'),
+  },
+  {
+    title: "a small namespace is deleted under a tenant's prefix, after leases have expired",
+    code: 'etcd.mass-deletion',
+    ...FOLLOWING,
+    async cause(site) {
+      const { client } = site;
+      const namespace = 'k8s\0\n\x0f\n\x02v1\x12\x09Namespace';
+      const keys = [
+        'namespaces/shop',
+        'services/specs/shop/web',
+        'services/endpoints/shop/web',
+        'pods/shop/web',
+      ];
+      for (const key of keys) await client.put(`/tenant-a/${key}`, namespace);
+      const leases = await Promise.all(Array.from({ length: 25 }, () => client.grantLease(2)));
+      for (const lease of leases) await client.put(`/sessions/${lease}`, 'x', lease);
+      await site.until(
+        'the leases expire',
+        async () => (await client.range('/sessions/', { rangeEnd: '/sessions0' })).count === 0,
+      );
+      await client.put('/tenant-a/namespaces/shop', `${namespace}\n\vTerminating`);
+      await client.txn(keys.map((key) => ({ delete: `/tenant-a/${key}` })));
+    },
+    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\)/,
+    remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
+  },
+  {
+    title: 'a member is corrupt',
+    code: 'etcd.corrupt',
+    options: () => ({ etcd: { members: 3 } }),
+    async cause(site) {
+      repairs.set(site, await falsifyMember(site));
+      await site.command(['backup', ...site.source], 3);
+    },
+    async remedy(site) {
+      await repairs.get(site)!();
+      await site.backUp();
+    },
+  },
+  {
+    title: 'etcd raises NOSPACE',
+    code: 'etcd.alarm',
+    options: () => SMALL_QUOTA,
+    async cause(site) {
+      await expect(fillDatabase(site, 5_000_000)).rejects.toThrow('database space exceeded');
+      await site.backUp();
+    },
+    says: 'NOSPACE',
+    remedy: freeSpace,
+  },
+  {
+    title: 'etcd raises CORRUPT',
+    code: 'etcd.alarm',
+    async cause(site) {
+      const { memberId } = await site.client.status();
+      const body = JSON.stringify({ action: 'ACTIVATE', memberID: String(memberId), alarm: 'CORRUPT' });
+      await fetch(`${site.etcd.endpoints[0]!}/v3/maintenance/alarm`, { method: 'POST', body });
+      await site.startCommand(['backup', ...site.source]).result;
+    },
+    says: 'CORRUPT',
+    async remedy(site) {
+      await site.etcd.etcdctl(['alarm', 'disarm']);
+      await site.backUp();
+    },
+  },
+  {
+    title: 'the database nears its quota',
+    code: 'etcd.near-quota',
+    options: () => SMALL_QUOTA,
+    async cause(site) {
+      await fillDatabase(site, 3_300_000);
+      await site.backUp();
+    },
+    says: 'The largest prefixes are /logs/',
+    remedy: freeSpace,
+  },
+  {
+    title: 'the client certificate expires tomorrow',
+    code: 'certificate.expiring',
+    options: () => ({ etcd: { tls: 'mutual' } }),
+    prepare: (site) => backUpWithCertificate(site, 30),
+    cause: (site) => backUpWithCertificate(site, 1),
+    remedy: (site) => backUpWithCertificate(site, 30),
+  },
+  {
+    title: 'no backup has the host files of a kubeadm cluster',
+    code: 'host-files.missing',
+    async cause(site) {
+      // A single member never connects to its own peer URL.
+      const { memberId } = await site.client.status();
+      await site.etcd.etcdctl([
+        'member',
+        'update',
+        memberId.toString(16),
+        '--peer-urls=https://127.0.0.1:2380',
+      ]);
+      await site.client.put('/registry/namespaces/default', 'x');
+      await site.backUp();
+    },
+    async remedy(site) {
+      const root = path.join(site.folder, 'host');
+      await mkdir(path.join(root, 'etc/kubernetes/pki'), { recursive: true });
+      await writeFile(path.join(root, 'etc/kubernetes/pki/ca.key'), 'key');
+      await site.backUp('--attach-preset', 'kubeadm', '--attach-root', root);
+    },
+  },
+  {
+    title: 'etcd is down during a backup',
+    code: 'backup.failed',
+    services: WORKERS,
+    async cause(site) {
+      await site.etcd.members[0]!.stop();
+      await site.call('POST', '/v1/clusters/prod/backups');
+      await site.wait(HOUR_MS / 4);
+    },
+    status: false,
+    async remedy(site) {
+      await site.etcd.members[0]!.start();
+      await site.call('POST', '/v1/clusters/prod/backups');
+    },
+  },
+];
