@@ -30,6 +30,7 @@ import { resolveRestorePoint, warnAboutNewerChanges } from '../store/resolve-res
 import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
+import { buildLaterRestoreWords } from '../thaw/later-restore.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
   nextStepsForFile,
@@ -93,7 +94,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     if (output !== undefined && resolveSnapshotFileRevisionBump(snapshot, invocation) > 0)
       requireBumpable(snapshot.summary);
     if (dataDir !== undefined && plan !== true) await planDataDirWithFallback(snapshot, dataDir, invocation);
-    const words = replaceReferenceWithId(invocation.words, typed, snapshot.summary.id);
+    const words = buildLaterRestoreWords(invocation, typed, snapshot.summary.id);
     const frozen = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
     if (frozen !== undefined) return frozen;
     const wanted =
@@ -112,17 +113,6 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     return 0;
   });
 };
-
-/**
- * Replaces `latest` with the snapshot id in the command line. After hours of waiting for a retrieval,
- * `latest` could be a newer snapshot that is still in cold storage.
- */
-function replaceReferenceWithId(words: readonly string[], reference: string, id: string): readonly string[] {
-  // If the word also occurs as an option value, the command line is left unchanged.
-  return words.filter((word) => word === reference).length === 1
-    ? words.map((word) => (word === reference ? id : word))
-    : words;
-}
 
 /** Returns a retrieval request for the chunks that this restore reads. */
 function buildThawRequest(

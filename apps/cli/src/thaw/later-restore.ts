@@ -1,0 +1,22 @@
+interface RestoreCommand {
+  readonly words: readonly string[];
+  readonly options: Readonly<Partial<Record<'output' | 'dataDir' | 'attachments', string | undefined>>>;
+}
+
+/**
+ * Returns the words of the restore to run after a retrieval. They name the snapshot by its id, because after hours of
+ * waiting `latest` could be a newer snapshot that is still in cold storage. They also have a target, which
+ * `--thaw-plan` does not need.
+ */
+export function buildLaterRestoreWords(
+  { words, options }: RestoreCommand,
+  reference: string,
+  id: string,
+): readonly string[] {
+  // If the reference also occurs as an option value, it is left unchanged.
+  const isUnique = words.filter((word) => word === reference).length === 1;
+  const wordsWithId = words.map((word) => (isUnique && word === reference ? id : word));
+  if ((options.output ?? options.dataDir ?? options.attachments) !== undefined) return wordsWithId;
+  const end = words.includes('--') ? words.indexOf('--') : words.length;
+  return wordsWithId.toSpliced(end, 0, '--output', 'snapshot.db');
+}
