@@ -220,7 +220,8 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     const made = await json<{ locks: unknown }>(['init', url, '--generate-identity', me]);
     expect(made.locks).toMatchObject({ asked: { mode: 'governance', days: 2 }, enforced: true });
     await backup(url, ['--identity-file', me]);
-    const names = await namesIn(url);
+    // No snapshot needs the idle flags, and prune must be able to delete them.
+    const names = (await namesIn(url)).filter((name) => !name.includes('/doomed/'));
 
     const extend = (days: number) =>
       json<{ extended: number; enough: number; failed: { count: number } }>([

@@ -16,6 +16,7 @@ import {
   BOOT,
   type Background,
   type Boot,
+  FullStores,
   QueueProcessor,
   type StoreConfig,
   isStoreOutage,
@@ -35,6 +36,8 @@ const SCHEDULE_INTERVAL_MS = 60_000;
 const DAY_MS = 24 * 3_600_000;
 /** A failed task is retried after this time at the latest. */
 const RETRY_FAILED_AFTER_MS = 3_600_000;
+/** A full store is pruned this often, because its backups wait for the space. */
+const FULL_STORE_PRUNE_MS = 15 * 60_000;
 
 /** Processes the `keeping.<store>` queues, and queues the prunes and checks that are due. Each task has a fixed job id, so any number of replicas run it once. */
 @Injectable()
@@ -105,7 +108,8 @@ export class MaintenanceProcessor extends QueueProcessor {
     const { log, redis, stores } = this.boot;
     if (stores.can(store.name, 'keep')) {
       this.#withoutKey.delete(store.name);
-      await queueDueTasks(this.#queues.of(store.name), store, await lastRuns(redis, store.name));
+      const isFull = (await new FullStores(redis).get(store.name)) !== undefined;
+      await queueDueTasks(this.#queues.of(store.name), store, await lastRuns(redis, store.name), isFull);
     } else if (!this.#withoutKey.has(store.name)) {
       this.#withoutKey.add(store.name);
       log.warn('A store is neither pruned nor checked, because its key file is missing.', {
@@ -120,8 +124,10 @@ async function queueDueTasks(
   queue: JobQueue<MaintenanceQueue>,
   { name: store, maintenance }: StoreConfig,
   last: LastRuns,
+  isFull: boolean,
 ): Promise<void> {
-  const every: Record<StoreTask, number> = { prune: maintenance.pruneEvery, check: DAY_MS };
+  const pruneEvery = Math.min(maintenance.pruneEvery, isFull ? FULL_STORE_PRUNE_MS : Infinity);
+  const every: Record<StoreTask, number> = { prune: pruneEvery, check: DAY_MS };
   const now = Date.now();
   for (const task of STORE_TASKS) {
     const [done, failed] = [last[task], last.failed[task]];

@@ -22,7 +22,6 @@ import {
 } from '@etcd-kloset/kloset';
 import {
   type Boot,
-  FullStores,
   isStoreOutage,
   planRetention,
   type RegisteredCluster,
@@ -86,7 +85,6 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
     ...forgotten.flatMap(([folder, its]) => (its === undefined ? [] : [[folder, its.name] as const])),
   ]);
   const { clusters } = await prune(deferringStore, opened.ring, {
-    freeSpace: (await new FullStores(redis).get(store)) !== undefined,
     keepFollowedMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,
@@ -131,6 +129,7 @@ async function applyRetention(
 ): Promise<Forgotten | undefined> {
   const { config, log, redis, registry } = context;
   let name = known?.name ?? cluster.id;
+  let plan: ForgetPlan;
   try {
     let planned = await planRetention(context, store, cluster, known, signal);
     if (planned === undefined) return undefined;
@@ -142,12 +141,7 @@ async function applyRetention(
         planned = await planRetention(context, store, cluster, certain, signal);
       if (planned === undefined) return undefined;
     }
-    const { plan } = planned;
-    if (plan.stopped !== undefined)
-      return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
-    const snapshots = await applyForgetPlan(plan, new Date(), signal);
-    await recordForgottenSnapshots(redis, store, cluster.id, snapshots);
-    return { name, snapshots, stopped: undefined };
+    plan = planned.plan;
   } catch (error) {
     if (!isStoreOutage(error)) throw error;
     log.warn('Retention is skipped for a cluster while a store is unavailable.', {
@@ -157,6 +151,11 @@ async function applyRetention(
     });
     return { name, snapshots: [], stopped: undefined };
   }
+  if (plan.stopped !== undefined)
+    return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
+  const snapshots = await applyForgetPlan(plan, new Date(), signal);
+  await recordForgottenSnapshots(redis, store, cluster.id, snapshots);
+  return { name, snapshots, stopped: undefined };
 }
 
 function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): Stopped {

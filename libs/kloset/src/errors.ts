@@ -38,6 +38,10 @@ export type StoreErrorCode =
   | 'prune.too-slow'
   /** The store is full, and a snapshot that prune could not delete cannot be marked as forgotten. */
   | 'prune.store-full'
+  /** A prune could not delete something that it should have deleted. */
+  | 'prune.not-deleted'
+  /** A scheduled check could not store its report, which records how much of the data has been read. */
+  | 'check.report-not-stored'
   | 'snapshot.not-found'
   | 'snapshot.ambiguous'
   | 'snapshot.none'

@@ -105,6 +105,7 @@ export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/
 export {
   type PruneWaitOptions,
   listAfterCommit,
+  type ListAfterCommitOptions,
   listReusableObjects,
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
@@ -218,7 +219,7 @@ export {
   type WriteTime,
 } from './change-log/write-times.ts';
 export { readSegment, readSegmentRows, readRowsOfSegments } from './change-log/segment-rows.ts';
-export { renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
+export { renewFolderFiles, renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
 export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
 export { hasHostFiles } from './snapshots/host-files.ts';
 export { cacheKeyList, readKeyList, readKeySection } from './snapshots/key-list-cache.ts';

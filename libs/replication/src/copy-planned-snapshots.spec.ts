@@ -34,8 +34,8 @@ describe('copying several snapshots', () => {
     ]);
     expect(planned.objects).toBe(new Set(snapshots.flatMap(({ names }) => names)).size);
     const there = await readAllObjects(stores.to.storage);
-    // Each store has copies of its own key files.
-    for (const name of there.keys()) if (name.includes('/roots/')) there.delete(name);
+    // Each store has copies of its own key files, and its own idle flags.
+    for (const name of there.keys()) if (/\/(roots|doomed)\//.test(name)) there.delete(name);
     expect(there).toEqual(await readAllObjects(stores.from.storage));
     expect(await plan()).toMatchObject({ missing: [], present: ids(), objects: 0, bytes: 0 });
   });

@@ -1,6 +1,6 @@
 import {
   type PruneWaitOptions,
-  renewRootCopyIfDue,
+  renewFolderFiles,
   KlosetStoreError,
   listAfterCommit,
   type NeededObject,
@@ -60,7 +60,7 @@ export async function copyPlannedSnapshots(
     const failed: FailedCopy[] = [];
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missing.length > 0) {
-      await renewRootCopyIfDue(folder, listing);
+      await renewFolderFiles(folder, listing);
       await copyClusterConfigObjects(source, target, cluster, listing.configs, warn);
     }
     const lossMarkers = await readLossMarkers(source, cluster);

@@ -1,4 +1,4 @@
-import { renewRootCopyIfDue, type Store } from '@etcd-kloset/kloset';
+import { renewFolderFiles, type Store } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
 import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
 import { copyChangeLog } from './copy-change-log.ts';
@@ -112,7 +112,7 @@ async function copyObjectsAndRecord(
     done.bytes += bytes;
     progress?.({ ...done, expectedBytes });
   };
-  if (missing.length > 0) await renewRootCopyIfDue(target, listing);
+  if (missing.length > 0) await renewFolderFiles(target, listing);
   const lost = await copyRequiredObjects(
     from,
     to,

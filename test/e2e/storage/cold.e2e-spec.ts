@@ -137,7 +137,16 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const kinds = new Set(
       objects.filter((each) => !cold.includes(each)).map(({ name }) => parseObjectName(name).kind),
     );
-    expect([...kinds].sort()).toEqual(['chunk', 'config', 'key', 'roots', 'snapshot', 'store', 'table']);
+    expect([...kinds].sort()).toEqual([
+      'chunk',
+      'config',
+      'doomed',
+      'key',
+      'roots',
+      'snapshot',
+      'store',
+      'table',
+    ]);
   });
 
   it('supports snapshots, show, stats and status without reading a chunk', async () => {
@@ -192,9 +201,9 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     // The command must name the snapshot id, because `latest` may change before the retrieval completes.
     expect(stdout).toMatch(new RegExp(`etcd-kloset restore ${id} .*--thaw standard$`, 'm'));
     await expect(access(file('restored.db'))).rejects.toThrow();
-    expect(
-      (await json<ThawAnswer>('restore', 'latest', '--store', url(), '--thaw-plan')).thaw.next,
-    ).not.toContain('--thaw-plan');
+    expect((await json<ThawAnswer>('restore', 'latest', '--store', url(), '--thaw-plan')).thaw.next).toMatch(
+      /^(?!.*--thaw-plan).* --output snapshot\.db --thaw standard$/,
+    );
   });
 
   it('plans a retrieval with correct totals and costs for chunks in every state', async () => {

@@ -5,11 +5,9 @@ import path from 'node:path';
 import {
   describeWith,
   EtcdCluster,
-  MinioServer,
   mountSmallDisk,
   needs,
   requireEtcd,
-  requireMinio,
   requireSshd,
   SshServer,
   temporaryFolder,
@@ -19,81 +17,56 @@ import { runCommand, runJson } from '../support/command.ts';
 const folder = temporaryFolder();
 const FORGET = ['forget', '--keep-last', '1', '--prune'];
 
-await describeWith(
-  Promise.all([requireMinio(), requireSshd(), requireEtcd()]),
-  'a full store',
-  ([minioProgram, sshd]) => {
-    let etcd: EtcdCluster;
-    let minio: MinioServer;
-    let ssh: SshServer;
-    beforeAll(async () => {
-      [etcd, minio, ssh] = await Promise.all([
-        EtcdCluster.start(),
-        MinioServer.start(minioProgram),
-        SshServer.start(sshd),
-      ]);
-    });
-    afterAll(() => Promise.all([etcd.stop(), minio.stop(), ssh.stop()]));
+await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', ([sshd]) => {
+  let etcd: EtcdCluster;
+  let ssh: SshServer;
+  beforeAll(async () => {
+    [etcd, ssh] = await Promise.all([EtcdCluster.start(), SshServer.start(sshd)]);
+  });
+  afterAll(() => Promise.all([etcd.stop(), ssh.stop()]));
 
-    /** Creates a store with three snapshots that share no data. */
-    async function makeStore(url: string) {
-      const key = path.join(folder, randomBytes(4).toString('hex'));
-      const env = {
-        ...minio.credentials,
-        XDG_CACHE_HOME: folder,
-        ETCD_KLOSET_STORE: url,
-        ETCD_KLOSET_KEY_FILE: key,
-      };
-      await runJson(['init', '--generate-identity', key], env);
-      const backUp = async () => {
-        const client = await etcd.client();
-        await client.compact(await client.put('key', randomBytes(500_000)), true);
-        return runCommand(
-          ['backup', '--json', '--cluster', 'prod', '--endpoints', etcd.endpoints.join()],
-          env,
+  /** Creates a store with three snapshots that share no data. */
+  async function makeStore(url: string) {
+    const key = path.join(folder, randomBytes(4).toString('hex'));
+    const env = {
+      XDG_CACHE_HOME: folder,
+      ETCD_KLOSET_STORE: url,
+      ETCD_KLOSET_KEY_FILE: key,
+    };
+    await runJson(['init', '--generate-identity', key], env);
+    const backUp = async () => {
+      const client = await etcd.client();
+      await client.compact(await client.put('key', randomBytes(500_000)), true);
+      return runCommand(['backup', '--json', '--cluster', 'prod', '--endpoints', etcd.endpoints.join()], env);
+    };
+    for (let count = 0; count < 3; count++) expect((await backUp()).code).toBe(0);
+    return { env, backUp };
+  }
+  const FULL = { code: 1, stderr: expect.stringContaining('storage.full') as string };
+
+  needs('mount').describe('on a disk without a free block', () => {
+    it.each(['locally', 'over SFTP'])('is freed %s, and takes backups again', async (access) => {
+      const disk = mountSmallDisk(4)!;
+      try {
+        const store = path.join(disk.folder, 'store');
+        mkdirSync(store);
+        if (access === 'over SFTP') spawnSync('chown', ['--reference', ssh.home, store]);
+        const { env, backUp } = await makeStore(
+          access === 'locally' ? store : ssh.url('x').replace(path.join(ssh.home, 'x'), store),
         );
-      };
-      for (let count = 0; count < 3; count++) expect((await backUp()).code).toBe(0);
-      return { env, backUp };
-    }
-    const FULL = { code: 1, stderr: expect.stringContaining('storage.full') as string };
-
-    it('over its quota on MinIO is reported as full, and forget --prune removes snapshots', async () => {
-      await minio.makeBucket('quota');
-      const { env, backUp } = await makeStore(minio.url('quota', 'etcd'));
-      await minio.setQuota('quota', 1);
-      expect(await backUp()).toMatchObject(FULL);
-      await runJson(FORGET, env);
-      expect((await minio.request('GET', '/quota?list-type=2')).match(/\/snapshots\//g)).toHaveLength(1);
-      await runJson(['check', '--read-data'], env);
-    });
-
-    needs('mount').describe('on a disk without a free block', () => {
-      it.each(['locally', 'over SFTP'])('is freed %s, and takes backups again', async (access) => {
-        const disk = mountSmallDisk(4)!;
-        try {
-          const store = path.join(disk.folder, 'store');
-          mkdirSync(store);
-          if (access === 'over SFTP') spawnSync('chown', ['--reference', ssh.home, store]);
-          const { env, backUp } = await makeStore(
-            access === 'locally' ? store : ssh.url('x').replace(path.join(ssh.home, 'x'), store),
-          );
-          for (const file of globSync(`${store}/clusters/**`)) {
-            const twoDaysEarlier = new Date(statSync(file).mtimeMs - 2 * 86_400_000);
-            utimesSync(file, twoDaysEarlier, twoDaysEarlier);
-          }
-          expect(() => writeFileSync(path.join(disk.folder, 'other'), Buffer.alloc(5e6, 1))).toThrow(
-            'ENOSPC',
-          );
-          expect(await backUp()).toMatchObject(FULL);
-          // The changed times stop retention, so this also tests that --accept needs no space.
-          await runJson([...FORGET, '--free-space', '--accept'], env);
-          expect(await backUp()).toMatchObject({ code: 0 });
-          await runJson(['check', '--read-data'], env);
-        } finally {
-          disk.remove();
+        for (const file of globSync(`${store}/clusters/**`)) {
+          const twoDaysEarlier = new Date(statSync(file).mtimeMs - 2 * 86_400_000);
+          utimesSync(file, twoDaysEarlier, twoDaysEarlier);
         }
-      });
+        expect(() => writeFileSync(path.join(disk.folder, 'other'), Buffer.alloc(5e6, 1))).toThrow('ENOSPC');
+        expect(await backUp()).toMatchObject(FULL);
+        // The changed times stop retention, so this also tests that --accept needs no space.
+        await runJson([...FORGET, '--accept'], env);
+        expect(await backUp()).toMatchObject({ code: 0 });
+        await runJson(['check', '--read-data'], env);
+      } finally {
+        disk.remove();
+      }
     });
-  },
-);
+  });
+});

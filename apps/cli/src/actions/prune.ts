@@ -33,16 +33,14 @@ export async function runPrune(
   {
     cluster,
     dryRun,
-    freeSpace,
     keepChangeLog,
-  }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'freeSpace' | 'keepChangeLog'>,
+  }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'keepChangeLog'>,
   report: Report,
   signal?: AbortSignal,
 ) {
   const { clusters } = await pruneStore(store, ring, {
     cluster,
     dryRun,
-    freeSpace,
     keepFollowedMs: keepChangeLog,
     signal,
   });
@@ -50,7 +48,7 @@ export async function runPrune(
   const names = new Map(named.map((each) => [each.cluster.id, each.name]));
   const clusterName = ({ cluster: id }: PrunedCluster): string => names.get(id) ?? id;
   for (const each of clusters) {
-    for (const warning of each.warnings) report.warn(warning);
+    for (const warning of each.warnings) if (warning !== each.stopped?.message) report.warn(warning);
     if (each.stopped === undefined) continue;
     const { message, advice } = each.stopped;
     report.warn(`${clusterName(each)} could not be pruned completely: ${message}. ${advice ?? ''}`.trim());

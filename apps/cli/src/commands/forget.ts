@@ -14,10 +14,7 @@ const common = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
 const defineKeepOption = (periods: string) =>
   value('N', `keep one snapshot (the newest) for each of the last N ${periods}`, parseKeepCount);
 
-const sharedPruneOptions = {
-  freeSpace: flag(
-    'for a full store: let `prune` delete data without the 48-hour delay if no running backup can use it',
-  ),
+const keepChangeLogOption = {
   keepChangeLog: withFormerName(
     'keepFollowed',
     value(
@@ -60,7 +57,7 @@ export const forgetOptions = {
   ),
   dryRun: flag('only show what would be forgotten, and why the other snapshots are kept', { letter: 'n' }),
   prune: flag('run `prune` afterwards'),
-  ...sharedPruneOptions,
+  ...keepChangeLogOption,
   undo: flag('unmark the given snapshots, if `prune` has not deleted them yet'),
   accept: flag('continue after a safety check has stopped `forget` and you have reviewed the cause', {
     commandLineOnly: true,
@@ -101,7 +98,7 @@ than its schedule explains. The exit code is then 1. Needs a maintenance key or 
 export const pruneOptions = {
   ...storeOption,
   ...clusterOption,
-  ...sharedPruneOptions,
+  ...keepChangeLogOption,
   dryRun: flag('only show what would be deleted', { letter: 'n' }),
   ...common,
 } as const;

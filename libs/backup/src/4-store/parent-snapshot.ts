@@ -4,7 +4,7 @@ import {
   isObjectError,
   readDamagedDigests,
   isBackdatedId,
-  renewRootCopyIfDue,
+  renewFolderFiles,
   detectLateArrival,
   findLatestSnapshot,
   type LatestOfCluster,
@@ -90,7 +90,7 @@ export async function renewKeyFileCopies(
 ): Promise<void> {
   try {
     const [cluster, { listing }] = await Promise.all([opening, parent]);
-    await renewRootCopyIfDue(cluster, listing);
+    await renewFolderFiles(cluster, listing);
   } catch {
     // The backup awaits the same promises and reports the error.
   }

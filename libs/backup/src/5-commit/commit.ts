@@ -8,7 +8,7 @@ import {
   snapshotName,
   withoutCacheOrOlderVersions,
   decryptRecordSummary,
-  type PruneWaitOptions,
+  type ListAfterCommitOptions,
   type Cluster,
   type NeededObject,
   type PlainRecord,
@@ -59,7 +59,10 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
   const since = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
-  await requireRecordAndObjectsStored(cluster, summary.id, needs, { since });
+  await requireRecordAndObjectsStored(cluster, summary.id, needs, {
+    since,
+    backup: { parent: summary.parent },
+  });
   return final;
 }
 
@@ -112,7 +115,7 @@ function encryptRecordWithSize(
   return { parts: encryptRecord(cluster.ring, cluster.id, counted, map, needs), summary: counted };
 }
 
-interface CompleteOptions extends PruneWaitOptions {
+interface CompleteOptions extends ListAfterCommitOptions {
   /**
    * Since when, by the store's clock, the snapshot has relied on existing objects. If omitted, that time is
    * not checked.
@@ -133,8 +136,7 @@ export async function requireRecordAndObjectsStored(
   needs: readonly NeededObject[],
   { since, again = 'Run the backup again', ...options }: CompleteOptions = {},
 ): Promise<void> {
-  const promised = new Map(since === undefined ? [] : [[id, since]]);
-  const { chunks, tables, snapshots } = await listAfterCommit(cluster, promised, options);
+  const { chunks, tables, snapshots } = await listAfterCommit(cluster, new Map([[id, since]]), options);
   const missing = needs.filter(
     ({ kind, digest, size }) => (kind === 'chunk' ? chunks : tables).get(digest) !== size,
   );

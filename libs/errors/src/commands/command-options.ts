@@ -135,11 +135,11 @@ export interface CommandOptions {
     & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'latest' | 'since' | 'until' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
     & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
   'forget':
-    & Flags<'dryRun' | 'prune' | 'freeSpace' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
+    & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'prune':
-    & Flags<'freeSpace' | 'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'pin':

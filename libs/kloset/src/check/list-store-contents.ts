@@ -65,7 +65,7 @@ export async function listStoreContents(
       continue;
     }
     bytes += size;
-    if (parsed.kind === 'monitoring') continue;
+    if (parsed.kind === 'monitoring' || parsed.kind === 'probe') continue;
     if (parsed.kind === 'store') hasStoreFile = true;
     else if (parsed.kind === 'key') keyFiles.push(name);
     else if (parsed.cluster === '') announcements.push(name);

@@ -9,6 +9,9 @@ export const EPOCHS_PREFIX = 'epochs/';
 
 export const CLUSTERS_PREFIX = 'clusters/';
 
+/** The object with which a prune tests whether the store is full. It remains only if it is locked. */
+export const SPACE_PROBE = `${CLUSTERS_PREFIX}space-probe`;
+
 /**
  * The change log gains an object every minute, so it is kept outside the cluster folders, which every backup
  * lists.
@@ -43,6 +46,7 @@ export type ObjectKind =
   | 'doomed'
   | 'followed'
   | 'monitoring'
+  | 'probe'
   | MarkerKind
   | 'unknown';
 
@@ -193,6 +197,7 @@ export interface ParsedName {
 
 export function parseObjectName(name: string): ParsedName {
   if (name === STORE_FILE) return { kind: 'store', cluster: '', id: name };
+  if (name === SPACE_PROBE) return { kind: 'probe', cluster: '', id: name };
   for (const [kind, pattern] of PATTERNS) {
     const match = pattern.exec(name);
     if (match) return { kind, cluster: /^[0-9a-f]{32}$/.test(match[1]!) ? match[1]! : '', id: match[2]! };

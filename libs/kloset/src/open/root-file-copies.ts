@@ -21,6 +21,7 @@ import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
+import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { getObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import {
   encodeRootCopy,
@@ -53,6 +54,22 @@ const MAX_COPIES = 4;
 const READ_CONCURRENCY = 16;
 
 const CLUSTER_CONCURRENCY = 8;
+
+/**
+ * Renews the small files that every cluster's folder should have: the copy of the root files, and the idle flags. Every
+ * backup and copy calls this. It needs no key, and storage errors only cause warnings.
+ */
+export async function renewFolderFiles(
+  folder: Pick<Cluster, 'store' | 'id'>,
+  listing: Pick<ClusterListing, 'roots' | 'deletionLists'>,
+): Promise<void> {
+  await Promise.all([
+    renewRootCopyIfDue(folder, listing),
+    runBestEffort(folder.store, 'The idle flags of prune were not written', (signal) =>
+      writeMissingIdleFlags(folder, listing.deletionLists, signal),
+    ),
+  ]);
+}
 
 /**
  * Renews the copy of `kloset.json` and the key files in a cluster's folder once it is a week old, and

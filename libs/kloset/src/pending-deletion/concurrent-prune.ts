@@ -10,14 +10,15 @@ import {
   restartGracePeriod,
   readUnverifiedDeletionList,
 } from './deletion-lists.ts';
+import { findLastFlagDeletion, isIdleFlagId } from './idle-flags.ts';
 
 /**
  * Prune holds no lock, so `copy`, `pin` and `forget --undo` use these functions to stay safe while one may be
  * running.
  *
- * They rely on one guarantee of prune/prune-cluster.ts: a prune writes a deletion list before it deletes
- * anything, and finishes those deletions within `settledMs`. So a caller first makes its own change, then
- * waits until the relevant lists are that old, and then checks what still exists.
+ * They rely on one guarantee of prune/prune-cluster.ts: a prune announces its deletions with a deletion
+ * list or an idle flag, and finishes them within `settledMs`. So a caller first makes its own change, then
+ * waits until the relevant announcements are that old, and then checks what still exists.
  */
 
 type Folder = Pick<Cluster, 'store' | 'id'>;
@@ -46,13 +47,13 @@ export async function confirmSnapshotKept(
     const lists = await listDeletionLists(folder, options.signal);
     const now = await readStoreClock(folder.store);
     const { digest } = deletionEntryForRecord(snapshot);
-    const listTimes: Date[] = [];
+    const announcements = [Math.min(+now, findLastFlagDeletion(lists, 'records'))];
     for (const [id, written] of lists) {
       if (+now - +written >= deletionTimings(folder.store).settledMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
-        listTimes.push(written);
+        announcements.push(+written);
     }
-    if (!(await waitForRunningPrunes(folder, listTimes, now, options)) || (await exists())) return;
+    if (!(await waitForRunningPrunes(folder, announcements, now, options)) || (await exists())) return;
   }
   throw new KlosetStoreError(
     'snapshot.not-found',
@@ -73,11 +74,11 @@ export async function confirmSnapshotKept(
  */
 async function waitForRunningPrunes(
   { store }: Folder,
-  written: readonly Date[],
+  written: readonly (Date | number)[],
   now: Date,
   { signal, onWait }: PruneWaitOptions,
 ): Promise<boolean> {
-  const last = Math.max(0, ...written.map(Number));
+  const last = written.reduce<number>((latest, time) => Math.max(latest, +time), 0);
   const leftMs = last + deletionTimings(store).settledMs - now.getTime();
   if (leftMs <= 0) return false;
   onWait?.(
@@ -149,27 +150,50 @@ export async function protectFromPrune(
   return { since, listing: await listClusterObjects(folder, options.signal), expiring: [] };
 }
 
+export interface ListAfterCommitOptions extends PruneWaitOptions {
+  /** Set for a backup, which reuses only the objects of its parent. A copy may reuse any object. */
+  readonly backup?: { readonly parent?: string | undefined } | undefined;
+}
+
 /**
- * Lists a cluster's folder after new records were written, so that the caller can verify their objects. If a
- * record was written too late, for example because the host was suspended, a prune may be deleting its
- * objects. The listing then waits for that prune.
+ * Lists a cluster's folder after new records were written, so that the caller can verify their objects. The listing
+ * waits for a prune that may be deleting those objects. That is possible if the prune is freeing a full store, or if a
+ * record was written too late, for example because the host was suspended.
  *
- * @param since for each new snapshot, when it started to rely on existing objects, by the store's clock
+ * @param since for each new snapshot, when it started to rely on existing objects, by the store's clock, if that is known
  */
 export async function listAfterCommit(
   folder: Folder,
-  since: ReadonlyMap<string, Date>,
-  options: PruneWaitOptions = {},
+  since: ReadonlyMap<string, Date | undefined>,
+  options: ListAfterCommitOptions = {},
 ): Promise<ClusterListing> {
   const listing = await listClusterObjects(folder, options.signal);
-  const { backupMs } = deletionTimings(folder.store);
-  const isLate = [...since].some(([id, began]) => +(listing.arrivals.get(id) ?? 0) - +began > backupMs);
-  if (!isLate) return listing;
-  const lists = await listDeletionLists(folder, options.signal);
-  await waitForRunningPrunes(folder, [...lists.values()], await readStoreClock(folder.store), options);
+  const { backupMs, settledMs } = deletionTimings(folder.store);
+  const arrival = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
+  const duration = (id: string): number => arrival(id) - +(since.get(id) ?? NaN);
+  const isSafeBackup = (id: string): boolean => {
+    if (options.backup === undefined || !(duration(id) <= backupMs / 2)) return false;
+    // Every prune that has missed the new record has seen the parent, and the backup's own objects are too young.
+    const { parent } = options.backup;
+    return parent === undefined || arrival(parent) + settledMs <= arrival(id);
+  };
+  const flagDeletion = findLastFlagDeletion(listing.deletionLists, 'data');
+  const announcements = [...since.keys()]
+    .filter((id) => flagDeletion + settledMs > arrival(id) && !isSafeBackup(id))
+    .map((id) => Math.min(flagDeletion, arrival(id)));
+  const isLate = [...since.keys()].some((id) => duration(id) > backupMs);
+  if (!isLate && announcements.length === 0) return listing;
+  const lists = isLate ? [...(await listDeletionLists(folder, options.signal)).values()] : [];
+  await waitForRunningPrunes(
+    folder,
+    [...announcements, ...lists],
+    await readStoreClock(folder.store),
+    options,
+  );
   return listClusterObjects(folder, options.signal);
 }
 
 async function tryReadDeletionList(folder: Folder, id: string): Promise<readonly NeededObject[]> {
+  if (isIdleFlagId(id)) return [];
   return (await ignoreObjectError(readUnverifiedDeletionList(folder, id))) ?? [];
 }

@@ -16,6 +16,7 @@ import {
 import { type Cluster, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { putObject, readObject } from '../store/read-object.ts';
+import { isIdleFlagId } from './idle-flags.ts';
 
 type Folder = Pick<Cluster, 'store' | 'id'>;
 
@@ -113,7 +114,7 @@ export class DeletionLists {
   async refresh(listed: ReadonlyMap<string, Date>): Promise<void> {
     for (const id of this.#lists.keys()) if (!listed.has(id)) this.#lists.delete(id);
     for (const [id, written] of listed) {
-      if (!this.#lists.has(id)) this.#lists.set(id, await this.#readList(id, written));
+      if (!this.#lists.has(id) && !isIdleFlagId(id)) this.#lists.set(id, await this.#readList(id, written));
     }
     this.#named = new Map();
     for (const list of this.#lists.values()) {

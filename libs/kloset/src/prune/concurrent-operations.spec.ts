@@ -82,6 +82,25 @@ const readRecordFor = ({ summary }: SnapshotParts): Promise<Buffer> =>
   test.storage.get(snapshotName(cluster.id, summary.id));
 
 describe('operations that overlap with a prune', () => {
+  it('may upload an object again that other prunes have deleted since this one listed it', async () => {
+    const old = await backUp();
+    await backUp();
+    await forget(old);
+    await run();
+    advanceHours(49);
+    const name = chunkName(cluster.id, old.needs[0]!.digest);
+    const bytes = await test.storage.get(name);
+    meanwhile = {
+      when: isList,
+      async what() {
+        await test.storage.delete(name);
+        await test.storage.put(name, bytes);
+      },
+    };
+    expect((await run()).freed.objects).toBe(2);
+    expect(await test.storage.stat(name)).toBeDefined();
+  });
+
   it('restart the grace period of an object that was needed again in between', async () => {
     const parent = await backUp();
     await backUp();

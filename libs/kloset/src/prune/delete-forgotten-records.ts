@@ -4,9 +4,9 @@ import { isPinned, readMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKept } from '../retention/forget.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { deletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
-import { deleteRevocably } from './full-store.ts';
+import { announceWithFlag, filterWithoutOldLists } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
-import { tooSlowError } from './prune-errors.ts';
+import { listRequiredError, notDeletedError, tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 
 export async function deleteForgottenRecords(
@@ -20,7 +20,8 @@ export async function deleteForgottenRecords(
   if (candidates.length === 0) return;
   const anomaly = findAnomaly(present, { accepted: history.last?.arrived, every: history.last?.every });
   if (anomaly !== undefined) {
-    run.warnings.add(`no forgotten snapshot was deleted: ${anomaly.message}`);
+    const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';
+    run.recordFailure(notDeletedError(`no forgotten snapshot was deleted: ${anomaly.message}`, advice));
     return;
   }
   const all = [...present, ...forgotten].sort((a, b) => +a.time - +b.time);
@@ -46,17 +47,23 @@ export async function deleteForgottenRecords(
           folder[kind].has(digest) && isNeededByDeleted(kind, digest) && !isNeeded(kind, digest),
       ),
     ];
+    let flagDeletedAt: Date | undefined;
     if (!(await run.tryWriting(() => run.announceDeletions(announcement)))) {
-      await deleteRecordsUnannounced(run, left, folder);
-      break;
+      flagDeletedAt = await announceWithFlag(run, 'records');
+      if (flagDeletedAt === undefined) break;
+      const unlisted = await filterWithoutOldLists(run, folder, left, flagDeletedAt);
+      if (unlisted.length < left.length) run.recordFailure(listRequiredError(left.length - unlisted.length));
+      left = unlisted;
     }
     left = await filterStillForgotten(run, left);
     const before = left.length;
-    while (left.length > 0 && (await run.isAnnouncementFresh())) {
+    while (left.length > 0 && (await run.isAnnouncementFresh(flagDeletedAt))) {
       await forEachConcurrently(left.slice(0, DELETE_CONCURRENCY), { atOnce: DELETE_CONCURRENCY }, (id) =>
         deleteRecord(run, id, folder),
       );
       left = left.slice(DELETE_CONCURRENCY);
+      // Version 0.2.0 does not wait for an idle flag, so its pins are noticed as early as possible.
+      if (flagDeletedAt !== undefined && left.length > 0) left = await filterStillForgotten(run, left);
     }
     if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
   }
@@ -64,27 +71,7 @@ export async function deleteForgottenRecords(
 }
 
 async function deleteRecord(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
-  if (await run.removals.delete(snapshotName(run.cluster.id, id), folder.record.get(id)))
-    await finishDeletion(run, id, folder);
-}
-
-async function deleteRecordsUnannounced(
-  run: PruneRun,
-  ids: readonly string[],
-  folder: PruneListing,
-): Promise<void> {
-  for (let start = 0; start < ids.length; start += DELETE_CONCURRENCY) {
-    const deleted = await deleteRevocably(
-      run,
-      ids.slice(start, start + DELETE_CONCURRENCY),
-      (id) => folder.record.get(id)!,
-      (batch) => filterStillForgotten(run, batch),
-    );
-    for (const id of deleted) await finishDeletion(run, id, folder);
-  }
-}
-
-async function finishDeletion(run: PruneRun, id: string, folder: PruneListing): Promise<void> {
+  if (!(await run.removals.delete(snapshotName(run.cluster.id, id), folder.record.get(id)))) return;
   run.removals.countFreed(folder.record.get(id)!.size);
   run.removed.push(id);
   run.records.delete(id);

@@ -2,9 +2,9 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import { minimumStorageDays } from '@etcd-kloset/storage';
 import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { deletionTimings } from '../store/store.ts';
+import { deletionTimings, readStoreClock } from '../store/store.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
-import { type PruneListing } from './list-for-prune.ts';
+import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { tooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
@@ -27,22 +27,27 @@ export async function deleteDueObjects(run: PruneRun, folder: PruneListing, now:
   }
   while (left.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
-    const refreshedAt = await refreshRecordsAndLists(run);
-    left = left.filter((object) => isGracePeriodOver(run, folder, object, now));
+    const refreshedAt = await readStoreClock(run.cluster.store);
+    // Since `folder` was listed, other prunes may have deleted an object and its list, so that a copy uploads it again.
+    const current = run.options.dryRun ? folder : await listForPrune(run.cluster, run.options.signal);
+    await refreshRecordsAndLists(run);
+    left = left.filter(
+      (object) => current[object.kind].has(object.digest) && isGracePeriodOver(run, current, object, now),
+    );
     const before = left.length;
     while (left.length > 0 && (await run.isYoungerThan(refreshedAt, freshMs))) {
-      await forEachConcurrently(
-        left.slice(0, DELETE_CONCURRENCY),
-        { atOnce: DELETE_CONCURRENCY },
-        async ({ kind, digest, size }) => {
-          const name = (kind === 'chunk' ? chunkName : tableName)(run.cluster.id, digest);
-          if (await run.removals.delete(name, folder[kind].get(digest))) run.removals.countFreed(size);
-        },
+      await forEachConcurrently(left.slice(0, DELETE_CONCURRENCY), { atOnce: DELETE_CONCURRENCY }, (object) =>
+        deleteObject(run, object),
       );
       left = left.slice(DELETE_CONCURRENCY);
     }
     if (left.length > 0 && left.length === before) throw tooSlowError(run.cluster);
   }
+}
+
+export async function deleteObject(run: PruneRun, object: NeededObject): Promise<void> {
+  const name = (object.kind === 'chunk' ? chunkName : tableName)(run.cluster.id, object.digest);
+  if (await run.removals.delete(name, object)) run.removals.countFreed(object.size);
 }
 
 export function isGracePeriodOver(

@@ -1,4 +1,5 @@
-import { type Scenario, ALL_SAFEGUARDS, searchForLoss } from './testing/deletion-model.ts';
+import { searchForLoss } from './testing/deletion-model.ts';
+import { ALL_SAFEGUARDS, type Scenario } from './testing/deletion-model-state.ts';
 
 const HOUR_MS = 3_600_000;
 

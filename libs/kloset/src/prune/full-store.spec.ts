@@ -3,25 +3,35 @@ import { checkStore } from '../check/check-store.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { type Cluster, clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { snapshotName } from '../format/object-names.ts';
+import { deletionListName, snapshotName, SPACE_PROBE } from '../format/object-names.ts';
 import { deferMarkersIfFull } from '../markers/deferred-markers.ts';
-import { putMarker } from '../markers/markers.ts';
-import { forgetSnapshot, pinSnapshot, unforget } from '../retention/forget.ts';
+import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
+import {
+  findLastFlagDeletion,
+  FLAG_BASELINE,
+  IDLE_FLAGS,
+  isIdleFlagId,
+  writeMissingIdleFlags,
+} from '../pending-deletion/idle-flags.ts';
+import { forgetSnapshot, pinSnapshot } from '../retention/forget.ts';
+import { deletionTimings } from '../store/store.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune } from './prune.ts';
-import { type PrunedCluster } from './prune-run.ts';
+import { DELETE_CONCURRENCY, type PrunedCluster } from './prune-run.ts';
 
 let test: TestStore;
 let cluster: Cluster;
 let clock: TestClock;
-/** Whether the pruning process's writes are rejected. Other operations write to `test.storage`, which accepts them. */
-let isFull: boolean;
+/** The largest write that the pruning process may make. Other operations write to `test.storage`, which accepts all. */
+let freeBytes: number;
 
 beforeEach(async () => {
   clock = { now: new Date('2026-06-01T00:00:00Z') };
   test = await makeTestStore((storage) => withTestClock(storage, clock));
   cluster = clusterByName(test.store, test.ring, 'prod');
-  isFull = true;
+  await writeMissingIdleFlags(cluster, new Map());
+  advanceHours(1);
+  freeBytes = 0;
 });
 afterEach(() => test.remove());
 
@@ -40,12 +50,14 @@ async function backUp(main: number, hours: number, parent?: SnapshotParts): Prom
 /** Runs `forget --prune`. `beforeDelete` runs just before each deletion reaches the storage. */
 async function forgetAndPrune(
   snapshots: readonly SnapshotParts[],
-  { beforeDelete, freeSpace }: { beforeDelete?: (name: string) => Promise<void>; freeSpace?: boolean } = {},
+  beforeDelete?: (name: string) => Promise<void>,
 ): Promise<PrunedCluster> {
   const storage: Storage = {
     ...test.storage,
-    put: (...args) =>
-      isFull ? Promise.reject(new StorageError('storage.full', 'Full.')) : test.storage.put(...args),
+    put: (name, parts) =>
+      Buffer.concat([parts].flat()).length > freeBytes
+        ? Promise.reject(new StorageError('storage.full', 'Full.'))
+        : test.storage.put(name, parts),
     async delete(name) {
       await beforeDelete?.(name);
       await test.storage.delete(name);
@@ -53,7 +65,7 @@ async function forgetAndPrune(
   };
   const store = deferMarkersIfFull({ ...test.store, storage });
   for (const { summary } of snapshots) await forgetSnapshot({ ...cluster, store }, summary.id, clock.now);
-  return (await prune(store, test.ring, { freeSpace, now: () => clock.now })).clusters[0]!;
+  return (await prune(store, test.ring, { now: () => clock.now })).clusters[0]!;
 }
 
 async function countStoredObjects({ needs }: SnapshotParts): Promise<number> {
@@ -64,17 +76,6 @@ async function countStoredObjects({ needs }: SnapshotParts): Promise<number> {
 const listSnapshots = async (): Promise<readonly string[]> => (await listClusterObjects(cluster)).snapshots;
 const isIntact = async (): Promise<boolean> =>
   (await checkStore(test.store, { ring: test.ring, readData: true, note: false })).sound;
-
-/** Returns a `beforeDelete` hook that runs another process's operation once, after the store has got space again. */
-function raceAt(folder: string, operation: () => Promise<unknown>): (name: string) => Promise<void> {
-  let hasRun = false;
-  return async (name) => {
-    if (hasRun || !name.includes(folder)) return;
-    hasRun = true;
-    isFull = false;
-    await operation();
-  };
-}
 
 describe('prune in a store that rejects every write', () => {
   it('deletes forgotten snapshots and their data at once if no running backup can use it', async () => {
@@ -121,52 +122,107 @@ describe('prune in a store that rejects every write', () => {
   it('deletes objects whose grace period has ended, even if all snapshots are recent', async () => {
     const old = await backUp(1, 1);
     const next = await backUp(2, 47);
-    isFull = false;
+    freeBytes = Infinity;
     await forgetAndPrune([old]);
     advanceHours(47);
     await backUp(3, 2);
     await test.storage.delete(snapshotName(cluster.id, next.summary.id));
-    isFull = true;
+    freeBytes = 0;
     await forgetAndPrune([]);
     expect(await countStoredObjects(old)).toBe(0);
   });
 
-  it.each<[string, (id: string) => Promise<void>]>([
-    ['pinned', (id) => pinSnapshot(cluster, id)],
-    ['no longer forgotten', (id) => unforget(cluster, id)],
-  ])('keeps a snapshot that is %s just before its deletion', async (_change, operation) => {
+  it('keeps a record while an old deletion list names its data, because a backup may still use it', async () => {
     const old = await backUp(1, 1);
-    await backUp(2, 25);
-    await putMarker(cluster, 'forgotten', old.summary.id, {}, clock.now);
-    const result = await forgetAndPrune([], {
-      beforeDelete: raceAt('/snapshots/', () => operation(old.summary.id)),
-    });
-    expect(result.removed).toEqual([]);
-    expect(await listSnapshots()).toContain(old.summary.id);
-    expect(await isIntact()).toBe(true);
+    await putDeletionList(cluster, old.needs, clock.now);
+    await backUp(2, 30);
+    expect(await forgetAndPrune([old])).toMatchObject({ removed: [], stopped: { code: 'prune.store-full' } });
+    expect(await countStoredObjects(old)).toBe(3);
   });
 
-  describe('when a copy commits a snapshot just before the deletion of its data', () => {
-    let old: SnapshotParts;
-    let commitCopy: () => Promise<unknown>;
+  it.each(['records', 'data'] as const)('fails if it cannot delete the idle flag for %s', async (flag) => {
+    const old = await backUp(1, 1);
+    await backUp(2, 25);
+    const { removed, stopped } = await forgetAndPrune([old], (name) =>
+      name.endsWith(IDLE_FLAGS[flag])
+        ? Promise.reject(new StorageError('storage.locked', 'Locked.'))
+        : Promise.resolve(),
+    );
+    expect(stopped).toMatchObject({
+      code: 'prune.store-full',
+      message: expect.stringContaining('Locked') as string,
+    });
+    expect(removed).toHaveLength(flag === 'records' ? 0 : 1);
+    expect(await countStoredObjects(old)).toBe(3);
+  });
+
+  it('deletes nothing in a folder without idle flags, because no other operation would notice', async () => {
+    const old = await backUp(1, 1);
+    await backUp(2, 25);
+    for (const id of [FLAG_BASELINE, ...Object.values(IDLE_FLAGS)])
+      await test.storage.delete(deletionListName(cluster.id, id));
+    expect(await forgetAndPrune([old])).toMatchObject({
+      removed: [],
+      stopped: { code: 'prune.store-full', advice: expect.stringContaining('older version') as string },
+    });
+    expect(await countStoredObjects(old)).toBe(3);
+  });
+
+  it('stops deleting data when its announcement is too old', async () => {
+    const old = await backUp(1, 1);
+    await backUp(2, 25);
+    const result = await forgetAndPrune([old], (name) => {
+      if (name.endsWith(IDLE_FLAGS.data)) advanceHours(0.1);
+      return Promise.resolve();
+    });
+    expect(result.stopped?.code).toBe('prune.too-slow');
+    expect(await countStoredObjects(old)).toBe(3);
+  });
+
+  describe('notices version 0.2.0, which ignores the idle flags, before the next batch of deletions:', () => {
+    let forgotten: SnapshotParts[];
     beforeEach(async () => {
-      old = await backUp(1, 1);
-      await backUp(2, 25);
-      const name = snapshotName(cluster.id, old.summary.id);
-      const record = await test.storage.get(name);
-      commitCopy = () => test.storage.put(name, record);
+      forgotten = [];
+      for (let main = 1; main <= DELETE_CONCURRENCY + 1; main++) forgotten.push(await backUp(main, 1));
+      await backUp(100, 25);
     });
 
-    it('writes the data back', async () => {
-      await forgetAndPrune([old], { beforeDelete: raceAt('/chunks/', commitCopy) });
-      expect(await listSnapshots()).toContain(old.summary.id);
+    it('it keeps a snapshot that has been pinned', async () => {
+      const last = forgotten.at(-1)!;
+      await forgetAndPrune(forgotten, async (name) => {
+        if (!name.endsWith(`/snapshots/${forgotten[0]!.summary.id}`)) return;
+        const pace = { ...deletionTimings(test.store), settledMs: 0 };
+        await pinSnapshot({ ...cluster, store: { ...test.store, pace } }, last.summary.id);
+      });
+      expect(await listSnapshots()).toEqual([last.summary.id, expect.any(String)]);
       expect(await isIntact()).toBe(true);
     });
 
-    it('fails if the data cannot be written back', async () => {
-      const beforeDelete = raceAt('/chunks/', () => commitCopy().then(() => (isFull = true)));
-      expect((await forgetAndPrune([old], { beforeDelete })).stopped?.code).toBe('prune.incomplete');
+    it('it keeps the data of a snapshot that has been copied', async () => {
+      const batch = new Set<string>();
+      let copy: SnapshotParts | undefined;
+      await forgetAndPrune(forgotten, async (name) => {
+        if (!name.includes('/chunks/') || batch.add(name.split('/').at(-1)!).size !== DELETE_CONCURRENCY)
+          return;
+        const untouched = forgotten.find(({ needs }) => needs.every(({ digest }) => !batch.has(digest)));
+        copy = await backUp(101, 0, untouched);
+      });
+      expect(await countStoredObjects(copy!)).toBeGreaterThan(3);
+      expect(await isIntact()).toBe(true);
     });
+  });
+
+  it('writes the idle flags again, and schedules the remaining data, once its deletions have made space', async () => {
+    const [old, recent] = [await backUp(1, 30), await backUp(2, 30)];
+    await backUp(3, 1);
+    const { waiting, warnings } = await forgetAndPrune([old, recent], (name) => {
+      if (name.includes('/chunks/')) freeBytes = Infinity;
+      return Promise.resolve();
+    });
+    expect({ waiting, warnings }).toMatchObject({ waiting: [{ why: 'grace', objects: 3 }], warnings: [] });
+    const { deletionLists } = await listClusterObjects(cluster);
+    expect(findLastFlagDeletion(deletionLists, 'data')).toBe(+clock.now);
+    expect([...deletionLists.keys()].filter((id) => !isIdleFlagId(id))).toHaveLength(1);
   });
 
   it('deletes no data while a needed object is missing', async () => {
@@ -179,8 +235,11 @@ describe('prune in a store that rejects every write', () => {
   it('fails if a locked snapshot can be neither deleted nor marked as forgotten', async () => {
     const old = await backUp(1, 1);
     await backUp(2, 25);
-    const beforeDelete = (): Promise<void> => Promise.reject(new StorageError('storage.locked', 'Locked.'));
-    expect(await forgetAndPrune([old], { beforeDelete })).toMatchObject({
+    const beforeDelete = (name: string): Promise<void> =>
+      name.includes('/snapshots/')
+        ? Promise.reject(new StorageError('storage.locked', 'Locked.'))
+        : Promise.resolve();
+    expect(await forgetAndPrune([old], beforeDelete)).toMatchObject({
       removed: [],
       stopped: { code: 'prune.store-full' },
     });
@@ -189,15 +248,19 @@ describe('prune in a store that rejects every write', () => {
 });
 
 it.each([
-  [false, 3],
-  [true, 0],
-])(
-  'prune with freeSpace=%s in a store that accepts writes leaves %i objects of a forgotten snapshot',
-  async (freeSpace, count) => {
-    const old = await backUp(1, 1);
-    await backUp(2, 25);
-    isFull = false;
-    await forgetAndPrune([old], { freeSpace });
-    expect(await countStoredObjects(old)).toBe(count);
-  },
-);
+  ['waits for the grace period in a store that has space', Infinity, 3],
+  ['deletes data at once in a store that accepts lists, but no chunk', 100_000, 0],
+])('prune %s', async (_behaviour, space, count) => {
+  const old = await backUp(1, 1);
+  await backUp(2, 25);
+  freeBytes = space;
+  await forgetAndPrune([old]);
+  expect(await countStoredObjects(old)).toBe(count);
+  expect(await test.storage.stat(SPACE_PROBE)).toBeUndefined();
+});
+
+it('a locked space probe is not reported by check', async () => {
+  await backUp(1, 1);
+  await test.storage.put(SPACE_PROBE, Buffer.from('random'));
+  expect(await checkStore(test.store)).toMatchObject({ sound: true, warnings: [] });
+});

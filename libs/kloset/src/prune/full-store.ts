@@ -1,110 +1,155 @@
-import { describeError } from '@etcd-kloset/errors';
-import { type ObjectInfo } from '@etcd-kloset/storage';
-import { mapConcurrently } from '@etcd-kloset/timing';
-import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
-import { isBackdatedId } from '../format/object-names.ts';
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import { isObjectError } from '../errors.ts';
+import { deletionListName, isBackdatedId, SPACE_PROBE } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { deletionTimings } from '../store/store.ts';
-import { isGracePeriodOver, listUnneededObjects } from './delete-unneeded-objects.ts';
+import { isStoreFull } from '../markers/deferred-markers.ts';
+import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import {
+  FLAG_BASELINE,
+  FLAG_TOLERANCE_MS,
+  IDLE_FLAGS,
+  type IdleFlag,
+  writeMissingIdleFlags,
+} from '../pending-deletion/idle-flags.ts';
+import { deletionTimings, readStoreClock, type Store } from '../store/store.ts';
+import { deleteObject, isGracePeriodOver, listUnneededObjects } from './delete-unneeded-objects.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
-import { type PruneRun } from './prune-run.ts';
+import { cannotAnnounceError, tooSlowError } from './prune-errors.ts';
+import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
 
 /**
- * A full store accepts no deletion list, and its backups cannot wait two days for space. Two rules replace the
- * announcement and the grace period there:
+ * A full store accepts no deletion list, and its backups cannot wait two days for space. Two rules replace the list and
+ * the grace period there:
  *
- * - An object is deleted early only if no backup that began within `backupMs` can use it.
- * - Every deletion is revocable. Other operations write their record or marker and then check what exists. Prune
- *   deletes and then reads the records and markers. So one of the two sees the other: either the operation reports
- *   that it failed, or prune writes the object back.
+ * - A prune announces its deletions by deleting an idle flag, and then reads the records and markers again. Other
+ *   operations write first and then read the flag. So either the prune sees the change, or the operation waits for the
+ *   prune and then checks what exists. Neither relies on a later step of the other, so both may be killed at any time.
+ * - An object is deleted early only if no backup that began within `backupMs` is likely to use it, so that running backups
+ *   succeed.
  */
 
-/** The number of objects that are in memory while their deletion is revocable. */
-const BATCH_SIZE = 4;
+/** The size of a chunk. A backup that failed for lack of space has left less than this. */
+const PROBE_BYTES = 8 * 1024 * 1024;
 
-/**
- * Deletes objects, and writes back those that turn out to be needed. An object that cannot be read stays.
- *
- * @param filterUnneeded reads the store again, and returns the items that are still not needed
- * @returns the deleted items
- * @throws KlosetStoreError `prune.incomplete` if a needed object could not be written back
- */
-export async function deleteRevocably<Item>(
-  run: PruneRun,
-  items: readonly Item[],
-  getInfo: (item: Item) => ObjectInfo,
-  filterUnneeded: (items: readonly Item[]) => Promise<readonly Item[]>,
-): Promise<readonly Item[]> {
-  const { storage } = run.cluster.store;
-  const { dryRun, signal } = run.options;
-  if (dryRun) return items;
-  const contents = new Map<Item, Buffer>();
-  await mapConcurrently(items, BATCH_SIZE, async (item) => {
-    const { name, size } = getInfo(item);
-    const bytes = await ignoreObjectError(storage.get(name, undefined, { maxBytes: size, signal }), signal);
-    if (bytes !== undefined) contents.set(item, bytes);
-  });
-  const candidates = await filterUnneeded([...contents.keys()]);
-  const deleted: Item[] = [];
-  let unneeded: readonly Item[];
+/** A flag that is rewritten when the baseline is this old is recognized, even if its time is rounded down. */
+const MIN_BASELINE_AGE_MS = 2 * FLAG_TOLERANCE_MS;
+
+/** Whether the store rejects a chunk for lack of space. False if that cannot be tested. */
+export async function rejectsChunks({ storage }: Store, signal: AbortSignal | undefined): Promise<boolean> {
   try {
-    for (const item of candidates)
-      if (await run.removals.delete(getInfo(item).name, getInfo(item))) deleted.push(item);
-    unneeded = await filterUnneeded(candidates);
+    // If an earlier probe is locked, this fails, so a store never keeps more than one.
+    await storage.delete(SPACE_PROBE, { signal });
+    await storage.put(SPACE_PROBE, randomBytes(PROBE_BYTES), { signal });
+    await storage.delete(SPACE_PROBE, { signal });
+    return false;
   } catch (error) {
-    // It is unknown whether the objects are needed, so the safe choice is to keep them.
-    await Promise.allSettled(candidates.map((item) => storage.put(getInfo(item).name, contents.get(item)!)));
-    throw error;
+    if (signal?.aborted === true || !isObjectError(error)) throw error;
+    return isStoreFull(error);
   }
-  const needed = candidates.filter((item) => !unneeded.includes(item));
-  const outcomes = await Promise.allSettled(
-    needed.map((item) => storage.put(getInfo(item).name, contents.get(item)!)),
-  );
-  for (const [index, outcome] of outcomes.entries())
-    if (outcome.status === 'rejected') throw writeBackError(getInfo(needed[index]!).name, outcome.reason);
-  return deleted.filter((item) => unneeded.includes(item));
-}
-
-function writeBackError(name: string, cause: unknown): KlosetStoreError {
-  return new KlosetStoreError(
-    'prune.incomplete',
-    `${name} became needed while prune deleted it, and could not be written back: ${describeError(cause)}`,
-    {
-      advice:
-        'Free some space, and repeat the `copy` or `pin` that was running. Then run `etcd-kloset check`.',
-    },
-  );
 }
 
 /**
- * Deletes the unneeded objects that no running backup can use.
+ * Announces deletions without writing anything.
+ *
+ * @returns the time of the announcement by the store's clock, or undefined after it has recorded a failure in `run`
+ */
+export async function announceWithFlag(run: PruneRun, flag: IdleFlag): Promise<Date | undefined> {
+  const { cluster, options } = run;
+  const { signal } = options;
+  try {
+    const lists = await listDeletionLists(cluster, signal);
+    const baseline = lists.get(FLAG_BASELINE);
+    if (baseline === undefined) await writeMissingIdleFlags(cluster, lists, signal);
+    if (baseline === undefined || +(await readStoreClock(cluster.store)) - +baseline <= MIN_BASELINE_AGE_MS)
+      await sleep(MIN_BASELINE_AGE_MS, undefined, { signal });
+    const announcedAt = await readStoreClock(cluster.store);
+    await cluster.store.storage.delete(deletionListName(cluster.id, IDLE_FLAGS[flag]), { signal });
+    return announcedAt;
+  } catch (error) {
+    if (signal?.aborted === true || !isObjectError(error)) throw error;
+    run.recordFailure(cannotAnnounceError(error));
+    return undefined;
+  }
+}
+
+/**
+ * Selects the records that can be deleted without putting their objects on a new deletion list. If an old list names one of
+ * a record's objects, the grace period could end while a backup still uses the record as its parent.
+ */
+export async function filterWithoutOldLists(
+  run: PruneRun,
+  folder: PruneListing,
+  ids: readonly string[],
+  now: Date,
+): Promise<string[]> {
+  const { graceMs, backupMs, settledMs } = deletionTimings(run.cluster.store);
+  await run.lists.refresh(await listDeletionLists(run.cluster, run.options.signal));
+  const expiring = run.needs.all.filter(({ kind, digest }) => {
+    const since = run.lists.pendingSince(digest, folder[kind].get(digest)?.modified ?? now);
+    return since !== undefined && +now - +since >= graceMs - backupMs - 2 * settledMs;
+  });
+  if (expiring.length === 0) return [...ids];
+  return ids.filter((id) => {
+    const isUsed = run.needs.usedBy([id]);
+    return !expiring.some(({ kind, digest }) => isUsed(kind, digest));
+  });
+}
+
+/**
+ * Lists the unneeded objects of `folder` that can be deleted in a full store.
  *
  * @param before the listing from before this run deleted any record
+ */
+export function listFreeableObjects(
+  run: PruneRun,
+  folder: PruneListing,
+  before: PruneListing,
+  now: Date,
+): NeededObject[] {
+  const { parents, writtenBefore } = findPossibleParents(run, before, now);
+  const isNeededByParent = run.needs.usedBy(parents);
+  return listUnneededObjects(run, folder).filter(
+    (object) =>
+      !isNeededByParent(object.kind, object.digest) &&
+      (folder[object.kind].get(object.digest)!.modified < writtenBefore ||
+        isGracePeriodOver(run, folder, object, now)),
+  );
+}
+
+/**
+ * Deletes the objects that {@link listFreeableObjects} selects.
+ *
  * @returns a new listing without the objects that it tried to delete
  */
 export async function freeSpace(run: PruneRun, before: PruneListing, now: Date): Promise<PruneListing> {
   const folder = await listForPrune(run.cluster, run.options.signal);
   const remaining = { ...folder, chunk: new Map(folder.chunk), table: new Map(folder.table) };
-  const { parents, writtenBefore } = findPossibleParents(run, before, now);
-  const isNeededByParent = run.needs.usedBy(parents);
-  const getInfo = ({ kind, digest }: NeededObject): ObjectInfo => folder[kind].get(digest)!;
-  const objects = listUnneededObjects(run, folder).filter(
-    (object) =>
-      !isNeededByParent(object.kind, object.digest) &&
-      (getInfo(object).modified < writtenBefore || isGracePeriodOver(run, folder, object, now)),
-  );
-  const filterUnneeded = async (batch: readonly NeededObject[]): Promise<NeededObject[]> => {
+  let left = listFreeableObjects(run, folder, before, now);
+  while (left.length > 0) {
+    const announcedAt = await announceWithFlag(run, 'data');
+    if (announcedAt === undefined) break;
+    // A listing is not atomic. One can miss both a new record and its parent, which another prune deletes meanwhile.
     await refreshRecordsAndLists(run);
-    return batch.filter(({ kind, digest }) => !run.isNeeded(kind, digest));
-  };
-  for (let start = 0; start < objects.length; start += BATCH_SIZE) {
-    const batch = objects.slice(start, start + BATCH_SIZE);
-    for (const { size } of await deleteRevocably(run, batch, getInfo, filterUnneeded))
-      run.removals.countFreed(size);
-    for (const { kind, digest } of batch) remaining[kind].delete(digest);
+    left = await filterStillUnneeded(run, left);
+    const count = left.length;
+    while (left.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
+      const batch = left.splice(0, DELETE_CONCURRENCY);
+      await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
+      for (const { kind, digest } of batch) remaining[kind].delete(digest);
+      // Version 0.2.0 does not wait for an idle flag, so its copies are noticed as early as possible.
+      if (left.length > 0) left = await filterStillUnneeded(run, left);
+    }
+    if (left.length > 0 && left.length === count) throw tooSlowError(run.cluster);
   }
   return remaining;
+}
+
+async function filterStillUnneeded(run: PruneRun, objects: readonly NeededObject[]): Promise<NeededObject[]> {
+  await refreshRecordsAndLists(run);
+  return objects.filter(({ kind, digest }) => !run.isNeeded(kind, digest));
 }
 
 /**

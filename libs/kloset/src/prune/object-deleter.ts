@@ -1,7 +1,7 @@
-import { describeError } from '@etcd-kloset/errors';
 import { isStorageError } from '@etcd-kloset/storage';
-import { isObjectError } from '../errors.ts';
+import { isObjectError, type KlosetStoreError } from '../errors.ts';
 import { deletionTimings, type Store } from '../store/store.ts';
+import { notDeletedError } from './prune-errors.ts';
 
 export interface Amount {
   readonly objects: number;
@@ -28,14 +28,14 @@ interface RemovalOptions {
 export class ObjectDeleter {
   readonly #store: Store;
   readonly #options: RemovalOptions;
-  readonly #warn: (sentence: string) => void;
+  readonly #onFailure: (error: KlosetStoreError) => void;
   readonly #waiting = new Map<DeferredDeletions['why'], Omit<DeferredDeletions, 'why'>>();
   #freed: Amount = { objects: 0, bytes: 0 };
 
-  constructor(store: Store, options: RemovalOptions, warn: (sentence: string) => void) {
+  constructor(store: Store, options: RemovalOptions, onFailure: (error: KlosetStoreError) => void) {
     this.#store = store;
     this.#options = options;
-    this.#warn = warn;
+    this.#onFailure = onFailure;
   }
 
   get freed(): Amount {
@@ -66,12 +66,15 @@ export class ObjectDeleter {
       return true;
     } catch (error) {
       if (timeout.aborted && signal?.aborted !== true) {
-        this.#warn(`${name} could not be removed in time; the next prune tries again`);
+        this.#onFailure(
+          notDeletedError(`${name} could not be removed in time`, 'The next prune tries again.'),
+        );
         return false;
       }
       if (!isStorageError(error) || !isObjectError(error)) throw error;
       if (error.code !== 'storage.locked') {
-        this.#warn(`${name} could not be removed: ${describeError(error)}`);
+        const reason = error.message.replace(/\.$/, '');
+        this.#onFailure(notDeletedError(`${name} could not be removed: ${reason}`, error.advice));
         return false;
       }
       const { until } = error.context;

@@ -1,15 +1,23 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type NeededObject } from '../format/snapshot-map.ts';
+import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
+import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/forget.ts';
 import { deletionTimings } from '../store/store.ts';
 import { KEEP_FOLLOWED_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
-import { retiredKeyError, unknownNamesError } from './prune-errors.ts';
+import { notDeletedError, retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
 import { deleteObsoleteMetadata } from './delete-obsolete-metadata.ts';
-import { deleteDueObjects, listUnneededObjects, scheduleDeletions } from './delete-unneeded-objects.ts';
-import { freeSpace } from './full-store.ts';
+import {
+  deleteDueObjects,
+  isGracePeriodOver,
+  listUnneededObjects,
+  scheduleDeletions,
+} from './delete-unneeded-objects.ts';
+import { freeSpace, listFreeableObjects } from './full-store.ts';
 import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-run.ts';
 import { readRecords, requireNothingMissing } from './read-records.ts';
 
@@ -30,7 +38,7 @@ import { readRecords, requireNothingMissing } from './read-records.ts';
  * - An object that no record has ever needed is left alone for 24 hours, because a running backup may own it.
  * - If the folder contains an unknown name or an unreadable record, or a needed object is missing, no chunk
  *   or table is deleted.
- * - In a full store, the rules of full-store.ts take the place of the announcement and the grace period.
+ * - In a full store, the rules of full-store.ts take the place of the deletion list and the grace period.
  *
  * docs/reference/store-format.md specifies this under "Deletion protocol". testing/deletion-model.ts checks it in
  * every order of events.
@@ -43,7 +51,9 @@ export async function pruneCluster(cluster: Cluster, options: PruneClusterOption
     await runPruneSteps(run);
   } catch (error) {
     if (!(error instanceof KlosetStoreError)) throw error;
-    run.stopped = error;
+    // An earlier failure of the same kind is the cause of this one.
+    if (run.stopped?.code === error.code) run.warnings.add(error.message);
+    else run.stopped = error;
   }
   return run.result();
 }
@@ -60,7 +70,8 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   if (run.options.isFollowed) await run.tryWriting(() => deleteExpiredSegments(run, folder, history, began));
   await requireNothingMissing(run, folder, history);
   if (!run.isStoreFull) await run.tryWriting(() => deleteAndScheduleObjects(run, folder, began));
-  if (run.isStoreFull) await pruneObjectsOfFullStore(run, folder, began);
+  if (run.isStoreFull || (await needsSpaceEarly(run, folder, began)))
+    await pruneObjectsOfFullStore(run, folder, began);
   await run.tryWriting(() => deleteObsoleteMetadata(run, folder, began));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
@@ -71,10 +82,21 @@ async function deleteAndScheduleObjects(run: PruneRun, folder: PruneListing, now
   await scheduleDeletions(run, folder);
 }
 
+/** Tests the store only if the answer matters, because the test uploads a whole chunk. */
+async function needsSpaceEarly(run: PruneRun, folder: PruneListing, now: Date): Promise<boolean> {
+  const isWaiting = (object: NeededObject): boolean => !isGracePeriodOver(run, folder, object, now);
+  if (run.options.dryRun || !listFreeableObjects(run, folder, folder, now).some(isWaiting)) return false;
+  return run.options.rejectsChunks();
+}
+
 async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now: Date): Promise<void> {
   run.removals.clearPostponed('grace', 'minimum-storage');
   const remaining = await freeSpace(run, folder, now);
-  if (await run.tryWriting(() => deleteAndScheduleObjects(run, remaining, now))) return;
+  const continueNormally = async (): Promise<void> => {
+    await writeMissingIdleFlags(run.cluster, await listDeletionLists(run.cluster), run.options.signal);
+    await deleteAndScheduleObjects(run, remaining, now);
+  };
+  if (await run.tryWriting(continueNormally)) return;
   run.removals.clearPostponed('grace', 'minimum-storage');
   const { backupMs } = deletionTimings(run.cluster.store);
   run.removals.recordPostponed('grace', listUnneededObjects(run, remaining), new Date(+now + backupMs));
@@ -102,7 +124,8 @@ async function deleteExpiredSegments(
   } catch (error) {
     // Storage permissions that were set up before the change log existed may not cover its prefix.
     if (!isObjectError(error)) throw error;
-    run.warnings.add(`the change log could not be listed: ${error.message}`);
+    const reason = error.message.replace(/\.$/, '');
+    run.recordFailure(notDeletedError(`the change log could not be listed: ${reason}`, error.advice));
   }
 }
 

@@ -1,3 +1,4 @@
+import { type KlosetError } from '@etcd-kloset/errors';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 
@@ -41,5 +42,32 @@ export function unreadableRecordError(ids: readonly string[]): KlosetStoreError 
     'prune.unreadable',
     `the record of snapshot ${ids[0]!}${more} cannot be read, so prune cannot tell which objects it needs`,
     { advice: 'Run `etcd-kloset check`, then `etcd-kloset repair`; or forget that snapshot.' },
+  );
+}
+
+/** The error for something that a prune should have deleted, while it continued with the rest. */
+export function notDeletedError(message: string, advice: string | undefined): KlosetStoreError {
+  return new KlosetStoreError('prune.not-deleted', message, { advice });
+}
+
+/** @param cause why the idle flags could not be written, or one of them could not be deleted */
+export function cannotAnnounceError(cause: KlosetError): KlosetStoreError {
+  const isWithoutFlags = cause.code === 'storage.full';
+  return new KlosetStoreError(
+    'prune.store-full',
+    `the store is full, and prune cannot announce its deletions: ${cause.message.replace(/\.$/, '')}`,
+    {
+      advice: isWithoutFlags
+        ? 'Only an older version has written this cluster. Make space for a few small objects once, for example with --keep-change-log 0, and prune again.'
+        : cause.advice,
+    },
+  );
+}
+
+export function listRequiredError(snapshots: number): KlosetStoreError {
+  return new KlosetStoreError(
+    'prune.store-full',
+    `${snapshots} of the forgotten snapshots can be deleted only when the store accepts writes`,
+    { advice: 'Repeat the command when the store has noticed the freed space, or enlarge the store.' },
   );
 }

@@ -21,15 +21,15 @@ export interface PrunedCluster {
   readonly followed: number;
   readonly freed: Amount;
   readonly waiting: readonly DeferredDeletions[];
-  /** The error that stopped the prune of this cluster, if any. */
+  /** The error that stopped the prune of this cluster or left it incomplete, if any. */
   readonly stopped: KlosetStoreError | undefined;
   readonly warnings: readonly string[];
 }
 
 export interface PruneClusterOptions {
   readonly dryRun: boolean;
-  /** Whether the store is known to be full, even if it still accepts small objects. */
-  readonly freeSpace?: boolean | undefined;
+  /** Tests whether the store is full although it accepts small objects. */
+  readonly rejectsChunks: () => Promise<boolean>;
   /** Whether the cluster may have a change log. */
   readonly isFollowed: boolean;
   readonly keepFollowedMs: number | undefined;
@@ -64,14 +64,13 @@ export class PruneRun {
   readonly forgottenWithRetiredKey = new Set<string>();
   stopped: KlosetStoreError | undefined;
   /** Whether the rules of full-store.ts apply. */
-  isStoreFull: boolean;
+  isStoreFull = false;
 
   constructor(cluster: Cluster, options: PruneClusterOptions) {
     this.cluster = cluster;
     this.options = options;
-    this.isStoreFull = options.freeSpace === true;
     const warn = (warning: string): void => void this.warnings.add(warning);
-    this.removals = new ObjectDeleter(cluster.store, options, warn);
+    this.removals = new ObjectDeleter(cluster.store, options, (error) => this.recordFailure(error));
     this.lists = new DeletionLists(cluster, warn);
   }
 
@@ -86,6 +85,12 @@ export class PruneRun {
       stopped: this.stopped,
       warnings: [...this.warnings],
     };
+  }
+
+  /** Records a failure after which the run continues. Each is a warning, and the first is also the run's error. */
+  recordFailure(error: KlosetStoreError): void {
+    this.warnings.add(error.message);
+    this.stopped ??= error;
   }
 
   addRecordNeeds(snapshot: string, needs: readonly NeededObject[]): void {
@@ -120,9 +125,10 @@ export class PruneRun {
     }
   }
 
-  async isAnnouncementFresh(): Promise<boolean> {
+  /** @param announcedAt Default: when this run last wrote an announcement */
+  async isAnnouncementFresh(announcedAt = this.#announcedAt): Promise<boolean> {
     const { settledMs, freshMs } = deletionTimings(this.cluster.store);
-    return this.isYoungerThan(this.#announcedAt, settledMs - 2 * freshMs);
+    return this.isYoungerThan(announcedAt, settledMs - 2 * freshMs);
   }
 
   async isYoungerThan(since: Date, maxAgeMs: number): Promise<boolean> {

@@ -2,6 +2,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
+import { rejectsChunks } from './full-store.ts';
 import { pruneCluster } from './prune-cluster.ts';
 import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
@@ -12,11 +13,6 @@ export interface PruneOptions {
   readonly cluster?: string | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
-  /**
-   * Skips the grace period for objects that no running backup can use. Default: only if the store rejects a write
-   * for lack of space.
-   */
-  readonly freeSpace?: boolean | undefined;
   /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
   readonly keepFollowedMs?: number | undefined;
   /** Extends that period while the restore point before a mass deletion is on hold. Default: no hold. */
@@ -39,18 +35,19 @@ const CLUSTER_CONCURRENCY = 4;
  * reason
  */
 export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
-  const { dryRun = false, freeSpace, keepFollowedMs, massDeletion, signal, now = () => new Date() } = options;
+  const { dryRun = false, keepFollowedMs, massDeletion, signal, now = () => new Date() } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.keeperKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
   const followed = await listClustersWithChangeLog(store);
+  let probe: Promise<boolean> | undefined;
   return {
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
-      // If the change logs could not be listed, try anyway, so that each cluster reports a warning.
+      // If the change logs could not be listed, try anyway, so that each cluster reports the error.
       const isFollowed = followed?.has(cluster.id) ?? true;
       return pruneCluster(cluster, {
         dryRun,
-        freeSpace,
+        rejectsChunks: () => (probe ??= rejectsChunks(store, signal)),
         isFollowed,
         keepFollowedMs,
         massDeletion,

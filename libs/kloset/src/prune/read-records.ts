@@ -2,7 +2,6 @@ import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { clusterPrefix, parseObjectName, snapshotName } from '../format/object-names.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { RECORD_BYTES, decryptRecordSummary } from '../cluster/cluster-folder.ts';
-import { readStoreClock } from '../store/store.ts';
 import { readObject } from '../store/read-object.ts';
 import { readReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
@@ -97,14 +96,11 @@ async function requireRecordsGone(run: PruneRun, snapshots: readonly string[]): 
  * Reads new records and deletion lists. A new record may need an object that is pending deletion, even a
  * record that this run deleted and a copy wrote again. The lists are read after the records, because a
  * prune lists a record's objects before it deletes the record.
- *
- * @returns when the refresh began, by the store's clock
  */
-export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
+export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
   const { store, id: cluster } = run.cluster;
   const { signal, dryRun } = run.options;
-  if (dryRun) return new Date();
-  const began = await readStoreClock(store);
+  if (dryRun) return;
   for await (const { name } of store.storage.list(`${clusterPrefix(cluster)}snapshots/`, { signal })) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
@@ -120,5 +116,4 @@ export async function refreshRecordsAndLists(run: PruneRun): Promise<Date> {
   }
   run.isNeeded = run.needs.usedBy(run.records);
   await run.lists.refresh(await listDeletionLists(run.cluster, signal));
-  return began;
 }
