@@ -5,6 +5,7 @@ import {
   clusterById,
   listClusterIds,
   clusterPrefix,
+  KlosetStoreError,
   readLastCheckReport,
   listClusters,
   parseObjectName,
@@ -18,6 +19,8 @@ type Context = Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>;
  * Checks that every object that a snapshot needs exists, and reads a share of the data, so that everything is
  * read once per `maintenance.checkWithin`. A report is stored after each cluster, and a retried job skips the
  * clusters that have one.
+ *
+ * @throws KlosetStoreError `check.report-not-stored`, after it has checked every cluster
  */
 export async function runScheduledCheck(
   { config, log, redis, stores }: Context,
@@ -36,6 +39,7 @@ export async function runScheduledCheck(
     { objects: 0, bytes: 0 },
     { objects: 0, bytes: 0 },
   ];
+  let reportFailure: Error | undefined;
   for (const folder of folders) {
     if (job.attemptsStarted > 1 && (await hasReportSince(opened, folder, job.timestamp))) continue;
     const result = await checkStore(opened.store, {
@@ -43,6 +47,7 @@ export async function runScheduledCheck(
       cluster: folder,
       reads: { allWithinMs: config.stores[store]!.maintenance.checkWithin },
       report: true,
+      onReportFailure: (error) => (reportFailure ??= error),
       signal,
       temporaryFolder: config.limits.spoolFolder,
     });
@@ -51,6 +56,7 @@ export async function runScheduledCheck(
       frozen[key] += result.frozen[key];
     }
     const cluster = names.get(folder) ?? folder;
+    for (const reason of result.warnings) log.warn('A check reported a warning.', { store, cluster, reason });
     const snapshots = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
     const found = { cluster, problems: result.problems.length, snapshots };
     clusters.push({ ...found, at: new Date().toISOString() });
@@ -62,7 +68,15 @@ export async function runScheduledCheck(
   await emitEvent(redis, 'store.checked', { store, clusters: folders.length, problems, ...read });
   const run = { startedAt, finishedAt: new Date().toISOString(), read, frozen, clusters };
   await recordRun(redis, store, 'check', run);
-  return run;
+  if (reportFailure === undefined) return run;
+  // A storage error would count as an outage, and the job would read the data again at every retry.
+  throw new KlosetStoreError(
+    'check.report-not-stored',
+    `The check's report was not stored: ${reportFailure.message}`,
+    {
+      advice: 'Make the store writable. Until then, checks do not advance through the data.',
+    },
+  );
 }
 
 async function hasReportSince({ store, ring }: OpenedStore, folder: string, since: number): Promise<boolean> {

@@ -32,7 +32,6 @@ export async function executeOrder(
   const { folder, snapshot, until } = order;
   const cluster = clusterById(store, ring, folder);
   const now = new Date();
-  if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
   if (task === 'pin') {
     await readSummary(cluster, snapshot);
     return pinSnapshot(
@@ -45,9 +44,13 @@ export async function executeOrder(
   const arrived = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
   if (arrived === undefined) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
-      advice: 'Get the retention preview again, and accept its newest snapshot.',
+      advice:
+        task === 'unpin'
+          ? "List the cluster's snapshots again."
+          : 'Get the retention preview again, and accept its newest snapshot.',
     });
   }
+  if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
   // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
   // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
   const { current } = await planForget(cluster, { rules: { last: -1 }, signal });

@@ -138,6 +138,7 @@ export async function checkCluster(
   } catch (error) {
     if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;
     report.warnings.push(`the report of this check could not be written: ${error.message}`);
+    options.onReportFailure?.(error);
   }
 }
 

@@ -28,6 +28,8 @@ export interface CheckOptions {
    * Default: false.
    */
   readonly report?: boolean | undefined;
+  /** Called if a report cannot be stored, which is otherwise only a warning. */
+  readonly onReportFailure?: ((error: Error) => void) | undefined;
   /** The only cluster to check: its name (which needs a key ring) or its folder id. Default: all. */
   readonly cluster?: string | undefined;
   /**
