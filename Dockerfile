@@ -51,6 +51,7 @@ COPY libs/platform/package.json libs/platform/
 COPY libs/recover/package.json libs/recover/
 COPY libs/replication/package.json libs/replication/
 COPY libs/restore/package.json libs/restore/
+COPY libs/restore-plan/package.json libs/restore-plan/
 COPY libs/storage/package.json libs/storage/
 COPY libs/testing/package.json libs/testing/
 COPY libs/timing/package.json libs/timing/

@@ -38,6 +38,7 @@ const features = [
   'inspect',
   'drill',
   'catalog',
+  'restore-plan',
   'replication',
   'recover',
 ];

@@ -95,7 +95,9 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     const words = ['recover', '--revision', String(good), ...owner, ...where(), '--dry-run', '--json'];
     const { stdout, stderr } = await runCommand(words, sshEnvironment);
     const warning = `revision ${good} is unverified, because no hash from etcd covers it`;
-    expect(stderr).toMatch(new RegExp(`warning: ${warning}[^]*Restore point: revision ${good}, unverified`));
+    expect(stderr).toMatch(
+      new RegExp(`warning: ${warning}[^]*Restore point: revision ${good} of \\S+ \\S+Z, unverified`),
+    );
     expect(JSON.parse(stdout)).toMatchObject({
       verification: 'unverified',
       warnings: expect.arrayContaining([expect.stringContaining(warning)]) as unknown,

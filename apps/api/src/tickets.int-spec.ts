@@ -72,7 +72,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
   it('plan the latest snapshot, and warn that the change log has newer writes', async () => {
     const { body } = await call(api, 'readRestorePlan', 200, plan({}));
     expect(body).toMatchObject({ snapshot: ids.shop, store: 'main', revision: 3, bumpRevision: 1e9 });
-    expect(body.warnings).toContainEqual(expect.stringContaining('newer writes, up to revision 5'));
+    expect(body.warnings).toContainEqual(
+      expect.stringContaining('newer changes than this snapshot, up to revision 5'),
+    );
     expect((await (await download(await issue({}))).bytes()).length).toBe(body.bytes);
   });
 

@@ -5,12 +5,11 @@ import {
   type ClusterListing,
   ignoreObjectError,
   listClusterObjects,
-  parseObjectName,
   readDamagedDigests,
   type Timeline,
 } from '@etcd-kloset/kloset';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { listMissingObjects } from './missing-objects.ts';
+import { hasOlderVersions, listMissingObjects } from './missing-objects.ts';
 
 const READS_AT_ONCE = 16;
 
@@ -49,11 +48,5 @@ async function isSnapshotDamaged(
   id: string,
 ): Promise<boolean> {
   const damaged = await ignoreObjectError(listMissingObjects(cluster, listing, id, noted));
-  for (const name of damaged ?? []) {
-    const versions = parseObjectName(name).kind === 'incomplete' ? undefined : cluster.store.storage.versions;
-    // A restore reads the older version of an object that was overwritten or deleted.
-    const older = versions && (await ignoreObjectError(versions.list(name)));
-    if (older?.some(({ isCurrent }) => !isCurrent) !== true) return true;
-  }
-  return damaged === undefined;
+  return damaged === undefined || !(await hasOlderVersions(cluster, damaged));
 }

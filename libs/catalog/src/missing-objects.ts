@@ -3,8 +3,9 @@ import {
   chunkName,
   type Cluster,
   type ClusterListing,
-  listClusterObjects,
+  ignoreObjectError,
   markerName,
+  parseObjectName,
   readPlainRecord,
   readReplacements,
   resolveSnapshot,
@@ -40,14 +41,27 @@ export async function listMissingObjects(
     .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
 }
 
+/** Whether a restore can do without these objects, because it reads the older version of one that was overwritten or deleted. */
+export async function hasOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
+  for (const name of names) {
+    const versions = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
+    const older = versions && (await ignoreObjectError(versions.list(name)));
+    if (older?.some(({ isCurrent }) => !isCurrent) !== true) return false;
+  }
+  return true;
+}
+
 /**
- * Returns a warning if a snapshot lacks objects, for a caller that proposes a restore without running it.
+ * Returns a warning if a snapshot lacks objects that a restore needs.
  *
  * @throws StorageError
  */
-export async function findMissingObjectsWarning(cluster: Cluster, id: string): Promise<string | undefined> {
-  if ((await listMissingObjects(cluster, await listClusterObjects(cluster), id)).length === 0)
-    return undefined;
+export async function findMissingObjectsWarning(
+  cluster: Cluster,
+  listing: ClusterListing,
+  id: string,
+): Promise<string | undefined> {
+  if (await hasOlderVersions(cluster, await listMissingObjects(cluster, listing, id))) return undefined;
   return (
     `Snapshot ${id} cannot be restored from this store, because objects are missing or truncated. ` +
     'Choose a store that has a copy, or an earlier snapshot. `etcd-kloset check` lists the affected snapshots.'

@@ -11,7 +11,7 @@ export interface WriteTimeBound {
 export function createWriteTimeLookup({
   segments,
   snapshots,
-}: Timeline): (revision: number) => WriteTimeBound | undefined {
+}: Pick<Timeline, 'segments' | 'snapshots'>): (revision: number) => WriteTimeBound | undefined {
   const decoded = new Map<string, ReturnType<typeof decodeWriteTimes>>();
   let segment: Timeline['segments'][number] | undefined;
   return (revision) => {

@@ -1025,7 +1025,7 @@ export interface paths {
       cookie?: never;
     };
     /**
-     * Resolve a restore point and check that it can be downloaded
+     * Plan a restore, and check that its restore point can be downloaded
      * @description The API needs the store’s owner key. An API key that is limited to some clusters can also use a cluster that is no longer registered, if the snapshot has the key’s labels.
      *
      *     Needs the role `operator`.
@@ -5544,7 +5544,7 @@ export interface components {
         address?: string;
         name: string;
       }[];
-      /** @description Present if the change log has newer writes that these commands do not restore. Pass `time=now` to include them. */
+      /** @description The newest stored write, if these commands leave it out. Pass `time=now` to include it. */
       newerChanges?: {
         revision: number;
         /**
@@ -5571,13 +5571,13 @@ export interface components {
        * @example 2026-11-24T19:31:45.123Z
        */
       time: string;
-      /** @description Warnings about the restore point. Read them before you run the commands. */
+      /** @description The warnings of the restore plan that need no owner key. `restore-plan` and the commands themselves show all of them. */
       warnings: string[];
       /** @description Alternative recovery procedures. The usual one comes first. */
       ways: components['schemas']['RecoveryWay'][];
       /**
        * Format: date-time
-       * @description For a restore point that was selected by `time`: when its revision was written.
+       * @description The revision had been written by this time. It is absent if that is unknown.
        * @example 2026-11-24T19:31:45.123Z
        */
       writtenAt?: string;
@@ -5721,6 +5721,17 @@ export interface components {
       labels: {
         [key: string]: string;
       };
+      /** @description The newest stored write, if the restore leaves it out. */
+      newerChanges?: {
+        revision: number;
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        time: string;
+      };
+      /** @description What the restore takes from the base snapshot, leaves out or needs. */
+      notes: string[];
       revision: number;
       /**
        * @description The base snapshot of the restore point.
@@ -5745,7 +5756,7 @@ export interface components {
       warnings: string[];
       /**
        * Format: date-time
-       * @description For a restore point that was selected by `time`: when its revision was written.
+       * @description The revision had been written by this time. It is absent if that is unknown.
        * @example 2026-11-24T19:31:45.123Z
        */
       writtenAt?: string;
@@ -11487,7 +11498,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -12575,6 +12586,8 @@ export interface operations {
       query?: {
         /** @description A revision that the cluster has reached, although the store may not know of it. */
         aboveRevision?: number;
+        /** @description Whether to plan a revision bump always, as a RestoreRun does (the default), or only for Kubernetes, as `restore` and `recover` do. */
+        bump?: 'always' | 'kubernetes';
         cluster?: string;
         /** @description The registered cluster to compare the restore point with. */
         into?: string;
@@ -12645,7 +12658,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -13031,6 +13044,15 @@ export interface operations {
       };
       /** @description Request timeout: `http.too-slow`. */
       408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `snapshot.ambiguous`. */
+      409: {
         headers: {
           [name: string]: unknown;
         };
@@ -13967,7 +13989,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
       409: {
         headers: {
           [name: string]: unknown;

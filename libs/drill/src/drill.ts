@@ -29,7 +29,7 @@ import {
   findLaterCompactRevision,
   restoreArguments,
   resolveRestoreOptions,
-  restoreNotices,
+  restoreWarnings,
   restoreToFile,
   runTool,
   readAlarmsAndAuthState,
@@ -358,7 +358,7 @@ async function queryEtcdAtRevision(
 /** Repeats the warnings that a real restore of this snapshot would print. */
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
   const { alarms } = await readAlarmsAndAuthState(snapshot);
-  for (const sentence of restoreNotices(snapshot, { alarms, authEnabled: false }).warnings) warn?.(sentence);
+  for (const sentence of restoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
   const doubt = await findNameAmbiguity(snapshot);
   if (doubt !== undefined) warn?.(doubt);
 }

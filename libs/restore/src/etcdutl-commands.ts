@@ -1,14 +1,14 @@
 import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/pipeline';
 import { type InitialCluster } from './data-dir/initial-cluster.ts';
 import { restoreArguments } from './data-dir/restore-to-data-dir.ts';
-import { computeSafeBump } from './compute-revision-bump.ts';
+import { resolveRevisionBump } from './data-dir/plan-data-dir.ts';
 
 interface FileCommandOptions {
   /** The path of the snapshot file in the command. */
   readonly file: string;
   /** Shared by all members of the new cluster: see `newClusterToken`. */
   readonly token: string;
-  /** The revision bump in the command. Default: the result of {@link defaultCommandBump}. */
+  /** The revision bump in the command. By default only Kubernetes gets one. */
   readonly bumpRevision?: number | undefined;
 }
 
@@ -58,21 +58,9 @@ export function buildGenericEtcdutlCommand(
   };
 }
 
-/**
- * Returns the default bump for a file that has none yet. Only Kubernetes gets one.
- *
- * @param highestRevision see `findRevisionToExceed`
- */
-export function defaultCommandBump(
-  { summary }: Pick<OpenedSnapshot, 'summary'>,
-  highestRevision = 0,
-): number {
-  return (summary.kubernetes?.keys ?? 0) > 0 ? computeSafeBump(summary.revision, highestRevision) : 0;
-}
-
 function formatMemberCommand(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'below'>,
-  { file, token, bumpRevision = defaultCommandBump(snapshot) }: FileCommandOptions,
+  { file, token, bumpRevision = resolveRevisionBump(snapshot.summary, {}) }: FileCommandOptions,
   member: { name: string; peerUrls: readonly string[]; initialCluster: InitialCluster },
 ): string {
   // etcd 3.4 has no etcdutl, and restores with etcdctl.

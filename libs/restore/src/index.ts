@@ -25,6 +25,7 @@ export {
   planFileRestore,
   requireCompatibleTool,
   resolveRestoreOptions,
+  resolveRevisionBump,
 } from './data-dir/plan-data-dir.ts';
 export {
   type DatabaseFile,
@@ -68,7 +69,7 @@ export {
   planAuthentication,
   type UsersChoice,
 } from './authentication/plan-authentication.ts';
-export { buildGenericEtcdutlCommand, defaultCommandBump, buildEtcdutlCommands } from './etcdutl-commands.ts';
+export { buildGenericEtcdutlCommand, buildEtcdutlCommands } from './etcdutl-commands.ts';
 export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink-safe-folders.ts';
 export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { type Handover, buildDistributionProcedure } from './instructions/distribution-procedures.ts';
@@ -82,7 +83,7 @@ export {
   storeDescriptionArguments,
   type StoreDescription,
 } from './instructions/command-arguments.ts';
-export { LEASE_SECONDS, leaseRow } from './lease-rows.ts';
+export { type GuessedLease, LEASE_SECONDS, leaseRow } from './lease-rows.ts';
 export {
   deriveSnapshotAtRevision,
   findNameAmbiguity,
@@ -94,20 +95,23 @@ export {
   type RevisionRange,
   revisionRange,
 } from './opened-snapshot.ts';
-export { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
+export { findLaterCompactRevision, prepareRowsAndLeases } from './rows-for-revision-or-prefix.ts';
 export {
   describeVerification,
   determineVerificationStatus,
   leaseWarning,
   restorePointNotes,
   encryptionNotes,
-  restoreNotices,
+  attachmentNotes,
+  requireNoMismatch,
+  restoreWarnings,
   alarmAndAuthWarnings,
 } from './restore-notices.ts';
 export { requireFreeOutput, type RestoredTo, restoreToFile } from './restore-to-file.ts';
 export { planRestoredFile } from './generate-restored-file.ts';
 export { computeExpectedHashKV } from './restored-hash-kv.ts';
 export {
+  type BumpChoices,
   computeSafeBump,
   findRevisionToExceed,
   KUBERNETES_BUMP,

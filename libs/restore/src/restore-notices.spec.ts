@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { encryptionNotes, restoreNotices } from './restore-notices.ts';
+import { attachmentNotes, encryptionNotes, restoreWarnings } from './restore-notices.ts';
 
 const plain = {
   proof: 'proven',
@@ -12,9 +12,9 @@ const of = (fields: Partial<SnapshotSummary>) => ({ summary: { ...plain, ...fiel
 
 const nothing = { alarms: [], authEnabled: false };
 
-describe('restoreNotices', () => {
+describe('restoreWarnings', () => {
   it('has nothing to say of a proven snapshot', () => {
-    expect(restoreNotices(of({}), nothing)).toEqual({ warnings: [], notes: [] });
+    expect(restoreWarnings(of({}), nothing)).toEqual([]);
   });
 
   it('says what alarms come back and how to get rid of them', () => {
@@ -22,36 +22,36 @@ describe('restoreNotices', () => {
       { memberId: 'a1', alarm: 'NOSPACE' },
       { memberId: 'b2', alarm: 'CORRUPT' },
     ];
-    const { warnings } = restoreNotices(of({}), { ...nothing, alarms });
+    const warnings = restoreWarnings(of({}), { ...nothing, alarms });
     expect(warnings).toHaveLength(2);
     expect(warnings[0]).toMatch(/NOSPACE of member a1.*etcdctl alarm disarm/);
     expect(warnings[1]).toMatch(
       /CORRUPT of member b2.*etcdctl alarm disarm.*an older one would only lose data/,
     );
-    expect(restoreNotices(of({ proof: 'mismatch' }), { ...nothing, alarms }).warnings.at(-1)).toContain(
+    expect(restoreWarnings(of({ proof: 'mismatch' }), { ...nothing, alarms }).at(-1)).toContain(
       'Choose an older snapshot',
     );
   });
 
   it('warns of a snapshot of a corrupt cluster, and of one that was not proven', () => {
-    expect(restoreNotices(of({ proof: 'mismatch', proofReason: 'm2 differs' }), nothing).warnings).toEqual([
+    expect(restoreWarnings(of({ proof: 'mismatch', proofReason: 'm2 differs' }), nothing)).toEqual([
       expect.stringContaining('m2 differs'),
     ]);
-    expect(restoreNotices(of({ proof: 'unproven', proofReason: 'no quorum' }), nothing).warnings).toEqual([
+    expect(restoreWarnings(of({ proof: 'unproven', proofReason: 'no quorum' }), nothing)).toEqual([
       expect.stringContaining('no quorum'),
     ]);
-    expect(restoreNotices(of({ proof: 'unproven', source: 'file' }), nothing).warnings).toEqual([]);
+    expect(restoreWarnings(of({ proof: 'unproven', source: 'file' }), nothing)).toEqual([]);
   });
 
   it('warns that old passwords are restored', () => {
-    expect(restoreNotices(of({}), { ...nothing, authEnabled: true }).warnings).toEqual([
+    expect(restoreWarnings(of({}), { ...nothing, authEnabled: true })).toEqual([
       expect.stringContaining('passwords are restored'),
     ]);
   });
 
   it('names the attached files', () => {
     const attachment = { name: 'pki/ca.crt', size: 1, mode: 0o600, sha256: '', chunks: [] };
-    expect(restoreNotices(of({ attachments: [attachment] }), nothing).notes).toEqual([
+    expect(attachmentNotes(of({ attachments: [attachment] }).summary)).toEqual([
       expect.stringMatching(/a file was attached \(pki\/ca\.crt\).*--attachments/),
     ]);
   });

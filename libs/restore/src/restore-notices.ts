@@ -1,37 +1,31 @@
 import { describeLoss } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
 import { type GuessedLease } from './lease-rows.ts';
 import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-alarms.ts';
 
-/** The warnings and notes that every kind of restore shows first. */
-interface RestoreNotices {
-  readonly warnings: readonly string[];
-  readonly notes: readonly string[];
-}
-
-/** @param state the alarms and authentication setting in the snapshot; see `readAlarmsAndAuthState` */
-export function restoreNotices(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'loss' | 'whole' | 'below'>,
+/**
+ * Warns about a snapshot's lost rows, its proof, and the state that is restored with its keys.
+ *
+ * @param state the alarms and authentication setting in the snapshot; see `readAlarmsAndAuthState`
+ */
+export function restoreWarnings(
+  { summary, loss }: Pick<OpenedSnapshot, 'summary' | 'loss'>,
   state: Pick<StoredState, 'alarms' | 'authEnabled'>,
-): RestoreNotices {
-  const { summary, loss } = snapshot;
-  return {
-    warnings: [
-      ...(loss === undefined
-        ? []
-        : [
-            `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
-          ]),
-      ...proofWarnings(summary),
-      ...alarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
-      ...(summary.encoding === 'opaque'
-        ? [
-            `the database could not be decoded, so it was stored unchanged: ${summary.opaqueReason ?? 'the reason is unknown'}`,
-          ]
-        : []),
-    ],
-    notes: [...restorePointNotes(snapshot), ...encryptionNotes(summary), ...attachmentNotes(summary)],
-  };
+): string[] {
+  return [
+    ...(loss === undefined
+      ? []
+      : [
+          `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
+        ]),
+    ...proofWarnings(summary),
+    ...alarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
+    ...(summary.encoding === 'opaque'
+      ? [
+          `the database could not be decoded, so it was stored unchanged: ${summary.opaqueReason ?? 'the reason is unknown'}`,
+        ]
+      : []),
+  ];
 }
 
 /** Explains which parts of a restore come from the base snapshot instead of the requested revision. */
@@ -100,6 +94,18 @@ export function describeVerification(
 }
 
 /**
+ * Refuses to download data that contradicts etcd's hashes, because a download cannot carry a warning.
+ *
+ * @throws PipelineError `restore.not-equal`
+ */
+export function requireNoMismatch(verification: Verification | undefined, revision: number): void {
+  if (verification?.status !== 'mismatch') return;
+  throw new PipelineError('restore.not-equal', describeVerification(verification, revision), {
+    advice: '`etcd-kloset restore` writes this restore point with a warning, if you need it anyway.',
+  });
+}
+
+/**
  * Names the Kubernetes encryption keys that are needed to read the restored values, in one sentence for each
  * key.
  */
@@ -160,7 +166,8 @@ function alarmWarnings(alarms: readonly StoredAlarm[], what: string, isVerified:
   });
 }
 
-function attachmentNotes({ attachments }: OpenedSnapshot['summary']): string[] {
+/** Says how `restore` writes the files that are attached to a snapshot. */
+export function attachmentNotes({ attachments }: OpenedSnapshot['summary']): string[] {
   if (attachments.length === 0) return [];
   const names = attachments.map(({ name }) => name);
   const some = names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '');

@@ -13,6 +13,7 @@ import {
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
+import { isPrepared } from './rows-for-revision-or-prefix.ts';
 import { syncFolder } from './symlink-safe-folders.ts';
 import { hasTemporarySuffix, newTemporarySuffix, removeLeftovers } from './temporary-plaintext.ts';
 
@@ -76,9 +77,10 @@ async function writeRestoredFile(
     const cluster = abortableCluster(snapshot.cluster, signal);
     const restored = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
     const { statusHash, revision, leasesMade } = restored;
-    if (restored.guessedLeases.length > 0) observer.warn?.(leaseWarning(restored.guessedLeases));
+    if (restored.guessedLeases.length > 0 && !isPrepared(snapshot))
+      observer.warn?.(leaseWarning(restored.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
-    // The proof of a snapshot is already part of its restore notices.
+    // The proof of a snapshot is already part of `restoreWarnings`.
     if (snapshot.verify !== undefined)
       (verification.status === 'verified' ? observer.note : observer.warn)?.(
         describeVerification(verification, snapshot.summary.revision),

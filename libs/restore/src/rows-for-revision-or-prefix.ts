@@ -1,5 +1,6 @@
 import {
   createEmptyLiveRowTrackers,
+  createTableLoader,
   type LoadTable,
   markLive,
   type PlainBucketRow,
@@ -7,14 +8,43 @@ import {
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
-import { forEachKeyRow, type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { KeyLeases, type LeaseRows } from './lease-rows.ts';
+import { abortableCluster, forEachKeyRow, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { readSmallBuckets } from './data-dir/read-members-and-alarms.ts';
+import { type GuessedLease, isLeaseBucket, KeyLeases, type LeaseRows } from './lease-rows.ts';
 
 /** The rows and leases of a file whose state differs from the snapshot as it was backed up. */
 interface DerivedState {
   /** The chunks, limited to the rows that etcd had not compacted. */
   readonly rowChunks: readonly RowChunk[];
   readonly leases: LeaseRows;
+}
+
+/** The results of {@link prepareRowsAndLeases}, by the map of the snapshot that it returned. */
+const preparedStates = new WeakMap<OpenedSnapshot['map'], DerivedState>();
+
+/**
+ * Finds the leases whose TTL a restore has to guess. That reads every key, so writing the returned snapshot reuses the result.
+ *
+ * @throws KlosetStoreError; the signal's reason
+ */
+export async function prepareRowsAndLeases(
+  snapshot: OpenedSnapshot,
+  signal?: AbortSignal,
+): Promise<{ readonly snapshot: OpenedSnapshot; readonly guessedLeases: readonly GuessedLease[] }> {
+  // Only a state other than the snapshot's own can refer to leases that the snapshot lacks.
+  if (snapshot.whole === undefined) return { snapshot, guessedLeases: [] };
+  const abortable = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
+  const ownLeases = (await readSmallBuckets(abortable)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const loadTable = createTableLoader(abortable.cluster, snapshot.map.tables);
+  const state = await selectRowsAndLeasesToRestore(abortable, ownLeases, loadTable);
+  const map = { ...snapshot.map };
+  preparedStates.set(map, state);
+  return { snapshot: { ...snapshot, map }, guessedLeases: state.leases.guessed };
+}
+
+/** Whether {@link prepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
+export function isPrepared({ map }: OpenedSnapshot): boolean {
+  return preparedStates.has(map);
 }
 
 /** Returns the compaction revision of a derived state, if it is later than that of the original snapshot. */
@@ -41,6 +71,8 @@ export async function selectRowsAndLeasesToRestore(
   loadTable: LoadTable,
 ): Promise<DerivedState> {
   const { map, below, whole } = snapshot;
+  const prepared = preparedStates.get(map);
+  if (prepared !== undefined) return prepared;
   const upTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
   const uses = createEmptyLiveRowTrackers(map.rowChunks);

@@ -5,11 +5,10 @@ import {
   preferAbortReason,
   type OpenedSnapshot,
   PipelineThreads,
-  PipelineError,
 } from '@etcd-kloset/pipeline';
 import { deriveSnapshotAtRevision, openSnapshot } from './opened-snapshot.ts';
 import { type FileOptions, planRestoredFile, type RestoredFile } from './generate-restored-file.ts';
-import { describeVerification } from './restore-notices.ts';
+import { requireNoMismatch } from './restore-notices.ts';
 
 /** A restored snapshot file as a stream, for a caller that sends or stores the bytes itself. */
 export interface SnapshotStream {
@@ -80,17 +79,7 @@ export async function streamOpenedSnapshot(
   try {
     signal?.throwIfAborted();
     const snapshot = await open();
-    // A download cannot carry a warning, so data that contradicts etcd's hashes is refused.
-    const verification = await snapshot.verify?.();
-    if (verification?.status === 'mismatch') {
-      throw new PipelineError(
-        'restore.not-equal',
-        describeVerification(verification, snapshot.summary.revision),
-        {
-          advice: '`etcd-kloset restore` writes this restore point with a warning, if you need it anyway.',
-        },
-      );
-    }
+    requireNoMismatch(await snapshot.verify?.(), snapshot.summary.revision);
     const restored = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
     return {
       cluster: snapshot.cluster,

@@ -89,6 +89,7 @@ const OTHERS = {
   'moment.none': 409,
   'moment.ambiguous': 409,
   'restore.opaque': 409,
+  'restore.not-equal': 409,
   'restore.bad-bump': 422,
   'thaw.absent': 409,
   'thaw.no-such-tier': 422,

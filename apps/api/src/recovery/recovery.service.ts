@@ -7,10 +7,9 @@ import {
   describeStore,
   detectDistribution,
   formatRecoverySheet,
-  encryptionNotes,
   listRecoveryProcedures,
-  findNameAmbiguity,
 } from '@etcd-kloset/restore';
+import { previewRestore } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST, decodeQueryBytes } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -24,7 +23,6 @@ import {
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
-import { findMissingObjectsWarning, findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 
 /** Builds the command lines that restore a snapshot or inspect it with the CLI. */
 @Injectable()
@@ -39,15 +37,11 @@ export class RecoveryService {
     query: InputOf<typeof routes.readRecovery>['query'],
   ): Promise<RecoveryView> {
     const { point, time } = await this.#findRestorePoint(caller, { ...query, snapshot });
-    const { snapshot: id, revision } = point;
+    const { base, revision, newerWrite } = point;
+    const { id, cluster } = base.summary;
     const opened = await this.boot.stores.open(point.store, 'read');
-    const summary = await readSummaryWithKeyCheck(point.cluster, id);
-    const { cluster } = summary;
-    const base = { cluster: point.cluster, summary };
-    const newer =
-      (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
-    const ambiguity = await findNameAmbiguity(base);
-    const missing = await findMissingObjectsWarning(point.cluster, id);
+    const summary = await readSummaryWithKeyCheck(base.cluster, id);
+    const { warnings, notes } = previewRestore(point);
     const { description, view } = await describeStoreForCaller(opened, caller);
     const seen = detectDistribution(summary);
     const { distribution = seen.distribution, host } = query;
@@ -60,16 +54,16 @@ export class RecoveryService {
       time: summary.time,
       revision: revision ?? summary.revision,
       proof: summary.proof,
-      writtenAt: point.at?.written.toISOString(),
-      newerChanges: newer && { revision: newer.revision, time: newer.time.toISOString() },
-      warnings: [missing, ...point.warnings, ambiguity].filter((warning) => warning !== undefined),
+      writtenAt: time === undefined ? point.time?.toISOString() : undefined,
+      newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
+      warnings,
       store: view,
       distribution,
       certain: query.distribution !== undefined || seen.isCertain,
       hosts,
       ways,
       sheet: formatRecoverySheet(description, cluster, hosts.map(({ name }) => name).sort()),
-      remarks: [...listStorePlaceholderHints(view), ...encryptionNotes(summary)],
+      remarks: [...listStorePlaceholderHints(view), ...notes],
     };
     return recoverySchema.parse(recovery);
   }
@@ -77,11 +71,18 @@ export class RecoveryService {
   /** Returns the time unresolved if the API lacks the owner key that it needs. The commands then resolve it themselves. */
   async #findRestorePoint(caller: Principal, query: Parameters<RestorePointsService['find']>[1]) {
     try {
-      return { point: await this.restorePoints.find(caller, query), time: undefined };
+      return {
+        point: await this.restorePoints.select(caller, query, { allowIncomplete: true }),
+        time: undefined,
+      };
     } catch (error) {
       if (query.time === undefined || !isKlosetError(error) || !error.code.startsWith('key.')) throw error;
       return {
-        point: await this.restorePoints.find(caller, { ...query, time: undefined }),
+        point: await this.restorePoints.select(
+          caller,
+          { ...query, time: undefined },
+          { allowIncomplete: true, ignoresNewerWrites: true },
+        ),
         time: query.time,
       };
     }

@@ -5,14 +5,13 @@ import {
   type SnapshotStream,
   type StreamOptions,
   buildGenericEtcdutlCommand,
-  defaultCommandBump,
-  findRevisionToExceed,
   newClusterToken,
   openSnapshot,
   requireUnambiguousName,
   streamThroughSpool,
   streamSnapshot,
 } from '@etcd-kloset/restore';
+import { planRevisionBump } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import type * as z from 'zod';
@@ -171,8 +170,7 @@ async function restoreCommand(
   signal: AbortSignal,
 ): Promise<string> {
   const token = newClusterToken(snapshot.summary.id);
-  const bumpRevision =
-    inFile === undefined ? defaultCommandBump(snapshot, await findRevisionToExceed(snapshot, {}, signal)) : 0;
+  const bumpRevision = inFile === undefined ? (await planRevisionBump(snapshot, {}, signal)).bumpRevision : 0;
   return buildGenericEtcdutlCommand(snapshot, { file, token, bumpRevision }).command;
 }
 

@@ -9,7 +9,8 @@ import {
 } from '@etcd-kloset/catalog';
 import { clusterByName } from '@etcd-kloset/kloset';
 import { PipelineError } from '@etcd-kloset/pipeline';
-import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
+import { type Principal, BOOT, type Boot, type OpenedStore } from '@etcd-kloset/platform';
+import { type RestoreRequest, type SelectedPoint, selectRestorePoint } from '@etcd-kloset/restore-plan';
 import { isStorageError } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Response } from 'express';
@@ -60,11 +61,31 @@ export class RestorePointsService {
    *
    * @throws ApiError `http.bad-parameter` for both a revision and a time; what `resolveRestorePoint` throws
    */
-  async find(
+  find(
     caller: Principal,
     query: RestorePointQuery,
     signal?: AbortSignal,
   ): Promise<RestorePoint & { readonly store: string }> {
+    return this.#lookUp(caller, query, (opened, request) => resolveRestorePoint(opened, request, signal));
+  }
+
+  /** Like {@link find}, for a restore: the result is the input of `planRestore`. */
+  select(
+    caller: Principal,
+    query: RestorePointQuery,
+    options: Pick<RestoreRequest, 'allowIncomplete' | 'ignoresNewerWrites'>,
+    signal?: AbortSignal,
+  ): Promise<SelectedPoint & { readonly store: string }> {
+    return this.#lookUp(caller, query, (opened, request) =>
+      selectRestorePoint(opened, { ...request, ...options, isCommandLine: false }, signal),
+    );
+  }
+
+  async #lookUp<Point>(
+    caller: Principal,
+    query: RestorePointQuery,
+    resolve: (opened: OpenedStore, request: RestoreRequest) => Promise<Point>,
+  ): Promise<Point & { readonly store: string }> {
     const { snapshot, revision, time } = query;
     rejectRevisionWithTime(revision, time);
     const found = await this.finder.find(caller, snapshot, query);
@@ -80,7 +101,7 @@ export class RestorePointsService {
     };
     const { free } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
-      return { ...(await resolveRestorePoint(opened, request, signal)), store: found.store };
+      return { ...(await resolve(opened, request)), store: found.store };
     } catch (error) {
       if (isStorageError(error) && error.code === 'storage.frozen') await requireThawed(this.boot, found);
       throw error;

@@ -1,20 +1,8 @@
-import { findDataLoss, findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
-import { narrowToPrefix } from '@etcd-kloset/inspect';
+import { findDataLoss } from '@etcd-kloset/catalog';
 import { clusterByName, KlosetStoreError, readSummary } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import {
-  computeSafeBump,
-  deriveSnapshotAtRevision,
-  describeVerification,
-  encryptionNotes,
-  findRevisionToExceed,
-  openSnapshot,
-  restoreNotices,
-  revisionRange,
-  readAlarmsAndAuthState,
-  streamOpenedSnapshot,
-  determineVerificationStatus,
-} from '@etcd-kloset/restore';
+import { revisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
+import { planRestore } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/restore-tickets.ts';
@@ -25,7 +13,7 @@ import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
 import { RestoreDestinationService } from './restore-destination.service.ts';
 
-/** Describes a restore point before anything is stopped, and refuses one whose download would be refused. */
+/** Returns the plan of a restore, and compares it with the live cluster that the restore will replace. */
 @Injectable()
 export class RestorePlanService {
   @Inject(BOOT) private readonly boot!: Boot;
@@ -43,31 +31,31 @@ export class RestorePlanService {
     const { cluster, store } = await this.access.find(caller, reference, query);
     const request = { ...query, cluster, store, snapshot: reference };
     const point = await this.restorePoints
-      .find(withoutClusterLimit(caller), request, signal)
+      .select(withoutClusterLimit(caller), request, {}, signal)
       .catch(async (error: unknown) => {
         throw (await this.#explainDataLoss(error, request)) ?? error;
       });
+    const { base } = point;
     // A time may resolve to an older snapshot, which can have other labels.
-    const found = await this.access.find(caller, point.snapshot, { cluster, store });
-    const opened = await this.boot.stores.open(store, 'decrypt');
+    const found = await this.access.find(caller, base.summary.id, { cluster, store });
+    // This fails if the API has no owner key.
+    await this.boot.stores.open(store, 'decrypt');
     const destination = await this.destinations.find(caller, query.into);
     const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
       await requireThawed(this.boot, found);
-      const base = await openSnapshot(opened.store, opened.ring, found.id, cluster);
-      const revision = point.revision ?? revisionRange(base.summary).to;
-      const whole = await deriveSnapshotAtRevision(base, revision, signal);
-      const { prefix, aboveRevision = 0, users = 'snapshot' } = query;
-      const snapshot =
-        prefix === undefined ? whole : await narrowToPrefix(whole, Buffer.from(prefix), signal);
-      const file = await streamOpenedSnapshot(() => Promise.resolve(snapshot), signal);
+      const { prefix, into, users = 'snapshot' } = query;
+      const choices = {
+        prefix: prefix === undefined ? undefined : Buffer.from(prefix),
+        markCompacted: query.bump === 'kubernetes' ? undefined : true,
+        seenRevision: query.aboveRevision,
+        isDownload: true,
+        hasOwnUsers: (prefix === undefined ? query.users : into) !== undefined,
+      };
+      const plan = await planRestore(point, choices, signal);
+      const file = await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot), signal);
       await file.close();
 
-      const verification = await determineVerificationStatus(whole);
-      const highest = await findRevisionToExceed(base, { markCompacted: true }, signal);
-      const newer =
-        (query.revision ?? query.time) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
-      const alarms = prefix === undefined ? (await readAlarmsAndAuthState(whole)).alarms : [];
       const authentication =
         prefix === undefined
           ? await this.destinations.compareUsers(base, found, destination, users, signal)
@@ -75,38 +63,24 @@ export class RestorePlanService {
       const changes =
         prefix === undefined || destination === undefined
           ? undefined
-          : await this.destinations.compareKeys(whole, destination, prefix, signal);
+          : await this.destinations.compareKeys(await point.openState(), destination, prefix, signal);
+      const { newerWrite } = plan;
       return {
         cluster,
         store,
         snapshot: found.id,
         snapshotTime: base.summary.time,
         labels: base.summary.labels,
-        revision,
+        revision: plan.revision ?? revisionRange(base.summary).to,
         authentication,
         changes: typeof changes === 'object' ? changes : undefined,
-        writtenAt: point.at?.written.toISOString(),
-        verification: verification.status,
+        writtenAt: plan.time?.toISOString(),
+        verification: plan.verification.status,
+        newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
         bytes: file.size,
-        bumpRevision: computeSafeBump(whole.summary.revision, Math.max(highest, aboveRevision)),
-        warnings: [
-          ...point.warnings,
-          // A caller that chooses the users gets the warnings about them in `authentication`.
-          ...restoreNotices(whole, {
-            alarms,
-            authEnabled: query.users === undefined && authentication?.enabled === true,
-          }).warnings,
-          ...(typeof changes === 'string' ? [changes] : []),
-          ...(whole.verify === undefined || verification.status === 'verified'
-            ? []
-            : [describeVerification(verification, revision)]),
-          ...(newer === undefined
-            ? []
-            : [
-                `the change log has newer writes, up to revision ${newer.revision}: the time "now" includes them`,
-              ]),
-          ...encryptionNotes(base.summary),
-        ],
+        bumpRevision: plan.bumpRevision,
+        warnings: [...plan.warnings, ...(typeof changes === 'string' ? [changes] : [])],
+        notes: [...plan.notes],
       };
     } finally {
       free();

@@ -1,12 +1,12 @@
 import { type CommandOptions } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OwnerStore, recover as runRecoverEngine } from '@etcd-kloset/recover';
+import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
 import { requireYes } from '../output/confirmation.ts';
 import { type GivenKeys, listStoreOptions } from '../store/open-keys-from-options.ts';
-import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireCompatibleOptions } from './recover-option-conflicts.ts';

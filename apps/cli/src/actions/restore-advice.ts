@@ -11,18 +11,25 @@ import {
   type RestoredTo,
   type StoredAlarm,
 } from '@etcd-kloset/restore';
+import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { type OptionValues } from '../options/option.ts';
 import { formatCount } from '../output/format.ts';
 import { shellCommand } from '../output/shell-command.ts';
 import { ownerKeyArguments, storeArguments } from '../store/open-keys-from-options.ts';
-import { revisionArguments } from '../store/open-snapshot.ts';
 import { PROGRAM } from '../version.ts';
 
 /** The options of `restore`, plus its PREFIX argument as `below`. */
-type RestoreOptions = OptionValues<typeof restoreOptions> &
-  BumpOptions & { readonly below?: string | undefined };
+type RestoreOptions = OptionValues<typeof restoreOptions> & {
+  readonly below?: string | undefined;
+  readonly highestRevision?: number | undefined;
+};
+
+/** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
+function revisionArguments({ summary, whole }: Pick<OpenedSnapshot, 'summary' | 'whole'>): string[] {
+  return whole === undefined ? [] : ['--revision', String(summary.revision)];
+}
 
 function prefixArguments({ below, prefix }: RestoreOptions): string[] {
   if (below === undefined) return [];
@@ -179,10 +186,7 @@ export function commandsWithoutEtcdutl(
   ];
 }
 
-type BumpOptions = Pick<OptionValues<typeof restoreOptions>, 'bumpRevision' | 'markCompacted'> & {
-  /** The highest revision known from the store, which the bumped revision must exceed. */
-  readonly highestRevision?: number | undefined;
-};
+type BumpOptions = Pick<OptionValues<typeof restoreOptions>, 'bumpRevision' | 'markCompacted'>;
 type BumpInvocation = Pick<Invocation<typeof restoreOptions>, 'sourceOf'> & { readonly options: BumpOptions };
 
 /**
@@ -196,18 +200,15 @@ export function pickBumpOptions({ options, sourceOf }: BumpInvocation): BumpOpti
   return {
     bumpRevision: readIfOnCommandLine('bumpRevision'),
     markCompacted: readIfOnCommandLine('markCompacted'),
-    highestRevision: options.highestRevision,
   };
 }
 
-/** Returns the revision bump to write into a snapshot file, which is 0 unless one was requested. */
-export function resolveSnapshotFileRevisionBump(
-  snapshot: Pick<OpenedSnapshot, 'summary'>,
-  invocation: BumpInvocation,
-): number {
-  const asked = pickBumpOptions(invocation);
-  const isAsked = asked.bumpRevision !== undefined || asked.markCompacted === true;
-  return isAsked ? resolveRestoreOptions(snapshot, asked).bumpRevision : 0;
+/** Returns the bump options of a snapshot file. Unless the command line asks for a bump, only the suggested commands have one. */
+export function chooseFileBump(invocation: BumpInvocation): BumpOptions & { readonly isInFile: boolean } {
+  const { bumpRevision, markCompacted } = pickBumpOptions(invocation);
+  if (bumpRevision !== undefined || markCompacted === true)
+    return { bumpRevision, markCompacted, isInFile: bumpRevision !== 0 };
+  return { bumpRevision: invocation.options.bumpRevision, markCompacted: undefined, isInFile: false };
 }
 
 /** Formats the revision at which etcd starts from the restored file. */
@@ -224,14 +225,11 @@ export function formatRestoredRevision(
 
 /** Returns the next steps for a restored snapshot file, as text and as a list of ready-to-run commands. */
 export function nextStepsForFile(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'below'>,
+  { snapshot, bumpRevision: plannedBump }: Pick<RestorePlan, 'snapshot' | 'bumpRevision'>,
   { file, bumpRevision: inFile }: Pick<RestoredTo, 'file' | 'bumpRevision'>,
   options: BumpOptions,
 ): { readonly steps: string[]; readonly text: string } {
-  // `--bump-revision 0` also keeps the bump out of the suggested commands.
-  const { bumpRevision: wanted, highestRevision } = options;
-  const bumpRevision =
-    inFile > 0 ? 0 : resolveRestoreOptions(snapshot, { bumpRevision: wanted, highestRevision }).bumpRevision;
+  const bumpRevision = plannedBump - inFile;
   const commands = buildEtcdutlCommands(snapshot, {
     file,
     token: newClusterToken(snapshot.summary.id),

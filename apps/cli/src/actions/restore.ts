@@ -1,13 +1,11 @@
-import { type NewestWrite } from '@etcd-kloset/catalog';
-import { toTextOrBase64Field, narrowToPrefix, formatKey, latin1 } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
+import { toTextOrBase64Field, formatKey, latin1 } from '@etcd-kloset/inspect';
+import { type OpenedSnapshot, PipelineError, tuneGcForStreaming } from '@etcd-kloset/pipeline';
+import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 import {
-  deriveSnapshotAtRevision,
   type AttachedFile,
+  attachmentNotes,
   chunksOfSnapshot,
   type DataDirPlan,
-  findRevisionToExceed,
-  listBumpWarnings,
   describeSnapshotOrigin,
   planDataDir,
   planThaw,
@@ -15,19 +13,22 @@ import {
   requireBumpable,
   requireFreeOutput,
   requireNoConflicts,
-  restoreNotices,
   restoreToDataDir,
   restoreToFile,
-  readAlarmsAndAuthState,
-  type StoredState,
   writeAttachments,
 } from '@etcd-kloset/restore';
+import {
+  formatRestorePoint,
+  planRestore,
+  planRevisionBump,
+  type RestorePlan,
+  selectRestorePoint,
+} from '@etcd-kloset/restore-plan';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { formatBytes, formatCount, formatHash, plural } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
-import { resolveRestorePoint, warnAboutNewerChanges } from '../store/resolve-restore-point.ts';
-import { openNamedSnapshot } from '../store/open-snapshot.ts';
+import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
 import { buildLaterRestoreWords } from '../thaw/later-restore.ts';
@@ -35,81 +36,52 @@ import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
   nextStepsForFile,
   commandsWithoutEtcdutl,
-  resolveSnapshotFileRevisionBump,
+  chooseFileBump,
   stepsBeforeStart,
   nextSteps,
   buildOtherMemberCommands,
   formatRestoredRevision,
 } from './restore-advice.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
-import { tuneGcForStreaming } from '@etcd-kloset/pipeline';
-import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 
-type RestoreInvocation = Invocation<typeof restoreOptions> & {
-  /** Set once the store has been asked: see `findRevisionToExceed`. */
-  readonly options: { readonly highestRevision?: number };
-};
-
-/** The result of the checks that run before anything is written. */
-interface Prepared {
-  readonly snapshot: OpenedSnapshot;
-  readonly state: StoredState;
-  readonly attachments: readonly AttachedFile[];
-  readonly plan: DataDirPlan | undefined;
-  readonly warnings: readonly string[];
-  /** The newest stored write, if the restore leaves it out. */
-  readonly newer?: NewestWrite | undefined;
-}
+type RestoreInvocation = Invocation<typeof restoreOptions>;
 
 export const restore: Action<typeof restoreOptions> = async (invocation) => {
+  const { options, report, signal } = invocation;
   requireValidDestinationOptions(invocation);
+  rejectRevisionWithTime(options);
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
-    const [typed] = invocation.arguments as [string];
+    const [reference] = invocation.arguments as [string];
     const prefix = parsePrefixArgument(invocation, 1);
-    const { reference, revision, warnings } = await resolveRestorePoint(
-      { store, ring },
-      typed,
-      invocation.options,
-      invocation,
-    );
-    const named = await openNamedSnapshot(
-      store,
-      ring,
-      reference,
-      invocation.options.cluster,
-      invocation.report.warn,
-      invocation.options.allowIncomplete === true ? 'restore what is left' : 'restore',
-    );
-    const snapshot =
-      revision === undefined ? named : await deriveSnapshotAtRevision(named, revision, invocation.signal);
-    const isPointInTime = (invocation.options.time ?? revision) !== undefined;
-    const newer = isPointInTime
-      ? undefined
-      : await warnAboutNewerChanges(snapshot, invocation, typed === 'latest');
+    const point = await selectRestorePoint({ store, ring }, { ...options, reference }, signal);
+    point.notes.forEach(report.note);
+    point.warnings.forEach(report.warn);
+    const snapshot = await point.openState();
+
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
-    const { output, dataDir, thawPlan: plan } = invocation.options;
-    if (output !== undefined && plan !== true) await requireFreeOutput(output);
-    if (output !== undefined && resolveSnapshotFileRevisionBump(snapshot, invocation) > 0)
-      requireBumpable(snapshot.summary);
-    if (dataDir !== undefined && plan !== true) await planDataDirWithFallback(snapshot, dataDir, invocation);
-    const words = buildLaterRestoreWords(invocation, typed, snapshot.summary.id);
-    const frozen = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
-    if (frozen !== undefined) return frozen;
-    const wanted =
-      prefix === undefined ? snapshot : await narrowToPrefix(snapshot, prefix, invocation.signal);
-    const highestRevision =
-      (output ?? dataDir) === undefined
-        ? 0
-        : await findRevisionToExceed(wanted, invocation.options, invocation.signal);
-    const informed = { ...invocation, options: { ...invocation.options, highestRevision } };
-    const ready = await prepareRestore(wanted, informed);
-    const prepared = { ...ready, newer, warnings: [...warnings, ...ready.warnings] };
-    if (output !== undefined) await restoreSnapshotFile(prepared, output, informed);
-    else if (prepared.plan !== undefined)
-      await restoreDataDirectory(prepared, prepared.plan, store.storage.url, informed);
-    else await restoreAttachmentsOnly(prepared, invocation);
+    const { output, dataDir, thawPlan } = options;
+    const fileBump = output === undefined ? undefined : chooseFileBump(invocation);
+    if (output !== undefined && thawPlan !== true) await requireFreeOutput(output);
+    if (fileBump?.isInFile === true) requireBumpable(snapshot.summary);
+    if (dataDir !== undefined && thawPlan !== true)
+      await planDataDirWithFallback(snapshot, dataDir, invocation);
+    const words = buildLaterRestoreWords(invocation, reference, snapshot.summary.id);
+    const exitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), { ...invocation, words });
+    if (exitCode !== undefined) return exitCode;
+
+    report.note(`snapshot of ${point.base.summary.cluster}: ${describeSnapshotOrigin(point.base.summary)}`);
+    if ((output ?? dataDir) === undefined) {
+      await restoreAttachmentsOnly(snapshot, invocation);
+      return 0;
+    }
+    const plan = await planRestore(point, { ...options, ...fileBump, prefix }, signal);
+    report.note(`restore point: ${formatRestorePoint(plan)}`);
+    [...plan.notes.slice(point.notes.length), ...attachmentNotes(snapshot.summary)].forEach(report.note);
+    plan.warnings.slice(point.warnings.length).forEach(report.warn);
+    if (output !== undefined) await restoreSnapshotFile(plan, output, fileBump!.isInFile, invocation);
+    else await restoreDataDirectory(plan, dataDir!, store.storage.url, invocation);
     return 0;
   });
 };
@@ -135,29 +107,15 @@ function buildThawRequest(
   };
 }
 
-async function prepareRestore(snapshot: OpenedSnapshot, invocation: RestoreInvocation): Promise<Prepared> {
-  const { options, report, signal } = invocation;
-  report.note(`snapshot of ${snapshot.summary.cluster}: ${describeSnapshotOrigin(snapshot.summary)}`);
-  const isDatabaseWanted = options.output !== undefined || options.dataDir !== undefined;
-  const state: StoredState = isDatabaseWanted
-    ? await readAlarmsAndAuthState(snapshot)
-    : { alarms: [], authEnabled: false, clusterVersion: undefined };
-  const { warnings, notes } = isDatabaseWanted
-    ? restoreNotices(snapshot, state)
-    : { warnings: [], notes: [] };
-  const plan =
-    options.dataDir === undefined
-      ? undefined
-      : await planDataDirWithFallback(snapshot, options.dataDir, invocation, state.clusterVersion);
-  const ofBump = isDatabaseWanted
-    ? listBumpWarnings(snapshot.summary, options, options.highestRevision ?? 0)
-    : [];
-  const allWarnings = [...warnings, ...(plan?.warnings ?? []), ...ofBump];
-  allWarnings.forEach(report.warn);
-  [...notes, ...(plan?.notes ?? [])].forEach(report.note);
-  const attachments = options.attachments === undefined ? [] : await readAttachments(snapshot, signal);
-  if (options.attachments !== undefined) await requireNoConflicts(attachments, options.attachments);
-  return { snapshot, state, attachments, plan, warnings: allWarnings };
+/** Reads the attached files before anything is written, and refuses to overwrite others. */
+async function prepareAttachments(
+  snapshot: OpenedSnapshot,
+  { options, signal }: RestoreInvocation,
+): Promise<readonly AttachedFile[]> {
+  if (options.attachments === undefined) return [];
+  const attachments = await readAttachments(snapshot, signal);
+  await requireNoConflicts(attachments, options.attachments);
+  return attachments;
 }
 
 /**
@@ -168,11 +126,12 @@ async function planDataDirWithFallback(
   snapshot: OpenedSnapshot,
   dataDir: string,
   { options, signal, report, arguments: [, below] }: RestoreInvocation,
-  clusterVersion?: string,
+  plan?: RestorePlan,
 ): Promise<DataDirPlan> {
-  const wanted = { ...options, dataDir, clusterVersion, signal };
+  const { clusterVersion } = plan?.baseState ?? {};
+  const request = { ...options, dataDir, highestRevision: plan?.highestRevision, clusterVersion, signal };
   try {
-    return await planDataDir(snapshot, wanted);
+    return await planDataDir(snapshot, request);
   } catch (error) {
     if (!(error instanceof PipelineError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
@@ -182,7 +141,7 @@ async function planDataDirWithFallback(
         : { tool: undefined, inImage: undefined };
     if (tool !== undefined) {
       report.note(`there is no etcdutl on PATH; using ${tool.path}`);
-      return planDataDir(snapshot, { ...wanted, etcdutl: tool.path });
+      return planDataDir(snapshot, { ...request, etcdutl: tool.path });
     }
     const image =
       inImage === undefined
@@ -190,7 +149,7 @@ async function planDataDirWithFallback(
         : [
             `A container image on this host contains etcdutl. If you trust that it is etcd's image, add --etcdutl ${inImage.path}`,
           ];
-    const highestRevision = await findRevisionToExceed(snapshot, options, signal);
+    const { highestRevision } = await planRevisionBump(snapshot, options, signal);
     const commands = commandsWithoutEtcdutl(snapshot, { ...options, below, highestRevision });
     throw new PipelineError(error.code, error.message, {
       advice: [error.advice, ...image, ...commands].join('\n'),
@@ -200,24 +159,31 @@ async function planDataDirWithFallback(
   }
 }
 
-function restorePointDocument({ status, verifiedUpTo }: Verification, newer: NewestWrite | undefined) {
+function restorePointDocument({ time, verification, newerWrite }: RestorePlan) {
   return {
-    verification: status,
-    verifiedUpTo: verifiedUpTo ?? null,
-    newerChanges: newer === undefined ? null : { revision: newer.revision, time: newer.time.toISOString() },
+    time: time?.toISOString() ?? null,
+    verification: verification.status,
+    verifiedUpTo: verification.verifiedUpTo ?? null,
+    newerChanges:
+      newerWrite === undefined
+        ? null
+        : { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
   };
 }
 
 async function restoreSnapshotFile(
-  { snapshot, attachments, state: { alarms }, warnings, newer }: Prepared,
+  plan: RestorePlan,
   output: string,
+  isBumpInFile: boolean,
   invocation: RestoreInvocation,
 ): Promise<void> {
+  const { snapshot, baseState, warnings } = plan;
   const { options, report, signal } = invocation;
   const { summary } = snapshot;
+  const attachments = await prepareAttachments(snapshot, invocation);
   tuneGcForStreaming();
   const restored = await restoreToFile(snapshot, output, {
-    bumpRevision: resolveSnapshotFileRevisionBump(snapshot, invocation),
+    bumpRevision: isBumpInFile ? plan.bumpRevision : 0,
     progress: report.progress,
     note: report.note,
     warn: report.warn,
@@ -225,7 +191,7 @@ async function restoreSnapshotFile(
   });
   const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restored;
   const attached = await writeAttachmentsIfRequested(attachments, options.attachments);
-  const next = nextStepsForFile(snapshot, restored, options);
+  const next = nextStepsForFile(plan, restored, options);
   // --json: with --output
   report.answer(
     {
@@ -242,8 +208,8 @@ async function restoreSnapshotFile(
       markCompacted: bumpRevision > 0,
       restoredRevision: revision,
       leasesMade,
-      ...restorePointDocument(restored.verification, newer),
-      alarms,
+      ...restorePointDocument(plan),
+      alarms: baseState.alarms,
       attachments: attached,
       warnings,
       next: next.steps,
@@ -272,12 +238,20 @@ async function restoreSnapshotFile(
 }
 
 async function restoreDataDirectory(
-  { snapshot, attachments, state: { alarms }, warnings, newer }: Prepared,
-  plan: DataDirPlan,
+  restorePlan: RestorePlan,
+  target: string,
   storeUrl: string,
-  { options, report, signal, arguments: [, below] }: RestoreInvocation,
+  invocation: RestoreInvocation,
 ): Promise<void> {
+  const { options, report, signal } = invocation;
+  const [, below] = invocation.arguments;
+  const { snapshot } = restorePlan;
   const { summary } = snapshot;
+  const { alarms } = restorePlan.baseState;
+  const plan = await planDataDirWithFallback(snapshot, target, invocation, restorePlan);
+  plan.warnings.forEach(report.warn);
+  plan.notes.forEach(report.note);
+  const attachments = await prepareAttachments(snapshot, invocation);
   const { dataDir, walDir, snapshotFile } = await restoreToDataDir(snapshot, plan, {
     progress: report.progress,
     note: report.note,
@@ -311,10 +285,10 @@ async function restoreDataDirectory(
       statusHash: snapshotFile.statusHash,
       revision: summary.revision,
       leasesMade: snapshotFile.leasesMade,
-      ...restorePointDocument(snapshotFile.verification, newer),
+      ...restorePointDocument(restorePlan),
       alarms,
       attachments: attached,
-      warnings,
+      warnings: [...restorePlan.warnings, ...plan.warnings],
       otherMembers: others,
       next,
     },
@@ -364,9 +338,12 @@ function formatPrefixSummary({ below, summary }: OpenedSnapshot): string | undef
 }
 
 async function restoreAttachmentsOnly(
-  { snapshot: { summary }, attachments }: Prepared,
-  { options, report }: RestoreInvocation,
+  snapshot: OpenedSnapshot,
+  invocation: RestoreInvocation,
 ): Promise<void> {
+  const { options, report } = invocation;
+  const { summary } = snapshot;
+  const attachments = await prepareAttachments(snapshot, invocation);
   if (attachments.length === 0) report.warn(`snapshot ${summary.id} has no attachments`);
   const attached = await writeAttachmentsIfRequested(attachments, options.attachments);
   // --json: with only --attachments

@@ -2,6 +2,7 @@ import { type Loss, describeLoss, type SnapshotSummary } from '@etcd-kloset/klos
 import { countKeys, type KeyCounts } from '@etcd-kloset/inspect';
 import { encryptionNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
+import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
 import { lossDocument, snapshotDocument } from '../output/snapshot-json.ts';
@@ -9,7 +10,6 @@ import { formatBytes, formatCount, formatHash, plural } from '../output/format.t
 import { contentFields, hashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 import { chooseKey } from '../store/open-keys-from-options.ts';
-import { openNamedSnapshot } from '../store/open-snapshot.ts';
 import { withStore } from '../store/with-store.ts';
 import { formatLabels } from './snapshots.ts';
 

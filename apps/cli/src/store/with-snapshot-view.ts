@@ -3,13 +3,13 @@ import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { chunksOfSnapshot, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
 import { type Cluster, type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
+import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type inspectOptions } from '../commands/inspect-options.ts';
 import { UsageError } from '../usage-error.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { resolveRestorePoint, warnAboutNewerChanges } from './resolve-restore-point.ts';
-import { openNamedSnapshot } from './open-snapshot.ts';
 import { withStore } from './with-store.ts';
 
 type LookInvocation = Invocation<typeof inspectOptions>;

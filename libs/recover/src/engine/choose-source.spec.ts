@@ -1,7 +1,7 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type MemberState } from '../host/inspect-host.ts';
 import { chooseRecoverySource, listMemberWarnings, type SourceChoice } from './choose-source.ts';
-import { type RestorePoint } from './restore-point.ts';
 
 const data = { revision: 1_000_144_705, writtenAt: new Date('2026-12-20T10:05:00Z') };
 const summary = { id: '7f3a9c', time: '2026-12-20T10:00:00Z', revision: 144_725, proof: 'proven' };
@@ -16,7 +16,7 @@ async function menu(differences: object | undefined, others: readonly string[] =
       snapshot: { summary },
       time: new Date(summary.time),
       verification: { status: 'verified' },
-    } as RestorePoint,
+    } as RestorePlan,
     silentMembers: others,
     commands: { member: 'recover --from-member', snapshot: 'recover 7f3a9c' },
     ask: undefined,

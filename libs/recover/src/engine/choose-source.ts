@@ -3,10 +3,10 @@ import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { formatCount, formatTime, isKlosetError, plural } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { alarmAndAuthWarnings } from '@etcd-kloset/restore';
+import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { formatDuration } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
-import { formatRestorePoint, type RestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 /** Returns the highest revision in this member's data or in the answer of any member. */
@@ -36,7 +36,7 @@ export interface SourceChoice {
   /** The member with the newest data. */
   readonly state: MemberState;
   /** Undefined with `--from-member`. */
-  readonly point: RestorePoint | undefined;
+  readonly point: RestorePlan | undefined;
   /** The snapshot with which the member is compared. */
   readonly summary: SnapshotSummary | undefined;
   /** Names of the other members that do not answer. */
@@ -146,7 +146,7 @@ export function describeMemberSource({ data, differences }: MemberState, isDataL
 }
 
 /** Says what a restore point is, and what a recovery to it loses. */
-export function describeSnapshotSource(state: MemberState, point: RestorePoint): string {
+export function describeSnapshotSource(state: MemberState, point: RestorePlan): string {
   return `${formatRestorePoint(point)}. ${describeLostWrites(state, point.time)}`;
 }
 

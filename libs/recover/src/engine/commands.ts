@@ -1,12 +1,12 @@
 /* The commands that the engine suggests. */
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
-import { type RestorePoint } from './restore-point.ts';
+import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type Session } from './session.ts';
 
 /** Returns the operator's command with this restore point, named exactly, and with further options. */
 export function suggestRecoveryTo(
   { options, repeatedOptions }: Session,
-  { snapshot, revision }: RestorePoint,
+  { snapshot, revision }: RestorePlan,
   more: CommandOptions['recover'] = {},
 ): string {
   if (options.recoveryPlan !== undefined)

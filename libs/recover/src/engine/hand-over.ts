@@ -14,13 +14,14 @@ import {
   staticPodArchive,
   withOpenFolder,
 } from '@etcd-kloset/restore';
+import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { findLiveRevision } from './choose-source.ts';
 import { type Host } from './hosts.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';
-import { assessRestorePoint, formatRestorePoint, type RestorePoint } from './restore-point.ts';
+import { assessRestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 type DistributionHost = Host & { readonly member: RecoverableMember };
@@ -149,7 +150,7 @@ export async function handOverToDistribution(
 function describeCopyStep(
   { storeOptions }: Session,
   { name }: Host,
-  point: RestorePoint,
+  point: RestorePlan,
   { folder, file }: Handover & { folder: string; file: string },
 ): Handover['commands'][number] {
   const { snapshot, revision, bumpRevision } = point;

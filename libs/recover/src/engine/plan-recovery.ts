@@ -10,6 +10,7 @@ import {
   requireCompatibleTool,
   type RestoreTool,
 } from '@etcd-kloset/restore';
+import { type RevisionBumpChoices, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { findJournalRevision, newJournal } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
 import { countRestoredBytes } from '../host/preconditions.ts';
@@ -42,12 +43,7 @@ import { isOtherClustersBackup, requireConsentToOtherCluster } from './other-clu
 import { type Participant } from './participants.ts';
 import { planTools } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import {
-  assessRestorePoint,
-  type BumpChoices,
-  type OpenedPoint,
-  type RestorePoint,
-} from './restore-point.ts';
+import { assessRestorePoint, type OpenedPoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { compareKubernetesVersions, planReplacedFiles } from './upgrade-rollback.ts';
 
@@ -94,7 +90,7 @@ export async function planRecovery(
 
   const choices = {
     ...collectChoices(session, snapshot, point),
-    highestRevision: assessed?.highestRevision ?? bumpChoices.seenRevision,
+    highestRevision: assessed?.highestRevision ?? bumpChoices.seenRevision ?? 0,
     isOtherCluster,
   };
   const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
@@ -178,7 +174,7 @@ function collectBumpChoices(
   { options }: Session,
   hosts: readonly MemberHost[],
   givenPlan: RecoveryPlan | undefined,
-): BumpChoices {
+): RevisionBumpChoices {
   const revisions = hosts.flatMap(({ state: { data, cluster }, journal }) => [
     // The members that have followed a plan already answer with its new revision, so only this host's own history counts.
     findLiveRevision({ data, cluster: givenPlan === undefined ? cluster : undefined }),
@@ -187,14 +183,14 @@ function collectBumpChoices(
   return {
     seenRevision: Math.max(...revisions),
     bumpRevision: givenPlan?.bumpRevision ?? options.bumpRevision,
-    isPlanned: givenPlan !== undefined,
+    isBumpFixed: givenPlan !== undefined,
   };
 }
 
 function chooseSource(
   session: Session,
   { state, member }: MemberHost,
-  point: RestorePoint | undefined,
+  point: RestorePlan | undefined,
   snapshot: OpenedSnapshot | undefined,
   { last }: OldMembers,
 ): Promise<RecoverySource> {
@@ -224,7 +220,7 @@ function chooseSource(
 function collectChoices(
   { options, requireStore }: Session,
   snapshot: OpenedSnapshot | undefined,
-  point: RestorePoint | undefined,
+  point: RestorePlan | undefined,
 ): PlanChoices {
   const { store, ring } = requireStore();
   const cluster = snapshot?.summary.cluster ?? options.cluster ?? ring.clusterOnly?.name;
@@ -275,7 +271,7 @@ function listStoreWords({ storeOptions: { store, keyFile, passphraseFile } }: Se
 async function listParticipants(
   session: Session,
   hosts: readonly MemberHost[],
-  point: RestorePoint | undefined,
+  point: RestorePlan | undefined,
   attached: AttachedFiles,
   common: ReturnType<typeof newJournal>,
 ): Promise<Participant[]> {

@@ -1,5 +1,6 @@
 /* The steps of a recovery, which all participants take in lockstep. Each can be repeated, and each host records it in its journal. */
 import { type KnownMember } from '@etcd-kloset/restore';
+import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { hasControlPlanePods } from '../host/host-control.ts';
 import { parseJournalPlan } from '../host/journal.ts';
 import { recoveryFolderNames } from '../host/member-folders.ts';
@@ -17,7 +18,6 @@ import {
 } from './participants.ts';
 import { type Phase } from './phases.ts';
 import { restoreSnapshotOnHosts, saveNewestMember } from './restore-on-hosts.ts';
-import { type RestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { readReplacements } from './upgrade-rollback.ts';
 
@@ -27,7 +27,7 @@ export interface Recovery {
   readonly unreachable: readonly UnreachableHost[];
   readonly attached: AttachedFiles;
   /** Undefined while `--from-member` has not stored it, and once every host has its data and files. */
-  readonly point: RestorePoint | undefined;
+  readonly point: RestorePlan | undefined;
   readonly isResumed: boolean;
   /** The last known members of the old cluster. */
   readonly lastMembers: readonly KnownMember[];

@@ -14,6 +14,7 @@ import {
   streamOpenedSnapshot,
   withPlaintextFolder,
 } from '@etcd-kloset/restore';
+import { planRevisionBump } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type MemberCopy } from '../host/copy-member.ts';
 import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
@@ -21,7 +22,7 @@ import { newPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
 import { type Participant, updateJournals } from './participants.ts';
-import { decideBump, openPlannedPoint } from './restore-point.ts';
+import { openPlannedPoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -193,10 +194,11 @@ async function storeMemberCopy(
   });
   report.note(`stored the member's data as snapshot ${id}`);
   const snapshot = await openSnapshot(id, cluster, report.warn);
-  const { bumpRevision, warnings } = await decideBump(session, snapshot, {
-    seenRevision: highestRevision,
-    bumpRevision: choices.bumpRevision,
-  });
+  const { bumpRevision, warnings } = await planRevisionBump(
+    snapshot,
+    { seenRevision: highestRevision, bumpRevision: choices.bumpRevision },
+    signal,
+  );
   warnings.forEach(report.warn);
   return serializePlan(
     newPlan(

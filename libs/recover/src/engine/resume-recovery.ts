@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { formatInitialCluster } from '@etcd-kloset/restore';
+import { formatRestorePoint } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
@@ -14,12 +15,7 @@ import { describeNewCluster } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { planTools } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import {
-  assessRestorePoint,
-  formatRestorePoint,
-  openPlannedPoint,
-  openRestorePoint,
-} from './restore-point.ts';
+import { assessRestorePoint, openPlannedPoint, openRestorePoint } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { planReplacedFiles } from './upgrade-rollback.ts';
 
@@ -93,7 +89,7 @@ export async function resumeRecovery(
     (await assessRestorePoint(session, await openPlannedPoint(session, plan), {
       seenRevision: 0,
       bumpRevision: plan.bumpRevision,
-      isPlanned: true,
+      isBumpFixed: true,
     }));
   const attached = new AttachedFiles(session, point?.snapshot);
   const { members } = describeNewCluster(interrupted);

@@ -177,8 +177,13 @@ export function resolveRestoreOptions(
   return {
     ...resolveMember(options),
     initialClusterToken: options.initialClusterToken ?? newClusterToken(summary.id),
-    bumpRevision: resolveBump(options, isKubernetesSnapshot(summary), summary.revision),
+    bumpRevision: resolveRevisionBump(summary, options),
   };
+}
+
+/** @throws PipelineError `restore.bad-bump` */
+export function resolveRevisionBump(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>): number {
+  return resolveBump(options, isKubernetesSnapshot(summary), summary.revision);
 }
 
 function resolveMember(

@@ -16,7 +16,7 @@ interface RestoredDataDir {
   readonly dataDir: string;
   readonly walDir: string | undefined;
   /** Describes the temporary snapshot file that was passed to etcdutl and has been removed. */
-  readonly snapshotFile: Pick<RestoredTo, 'size' | 'sha256' | 'statusHash' | 'leasesMade' | 'verification'>;
+  readonly snapshotFile: Pick<RestoredTo, 'size' | 'sha256' | 'statusHash' | 'leasesMade'>;
 }
 
 /**
@@ -38,11 +38,11 @@ export async function restoreToDataDir(
   try {
     const restored = await restoreToFile(snapshot, path.join(work, 'snapshot.db'), observer);
     await restoreFileToDataDir({ file: restored.file, hasChecksum: true }, plan, observer);
-    const { size, sha256, statusHash, leasesMade, verification } = restored;
+    const { size, sha256, statusHash, leasesMade } = restored;
     return {
       dataDir: dataDir.path,
       walDir: walDir?.path,
-      snapshotFile: { size, sha256, statusHash, leasesMade, verification },
+      snapshotFile: { size, sha256, statusHash, leasesMade },
     };
   } finally {
     await removeTree(work);

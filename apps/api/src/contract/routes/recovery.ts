@@ -66,15 +66,15 @@ export const recoverySchema = z
     revision,
     proof,
     writtenAt: time.optional().meta({
-      description: 'For a restore point that was selected by `time`: when its revision was written.',
+      description: 'The revision had been written by this time. It is absent if that is unknown.',
     }),
     newerChanges: z.object({ revision, time }).optional().meta({
-      description:
-        'Present if the change log has newer writes that these commands do not restore. Pass `time=now` to include them.',
+      description: 'The newest stored write, if these commands leave it out. Pass `time=now` to include it.',
     }),
-    warnings: z
-      .array(z.string())
-      .meta({ description: 'Warnings about the restore point. Read them before you run the commands.' }),
+    warnings: z.array(z.string()).meta({
+      description:
+        'The warnings of the restore plan that need no owner key. `restore-plan` and the commands themselves show all of them.',
+    }),
     store: recoveryStoreSchema,
     distribution: z.enum(DISTRIBUTIONS),
     certain: z.boolean().meta({

@@ -26,6 +26,7 @@ const DOWNLOAD_ERRORS = [
   'key.needs-owner',
   'snapshot.frozen',
   'restore.opaque',
+  'restore.not-equal',
   ...RESTORE_POINT_ERRORS,
   'look.no-such-key',
   'download.too-many',
@@ -70,10 +71,13 @@ const restorePlanSchema = z
     labels: z.record(z.string(), z.string()).meta({ description: 'The labels of the base snapshot.' }),
     revision,
     writtenAt: time.optional().meta({
-      description: 'For a restore point that was selected by `time`: when its revision was written.',
+      description: 'The revision had been written by this time. It is absent if that is unknown.',
     }),
     verification: z.enum(['verified', 'unverified', 'mismatch']).meta({
       description: 'Whether etcd’s own hashes confirm the restore point.',
+    }),
+    newerChanges: z.object({ revision, time }).optional().meta({
+      description: 'The newest stored write, if the restore leaves it out.',
     }),
     bytes: z.number().meta({ description: 'The size of the snapshot file.' }),
     bumpRevision: z.number().meta({
@@ -85,6 +89,9 @@ const restorePlanSchema = z
         'With `prefix` and `into`: how many keys of the live cluster the restore would change now.',
     }),
     warnings: z.array(z.string()),
+    notes: z
+      .array(z.string())
+      .meta({ description: 'What the restore takes from the base snapshot, leaves out or needs.' }),
   })
   .meta({ id: 'RestorePlan' });
 export type RestorePlanView = z.infer<typeof restorePlanSchema>;
@@ -93,7 +100,7 @@ export const readRestorePlan = defineRoute({
   method: 'get',
   path: '/v1/snapshots/{snapshot}/restore-plan',
   tag,
-  summary: 'Resolve a restore point and check that it can be downloaded',
+  summary: 'Plan a restore, and check that its restore point can be downloaded',
   description: `The API needs the store’s owner key. ${UNREGISTERED}`,
   role: 'operator',
   params: snapshotParams,
@@ -108,6 +115,10 @@ export const readRestorePlan = defineRoute({
     users: z.enum(['current', 'snapshot', 'none']).optional().meta({
       description:
         'Whether to keep the users of the cluster `into`, restore those of the snapshot (the default), or remove all.',
+    }),
+    bump: z.enum(['always', 'kubernetes']).optional().meta({
+      description:
+        'Whether to plan a revision bump always, as a RestoreRun does (the default), or only for Kubernetes, as `restore` and `recover` do.',
     }),
     aboveRevision: optionalInteger().meta({
       description: 'A revision that the cluster has reached, although the store may not know of it.',
@@ -147,7 +158,13 @@ export const createTicket = defineRoute({
     example: { purpose: 'RestoreRun payments/undo-deletion', approvedBy: 'kubernetes-admin' },
   },
   answers: { 200: { description: 'The ticket.', schema: ticketSchema } },
-  problems: ['snapshot.not-found', 'redis.unreachable', 'redis.full', ...STORE_UNAVAILABLE],
+  problems: [
+    'snapshot.not-found',
+    'snapshot.ambiguous',
+    'redis.unreachable',
+    'redis.full',
+    ...STORE_UNAVAILABLE,
+  ],
 });
 
 export const downloadWithTicket = defineRoute({

@@ -334,6 +334,7 @@ export const downloadSnapshot = defineRoute({
     'key.needs-owner',
     'snapshot.frozen',
     'restore.opaque',
+    'restore.not-equal',
     'restore.bad-bump',
     ...RESTORE_POINT_ERRORS,
     'look.no-such-key',

@@ -4,8 +4,12 @@ import { formatLocation } from '../placement.ts';
 
 const APPROVAL_HEADING = 'To approve it:';
 
-/** Formats a plan for the person who approves it. */
-export function formatPlan({ metadata }: RestoreRun, plan: Omit<Plan, 'summary'>): string {
+/** Formats a plan for the person who approves it. An API of an earlier release sends no notes. */
+export function formatPlan(
+  { metadata }: RestoreRun,
+  plan: Omit<Plan, 'summary'>,
+  notes: readonly string[] = [],
+): string {
   const { id, point, destination, warnings, users, changes, pod } = plan;
   const { volumes, tenant, pauses, clients } = destination;
   const written = point.writtenAt === undefined ? '' : `, written at ${point.writtenAt}`;
@@ -57,6 +61,7 @@ export function formatPlan({ metadata }: RestoreRun, plan: Omit<Plan, 'summary'>
               .join(', '),
           ],
         ]),
+    ...notes.map((note) => ['Note', note]),
     ...warnings.map((warning) => ['Warning', warning]),
   ];
   return [

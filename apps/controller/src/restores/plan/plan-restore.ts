@@ -61,7 +61,15 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     into: destination.tenant?.cluster ?? destination.clusters?.[0],
     users: isTenant ? undefined : chooseUsers(run),
   });
-  const { warnings, changes, labels: _labels, authentication: _authentication, ...resolved } = view;
+  const {
+    warnings,
+    notes,
+    changes,
+    labels: _labels,
+    authentication: _authentication,
+    newerChanges: _newerChanges,
+    ...resolved
+  } = view;
   requireAllowedStore(resolved.store, stores);
   const inherited = await requireOwnSnapshot(environment, run, rule, view);
   const users = isTenant ? undefined : requireAcceptedUsers(view);
@@ -88,7 +96,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   };
   await rehearseStop(environment.kube, destination);
   const pod = await chooseJobPod(environment, run, { ...draft, summary: '' }, inspected);
-  return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }) };
+  return { ...draft, pod, summary: formatPlan(run, { ...draft, pod }, notes) };
 }
 
 const NO_CLIENTS =

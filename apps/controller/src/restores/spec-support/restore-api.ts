@@ -46,6 +46,7 @@ export class FakeRestoreApi implements RestoreApi {
       verification: 'verified',
       bytes: 1,
       warnings: [],
+      notes: [],
       labels: {},
       authentication: query.prefix === undefined ? this.authentication : undefined,
       bumpRevision: 1e9 * (1 + Math.floor((query.aboveRevision ?? 0) / 1e9)),

@@ -11,7 +11,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { openNamedSnapshot, type SnapshotUse } from './open-snapshot.ts';
+import { openNamedSnapshot, type SnapshotUse } from './open-named-snapshot.ts';
 
 let folder: string;
 let storage: Storage;

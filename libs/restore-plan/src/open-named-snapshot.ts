@@ -1,3 +1,5 @@
+import { findNamedSnapshot } from '@etcd-kloset/catalog';
+import { formatCount, formatTime } from '@etcd-kloset/errors';
 import {
   type Cluster,
   findNewestSnapshot,
@@ -10,8 +12,6 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { openSnapshot, requireUnambiguousName } from '@etcd-kloset/restore';
-import { formatCount, formatTime } from '../output/format.ts';
-import { findNamedSnapshot } from '@etcd-kloset/catalog';
 
 /**
  * Why a snapshot is opened, which decides the checks that apply.
@@ -63,11 +63,6 @@ export async function openNamedSnapshot(
   if (reference === 'latest' && use !== 'show') await requireUnambiguousName(snapshot);
   if (reference === 'latest' && use.startsWith('restore')) await warnIfUnverified(snapshot, warn);
   return snapshot;
-}
-
-/** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
-export function revisionArguments({ summary, whole }: Pick<OpenedSnapshot, 'summary' | 'whole'>): string[] {
-  return whole === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
 /**

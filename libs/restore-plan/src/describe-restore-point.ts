@@ -1,0 +1,46 @@
+import { type NewestWrite, type RevisionAtTime, type TargetTime } from '@etcd-kloset/catalog';
+import { formatCount, formatTime } from '@etcd-kloset/errors';
+import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+
+const VERIFICATION_LABELS = {
+  verified: 'verified',
+  unverified: 'unverified',
+  mismatch: 'FAILED VERIFICATION',
+} as const;
+
+/** Describes a restore point with its own time and verification, which are not those of its base snapshot. */
+export function formatRestorePoint(plan: {
+  readonly snapshot: Pick<OpenedSnapshot, 'summary'>;
+  readonly time: Date | undefined;
+  readonly verification: Verification;
+}): string {
+  const { snapshot, time, verification } = plan;
+  const writtenAt = time === undefined ? '' : ` of ${formatTime(time.toISOString())}`;
+  return `revision ${formatCount(snapshot.summary.revision)}${writtenAt}, ${VERIFICATION_LABELS[verification.status]}`;
+}
+
+/** Says which revision a requested time has resolved to. */
+export function describeRevisionAtTime(
+  time: TargetTime,
+  { revision, written, next }: RevisionAtTime,
+): string {
+  const state = `revision ${formatCount(revision)}, written ${formatTime(written.toISOString())}`;
+  if (time === 'now') return `the newest stored write is ${state}`;
+  const until = next === undefined ? '' : `; the next write was stored by ${formatTime(next.toISOString())}`;
+  return `at ${formatTime(time.toISOString())} the cluster was at ${state}${until}`;
+}
+
+/** The warning for a snapshot that is used without the change log after it. */
+export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
+  const remedy = isCommandLine ? 'add --time now' : 'choose the time "now"';
+  return `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}: ${remedy} to include them`;
+}
+
+/** The note for a restore point that was chosen although the store has later ones. */
+export function describeOmittedWrites(newest: NewestWrite): string {
+  return `the store has later writes, up to ${formatWrite(newest)}, which this restore leaves out`;
+}
+
+function formatWrite({ revision, time }: NewestWrite): string {
+  return `revision ${formatCount(revision)} at ${formatTime(time.toISOString())}`;
+}

@@ -1,0 +1,5 @@
+export { openNamedSnapshot } from './open-named-snapshot.ts';
+export { describeNewerWrites, describeRevisionAtTime, formatRestorePoint } from './describe-restore-point.ts';
+export { planRestore, previewRestore, type RestorePlan } from './plan-restore.ts';
+export { planRevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
+export { type RestoreRequest, type SelectedPoint, selectRestorePoint } from './select-restore-point.ts';

@@ -1,0 +1,105 @@
+/*
+ * Decides everything about the data of a restore, before anything is written. Callers add only what concerns their destination, such as
+ * hosts, folders and volumes.
+ */
+import { narrowToPrefix } from '@etcd-kloset/inspect';
+import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+import {
+  describeVerification,
+  determineVerificationStatus,
+  encryptionNotes,
+  type GuessedLease,
+  leaseWarning,
+  prepareRowsAndLeases,
+  readAlarmsAndAuthState,
+  requireNoMismatch,
+  restorePointNotes,
+  restoreWarnings,
+  type StoredState,
+} from '@etcd-kloset/restore';
+import { planRevisionBump, type RevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
+import { type SelectedPoint } from './select-restore-point.ts';
+
+export interface RestoreChoices extends RevisionBumpChoices {
+  /** Restores only the keys with this prefix. */
+  readonly prefix?: Uint8Array | undefined;
+  /** Set if the result is downloaded. A download cannot carry a warning, so data that contradicts etcd's hashes is refused. */
+  readonly isDownload?: boolean | undefined;
+  /** Set if the destination keeps its own users, or `planAuthentication` describes them. */
+  readonly hasOwnUsers?: boolean | undefined;
+}
+
+export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionBump {
+  /** The state to write. Writing it does not verify it again, and does not repeat the plan's warnings. */
+  readonly snapshot: OpenedSnapshot;
+  /** The verification of the restore point, which is not that of the base snapshot. */
+  readonly verification: Verification;
+  /** The alarms and the authentication setting that come from the base snapshot, like its users and attachments. */
+  readonly baseState: StoredState;
+  /** The leases that are recreated with a default TTL. */
+  readonly guessedLeases: readonly GuessedLease[];
+}
+
+/**
+ * Plans a restore. It needs the owner key, and chunks that are not in cold storage. The plan's warnings and notes begin with those of
+ * the selected point.
+ *
+ * @throws PipelineError `moment.compacted`, `moment.ahead`, `look.no-such-key`, `restore.opaque`, `restore.bad-bump`,
+ * `restore.not-equal`; KlosetStoreError; StorageError; the signal's reason
+ */
+export async function planRestore(
+  { openState, ...point }: SelectedPoint,
+  choices: RestoreChoices = {},
+  signal?: AbortSignal,
+): Promise<RestorePlan> {
+  const { prefix, isDownload = false, hasOwnUsers = false } = choices;
+  const allKeys = await openState();
+  const state = prefix === undefined ? allKeys : await narrowToPrefix(allKeys, prefix, signal);
+  const { summary } = state;
+  const bump = await planRevisionBump(state, choices, signal);
+  const verification = await determineVerificationStatus(state);
+  // `restoreWarnings` covers the verification of a snapshot that is restored without the change log.
+  const isReplayed = state.verify !== undefined;
+  if (isDownload && isReplayed) requireNoMismatch(verification, summary.revision);
+  const baseState = await readAlarmsAndAuthState(state);
+  const { snapshot, guessedLeases } = await prepareRowsAndLeases({ ...state, verify: undefined }, signal);
+  // Only the keys of a tenant are written into a running etcd.
+  const alarms = hasOwnUsers && prefix !== undefined ? [] : baseState.alarms;
+  return {
+    ...point,
+    ...bump,
+    snapshot,
+    verification,
+    baseState,
+    guessedLeases,
+    warnings: [
+      ...point.warnings,
+      ...(isReplayed && verification.status !== 'verified'
+        ? [describeVerification(verification, summary.revision)]
+        : []),
+      ...restoreWarnings(state, { alarms, authEnabled: baseState.authEnabled && !hasOwnUsers }),
+      ...(guessedLeases.length === 0 ? [] : [leaseWarning(guessedLeases)]),
+      ...bump.warnings,
+    ],
+    notes: [...point.notes, ...(hasOwnUsers ? [] : restorePointNotes(state)), ...encryptionNotes(summary)],
+  };
+}
+
+/** Returns those warnings and notes of {@link planRestore} that need no owner key. */
+export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warnings' | 'notes'> {
+  const { base } = point;
+  const { summary } = base;
+  const { revision = summary.revision } = point;
+  const whole = revision === summary.revision ? undefined : base;
+  return {
+    warnings: [
+      ...point.warnings,
+      ...restoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
+    ],
+    notes: [
+      ...point.notes,
+      ...restorePointNotes({ summary: { ...summary, revision }, whole }),
+      ...encryptionNotes(summary),
+    ],
+  };
+}

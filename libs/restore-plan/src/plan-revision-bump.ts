@@ -1,0 +1,44 @@
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import {
+  type BumpChoices,
+  findRevisionToExceed,
+  listBumpWarnings,
+  resolveRevisionBump,
+} from '@etcd-kloset/restore';
+
+export interface RevisionBumpChoices extends BumpChoices {
+  /** A revision that the cluster has reached, although the store may not know of it. */
+  readonly seenRevision?: number | undefined;
+  /**
+   * Set if `bumpRevision` comes from a recovery that has begun. The store may already have a backup of the cluster that this recovery
+   * creates, which must not count.
+   */
+  readonly isBumpFixed?: boolean | undefined;
+}
+
+export interface RevisionBump {
+  /** What is added to the revision. By default only Kubernetes gets a bump. */
+  readonly bumpRevision: number;
+  /** The highest revision that clients may have seen. The store is not asked if there is no bump. */
+  readonly highestRevision: number;
+  readonly warnings: readonly string[];
+}
+
+/** @throws PipelineError `restore.bad-bump`; StorageError; the signal's reason */
+export async function planRevisionBump(
+  snapshot: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
+  choices: RevisionBumpChoices,
+  signal?: AbortSignal,
+): Promise<RevisionBump> {
+  const { summary } = snapshot;
+  const { seenRevision = 0, isBumpFixed = false } = choices;
+  const storedRevision = isBumpFixed ? 0 : await findRevisionToExceed(snapshot, choices, signal);
+  const highestRevision = Math.max(seenRevision, storedRevision);
+  return {
+    bumpRevision: resolveRevisionBump(summary, { ...choices, highestRevision }),
+    highestRevision,
+    warnings: listBumpWarnings(summary, choices, highestRevision).map((warning) =>
+      isBumpFixed ? `${warning} in a new plan on the first host` : warning,
+    ),
+  };
+}

@@ -1,0 +1,151 @@
+import {
+  createWriteTimeLookup,
+  findMissingObjectsWarning,
+  findNewestWriteAfterSnapshot,
+  listSnapshotWarnings,
+  type NewestWrite,
+  resolveRestorePoint,
+  type TargetTime,
+} from '@etcd-kloset/catalog';
+import {
+  type ClusterListing,
+  findLatestIntact,
+  ignoreObjectError,
+  type KeyRing,
+  listClusterObjects,
+  readSegmentsAfter,
+  readSummary,
+  type Store,
+} from '@etcd-kloset/kloset';
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
+import {
+  describeNewerWrites,
+  describeOmittedWrites,
+  describeRevisionAtTime,
+} from './describe-restore-point.ts';
+import { openNamedSnapshot } from './open-named-snapshot.ts';
+
+export interface RestoreRequest {
+  /** `latest`, a snapshot id, or a prefix of one. */
+  readonly reference: string;
+  readonly cluster: string | undefined;
+  /** At most one of `revision` and `time` is set. */
+  readonly revision?: number | undefined;
+  readonly time?: TargetTime | undefined;
+  /** Accepts a snapshot that has permanently lost rows. */
+  readonly allowIncomplete?: boolean | undefined;
+  /** Set if newer writes cannot change the choice, as when a recovery is resumed. */
+  readonly ignoresNewerWrites?: boolean | undefined;
+  /** Whether advice names options of the command line. Default: true. */
+  readonly isCommandLine?: boolean | undefined;
+}
+
+/** A restore point that has been resolved, but whose data has not been read. */
+export interface SelectedPoint {
+  /** The snapshot from which the restore starts. Everything except the keys comes from it. */
+  readonly base: OpenedSnapshot;
+  /** Undefined for the base snapshot's own revision, unless that was requested by number. */
+  readonly revision: number | undefined;
+  /** The restore point had been written by this time. It is unknown for a revision before that of the base snapshot. */
+  readonly time: Date | undefined;
+  /** The newest stored write, if the restore leaves it out. */
+  readonly newerWrite: NewestWrite | undefined;
+  readonly warnings: readonly string[];
+  readonly notes: readonly string[];
+  /**
+   * Builds the state at the restore point, once. It needs the owner key to replay the change log, but reads no chunk of the snapshot.
+   *
+   * @throws PipelineError `moment.compacted`, `moment.ahead`; KlosetStoreError
+   */
+  readonly openState: () => Promise<OpenedSnapshot>;
+}
+
+/**
+ * Resolves a request with the catalog. Only a time outside the change log needs the owner key.
+ *
+ * @throws PipelineError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason
+ */
+export async function selectRestorePoint(
+  opened: { readonly store: Store; readonly ring: KeyRing },
+  request: RestoreRequest,
+  signal?: AbortSignal,
+): Promise<SelectedPoint> {
+  const { reference, cluster, time } = request;
+  const isLatest = reference === 'latest';
+  const isPointInTime = (time ?? request.revision) !== undefined;
+  const resolved =
+    time !== undefined || (isLatest && isPointInTime)
+      ? await resolveRestorePoint(opened, request, signal)
+      : undefined;
+  const warnings = [...(resolved?.warnings ?? [])];
+  const base = await openNamedSnapshot(
+    opened.store,
+    opened.ring,
+    resolved?.snapshot ?? reference,
+    cluster,
+    (warning) => warnings.push(warning),
+    request.allowIncomplete === true ? 'restore what is left' : 'restore',
+  );
+  if (resolved === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
+  const { revision } = resolved ?? request;
+  const notes =
+    resolved?.at === undefined || time === undefined ? [] : [describeRevisionAtTime(time, resolved.at)];
+
+  const listing = await listClusterObjects(base.cluster, signal);
+  // The plan has a more exact warning for a loss that `repair` has recorded.
+  const missing = base.loss
+    ? undefined
+    : await ignoreObjectError(findMissingObjectsWarning(base.cluster, listing, base.summary.id), signal);
+  if (missing !== undefined) warnings.push(missing);
+
+  let newerWrite: NewestWrite | undefined;
+  if (request.ignoresNewerWrites !== true && time !== 'now') {
+    newerWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(base, signal);
+    if (newerWrite !== undefined) warnings.push(describeNewerWrites(newerWrite, request.isCommandLine));
+    if (isPointInTime || !isLatest) {
+      // Damage in a later snapshot must not keep an earlier one from being restored.
+      const newest = await ignoreObjectError(findNewestWrite(base, listing, signal), signal);
+      if (newest && newest.revision > (newerWrite?.revision ?? revision ?? base.summary.revision)) {
+        newerWrite = newest;
+        notes.push(describeOmittedWrites(newest));
+      }
+    }
+  }
+
+  let state: Promise<OpenedSnapshot> | undefined;
+  return {
+    base,
+    revision,
+    time: resolved?.at?.written ?? (await findWriteTime(base, revision, signal)),
+    newerWrite,
+    warnings,
+    notes,
+    openState: () =>
+      (state ??=
+        revision === undefined ? Promise.resolve(base) : deriveSnapshotAtRevision(base, revision, signal)),
+  };
+}
+
+async function findNewestWrite(
+  { cluster }: OpenedSnapshot,
+  listing: ClusterListing,
+  signal: AbortSignal | undefined,
+): Promise<NewestWrite | undefined> {
+  const latest = await findLatestIntact(cluster, listing);
+  if (latest === undefined) return undefined;
+  const summary = await readSummary(cluster, latest.id);
+  const inChangeLog = await findNewestWriteAfterSnapshot({ cluster, summary }, signal);
+  return inChangeLog ?? { revision: summary.revision, time: new Date(summary.time) };
+}
+
+async function findWriteTime(
+  { cluster, summary }: OpenedSnapshot,
+  revision: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<Date | undefined> {
+  if (revision === undefined || revision === summary.revision) return new Date(summary.time);
+  if (revision < summary.revision) return undefined;
+  const segments = await readSegmentsAfter(cluster, summary, signal);
+  return createWriteTimeLookup({ segments, snapshots: [] })(revision)?.time;
+}
