@@ -43,12 +43,12 @@ for (const version of testedEtcdVersions()) {
       const client = await etcd.client();
       const fill = async (prefix: string, count: number) => {
         for (let index = 0; index < count; index++)
-          await client.txn([{ key: `${prefix}${index}`, value: 'x'.repeat(100_000) }]);
+          await client.txn([{ key: `${prefix}${index}`, value: 'x'.repeat(10_000) }]);
       };
-      await fill('/registry/events/shop/e', 15);
-      await fill('/registry/example.com/widgets/shop/w', 9);
-      await fill('/app/private/k', 5);
-      await fill('name', 2);
+      await fill('/registry/events/shop/e', 150);
+      await fill('/registry/example.com/widgets/shop/w', 90);
+      await fill('/app/private/k', 50);
+      while ((await client.status()).dbSize < 0.82 * QUOTA_BYTES) await fill('name', 1);
       const largestPrefixes = [
         { prefix: '/registry/events/', bytes: expect.closeTo(1_500_000, -5) as number },
         { prefix: '/registry/example.com/widgets/', bytes: expect.closeTo(900_000, -5) as number },
