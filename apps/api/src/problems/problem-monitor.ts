@@ -23,11 +23,11 @@ import {
   probeRedisWrite,
   type Rounds,
 } from '@etcd-kloset/platform';
-import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { unlessAborted, withTimeoutOr } from '@etcd-kloset/timing';
 import { withRedisTimeout } from '../redis/redis-monitor.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { adoptLegacyIncidents } from './legacy-incidents.ts';
+import { toNotifiedAddress } from './notified-address.ts';
 import { SharedState } from './shared-state.ts';
 
 export type RedisEvidence = Pick<ServiceEvidence, 'redisError' | 'wasRedisEmptied'>;
@@ -109,7 +109,7 @@ export class ProblemMonitor {
       labels: derived.labels,
       list: createSecretPathRedactor(config).hide(derived.list),
       channels: listChannelSettings(config),
-      findStoreAddress: (store) => toPortableAddress(redactUrl(stores.config(store).url)),
+      findStoreAddress: (store) => toNotifiedAddress(stores.config(store).url),
     };
     const isRedisUsable = redis.redisError === undefined;
     if (!this.#isLeader || (isRedisUsable && !(await adoptLegacyIncidents(fastRedis, this.state, round)))) {

@@ -1,0 +1,16 @@
+import { toNotifiedAddress } from './notified-address.ts';
+
+describe("a store's address in a notification", () => {
+  it.each([
+    [
+      's3://b/main?region=us-east-1&profile=backup&endpoint=http://10.0.0.1:9000',
+      's3://b/main?region=us-east-1&endpoint=http://10.0.0.1:9000',
+    ],
+    ['sftp://backup@nas/srv?identity=/etc/id', 'sftp://backup@nas/srv'],
+    ['sftp://backup:se?region=cret@nas/srv', 'sftp://backup:***@nas/srv'],
+    ['s3://b/main?endpoint=https%3A%2F%2Fme%3Asecret%40minio', 's3://b/main'],
+    ['/var/lib/store', '/var/lib/store'],
+  ])('has what another machine needs, and no secret: %s', (url, address) => {
+    expect(toNotifiedAddress(url)).toBe(address);
+  });
+});
