@@ -11,7 +11,13 @@ import {
 } from './support/chart-installation.ts';
 import { type Host } from './support/hosts.ts';
 import { S3_CREDENTIALS } from './support/minio.ts';
-import { encryptSecrets, expectOneWorkingCluster, readMarker, writeMarker } from './support/recovery.ts';
+import {
+  addEncryptionFlag,
+  encryptSecrets,
+  expectOneWorkingCluster,
+  readMarker,
+  writeMarker,
+} from './support/recovery.ts';
 import { useCluster } from './support/test-cluster.ts';
 import {
   importNewImages,
@@ -25,7 +31,7 @@ import { waitFor } from './support/wait.ts';
 import { prepareForChart, readCommands } from './support/workstation.ts';
 
 const [ROLL_BACK] = readCommands('docs/disaster-recovery.md', 'Roll back an upgrade');
-const ANSWERS = { 'Restore point (1 or 2)': '1', 'Type yes': 'yes' };
+const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes' };
 
 /** The key and the credentials, as in the manual's "Before you start". */
 const SIGN_IN = `export ETCD_KLOSET_KEY_FILE=etcd-owner.key ${Object.entries(S3_CREDENTIALS)
@@ -132,6 +138,8 @@ describe('three kubeadm hosts that the chart backs up', () => {
     await writeMarker(cluster, 'before the upgrade');
     const snapshot = /snapshot (\S+),/.exec(await runHelmTest(cluster))![1]!;
     await upgradeFirstHost(cluster);
+    // kubeadm has dropped the manual edit. Without it, the checks of --undo would fail.
+    await addEncryptionFlag(cp1);
     await waitForVersion(cp1, NEW_KUBERNETES);
     await writeMarker(cluster, 'after the upgrade');
 
@@ -185,7 +193,7 @@ describe('three kubeadm hosts that the chart backs up', () => {
     );
     expect(atob(await cluster.kubectl("get secret password -o 'jsonpath={.data.value}'"))).toBe('opensesame');
     expect(await readMarker(cluster)).toBe('after the last snapshot');
-    await desk.sh(/kubectl delete node .*/.exec(output)![0]);
+    await desk.sh(/remove their nodes: (.*)/.exec(output)![1]!);
     // The cluster has no workers.
     await cluster.kubectl('taint node cp4 node-role.kubernetes.io/control-plane-');
     await expectOneWorkingCluster(cluster, newHosts);

@@ -65,7 +65,7 @@ export async function runInTerminal(
 ): Promise<ShellResult> {
   await host.writeFile('/root/typed.sh', script);
   const cases = Object.entries(answers).map(
-    ([question, answer]) => `*'${question}'*) echo '${answer}' >&3; sleep 2 ;;`,
+    ([question, answer]) => `*'${question}') echo '${answer}' >&3; sleep 2 ;;`,
   );
   return host.trySh(`rm -f keyboard; mkfifo keyboard; : >screen
     TERM=dumb timeout 600 script -qefc 'bash -e /root/typed.sh' /dev/null <keyboard >screen & pid=$!; exec 3>keyboard

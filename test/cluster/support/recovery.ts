@@ -42,12 +42,24 @@ export function readMarker(cluster: TestCluster): Promise<string> {
   return waitFor('the marker', () => cluster.kubectl("get configmap marker -o 'jsonpath={.data.value}'"));
 }
 
+const ENCRYPTION_FILE = '/etc/kubernetes/pki/encryption.yaml';
+
+/** Edits the API server's manifest, and waits until it runs with the configuration of {@link encryptSecrets}. */
+export async function addEncryptionFlag(host: Host): Promise<void> {
+  await host.sh(`manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
+    sed 's#^    - kube-apiserver$#&\\n    - --encryption-provider-config=${ENCRYPTION_FILE}#' $manifest > new.yaml; mv new.yaml $manifest`);
+  await waitFor(`the API server on ${host.name} to encrypt`, () =>
+    host.sh(
+      `ps -o args= -C kube-apiserver | grep -F ${ENCRYPTION_FILE}; curl -fsSk -m 10 https://localhost:6443/readyz`,
+    ),
+  );
+}
+
 /**
  * Enables encryption by editing the manifests, as the Kubernetes documentation describes, and creates the Secret
  * `password` with the value `opensesame`. kubeadm's configuration does not record the change.
  */
 export async function encryptSecrets(cluster: TestCluster): Promise<void> {
-  const file = '/etc/kubernetes/pki/encryption.yaml';
   const providers = [
     { aescbc: { keys: [{ name: 'key1', secret: randomBytes(32).toString('base64') }] } },
     { identity: {} },
@@ -60,14 +72,8 @@ export async function encryptSecrets(cluster: TestCluster): Promise<void> {
   };
   await Promise.all(
     cluster.controlPlanes.map(async (host) => {
-      await host.writeFile(file, JSON.stringify(configuration));
-      await host.sh(`manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
-        sed 's#^    - kube-apiserver$#&\\n    - --encryption-provider-config=${file}#' $manifest > new.yaml; mv new.yaml $manifest`);
-      await waitFor(`the API server on ${host.name} to encrypt`, () =>
-        host.sh(
-          `ps -o args= -C kube-apiserver | grep -F ${file}; curl -fsSk -m 10 https://localhost:6443/readyz`,
-        ),
-      );
+      await host.writeFile(ENCRYPTION_FILE, JSON.stringify(configuration));
+      await addEncryptionFlag(host);
     }),
   );
   await waitFor('the Secret', () =>
@@ -88,7 +94,9 @@ export async function expectOneWorkingCluster(cluster: TestCluster, members: rea
   const clusterIds = new Set<string>();
   for (const host of members) {
     const answer = JSON.parse(
-      await host.sh(`${CURL} -d '{}' https://127.0.0.1:2379/v3/cluster/member/list`),
+      await waitFor(`etcd on ${host.name}`, () =>
+        host.sh(`${CURL} -d '{}' https://127.0.0.1:2379/v3/cluster/member/list`),
+      ),
     ) as {
       header: { cluster_id: string };
       members: { name: string; isLearner?: boolean }[];
