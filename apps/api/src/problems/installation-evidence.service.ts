@@ -55,6 +55,8 @@ export class InstallationEvidenceService {
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
   @Inject(CopiesService) private readonly copies!: CopiesService;
 
+  readonly #startedAt = Date.now();
+
   /** The stores whose clusters may not all be known. Call it before listing the clusters. */
   listUnreadStores(): string[] {
     const { config, registry, stores } = this.boot;
@@ -80,6 +82,7 @@ export class InstallationEvidenceService {
     ]);
     const { error, endangeredBy, measures, contents, scannedAt } = this.storeIndex.get(name)!;
     const areOthersKnown = registered !== undefined && scannedAt !== undefined && runs !== undefined;
+    const hasRuns = runs !== undefined && ((runs.prune ?? runs.check) !== undefined || runs.drills.size > 0);
     const sources = listReplications(this.boot.config).filter(({ to }) => to === name);
     const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
     return {
@@ -118,7 +121,7 @@ export class InstallationEvidenceService {
       })),
       undecided: [
         ...(inRedis === undefined ? IN_REDIS : []),
-        ...(runs?.prune === undefined && runs?.check === undefined ? (['maintenance.failed'] as const) : []),
+        ...(inRedis?.awaitsWorkers !== false || !hasRuns ? (['maintenance.failed'] as const) : []),
         ...(registered === undefined ? (['cluster.left-out'] as const) : []),
         ...(!areOthersKnown || runs.check === undefined ? (['store.damaged'] as const) : []),
         ...(!areOthersKnown || runs.prune === undefined ? (['retention.stopped'] as const) : []),
@@ -161,13 +164,16 @@ export class InstallationEvidenceService {
     const failures = await findRetriedFailures(redis, backupQueues);
     const drill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
     const unserved = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
+    // Workers that start together with the API find jobs that are long overdue.
+    const awaitsWorkers = unserved.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
     return {
+      awaitsWorkers,
       full: (await new FullStores(redis).get(store))?.error,
       rejectedWrite: failures.find(({ code }) => REJECTED_WRITES.includes(code)),
       unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
       failedTasks: [
         ...(drill === undefined ? [] : [{ task: 'drill', ...drill }]),
-        ...unserved.map((queue) => ({
+        ...(awaitsWorkers ? [] : unserved).map((queue) => ({
           task: `work in the queue ${queue}`,
           message: 'No worker takes its jobs.',
           advice: 'Start a worker for that queue.',
