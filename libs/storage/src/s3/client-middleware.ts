@@ -29,14 +29,22 @@ export function limitResponseSize(client: S3Client, mostBytes: number): void {
   );
 }
 
+/** The SDK needs about 250 bytes of memory for each tag that it parses. A page of 1,000 versions has 30,000 tags. */
+const MAX_XML_TAGS = 100_000;
+
 function limitBodySize(body: Readable, mostBytes: number): Readable {
   let bytes = 0;
+  let tags = 0;
   const counted = new Transform({
     transform(part: Buffer, _encoding, done) {
       bytes += part.length;
-      if (bytes <= mostBytes) done(null, part);
-      else
-        done(new StorageError('storage.bad-answer', `The server's answer has more than ${mostBytes} bytes.`));
+      for (let at = part.indexOf('<'); at !== -1; at = part.indexOf('<', at + 1)) tags++;
+      if (bytes <= mostBytes && tags <= MAX_XML_TAGS) {
+        done(null, part);
+        return;
+      }
+      const limit = bytes > mostBytes ? `${mostBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
+      done(new StorageError('storage.bad-answer', `The server's answer has more than ${limit}.`));
     },
   });
   body.once('error', (error) => counted.destroy(error));

@@ -103,6 +103,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it.each([
+    ['with as many tags as a listing may have', 0.99, 'storage.bad-answer'],
     ['as large as a listing may be', 3.9, 'storage.bad-answer'],
     ['larger', 15.9, 'storage.bad-answer'],
   ])('that answers with nothing but empty entries does not fill memory: %s', async (_, mebibytes, code) => {
