@@ -64,7 +64,7 @@ export function describeHostFilesProblem(problem: HostFilesProblem): Finding {
 }
 
 /** What a search of the store has found, for a caller that does not hold all summaries. */
-interface HostFilesSearch {
+export interface HostFilesSearch {
   /** The id of the latest snapshot at the time of the search. */
   readonly latest: string;
   /** The id of the newest snapshot that has host files. */
