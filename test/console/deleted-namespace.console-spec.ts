@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import path from 'node:path';
 import { bodyOf } from '@etcd-kloset/client';
 import {
   describeWith,
@@ -25,6 +26,8 @@ const tools = Promise.all([
 
 const SHOP = '/api/v1/namespaces/shop';
 const APPS = Array.from({ length: 12 }, (_, index) => `app-${index}`);
+const CLAIM = `${SHOP}/persistentvolumeclaims/data`;
+const JOBS = '/apis/batch/v1/namespaces/shop/jobs';
 const encode = (text: string): string => Buffer.from(text).toString('base64');
 
 await describeWith(
@@ -38,6 +41,8 @@ await describeWith(
       kube.client
         .list('/api/v1/namespaces')
         .then(({ items }) => items.some(({ metadata }) => metadata.name === 'shop'));
+    const isClaimBound = async (): Promise<boolean> =>
+      ((await kube.client.get(CLAIM)) as { status?: { phase?: string } }).status?.phase === 'Bound';
 
     beforeAll(async () => {
       etcd = await EtcdCluster.start();
@@ -62,6 +67,25 @@ await describeWith(
           template: { metadata: { labels }, spec: { containers: [{ name: 'web', image: 'web:1' }] } },
         },
       });
+      const pod = { restartPolicy: 'Never', containers: [{ name: 'once', image: 'once:1' }] };
+      await kube.client.create(JOBS, {
+        metadata: { name: 'migrate' },
+        spec: { suspend: true, template: { spec: pod } },
+      });
+      await kube.client.create(`${SHOP}/configmaps`, {
+        metadata: { name: 'large' },
+        data: { text: 'x'.repeat(300_000) },
+      });
+      const accessModes = ['ReadWriteOnce'];
+      await kube.client.create('/api/v1/persistentvolumes', {
+        metadata: { name: 'disk' },
+        spec: { accessModes, capacity: { storage: '1Gi' }, hostPath: { path: '/srv/disk' } },
+      });
+      await kube.client.create(`${SHOP}/persistentvolumeclaims`, {
+        metadata: { name: 'data' },
+        spec: { accessModes, resources: { requests: { storage: '1Gi' } } },
+      });
+      await waitUntil(isClaimBound);
 
       const api = { apiUrl: install.services.address, apiKey: install.services.adminKey };
       const params = { path: { cluster: 'prod' } };
@@ -102,7 +126,7 @@ await describeWith(
       await page.getByRole('treeitem', { name: '/registry/secrets/shop/late' }).waitFor();
     });
 
-    it('is restored from the alert in at most five clicks, and kube-apiserver accepts the objects, Secrets included', async () => {
+    it('is restored from the alert in at most five clicks, and the commands bring back Secrets, Jobs, large objects and volumes', async () => {
       const page = await install.open();
       let clicks = 0;
       const click = async (target: Locator): Promise<void> => {
@@ -128,19 +152,23 @@ await describeWith(
       const promised = Number(/\d+/.exec(await button.innerText())![0]);
       const download = page.waitForEvent('download');
       await click(button);
-      const file = await (await download).path();
+      const file = path.join(etcd.folder, (await download).suggestedFilename());
+      await (await download).saveAs(file);
       expect(clicks).toBeLessThanOrEqual(5);
       expect((await readFile(file, 'utf8')).match(/^kind: /gm)).toHaveLength(promised);
 
-      await run(kubectl.programs['kubectl']!, [
-        '--kubeconfig',
-        kube.kubeconfig,
-        '--cache-dir',
-        etcd.folder,
-        'apply',
-        '-f',
-        file,
-      ]);
+      await dialog.getByText('or turn on “Recreate volumes”').waitFor();
+      expect(await findAccessibilityProblems(page)).toEqual([]);
+
+      const commands = await dialog.getByLabel(/^(Free the volumes|Apply)$/).allInnerTexts();
+      const PATH = `${path.dirname(kubectl.programs['kubectl']!)}:${process.env['PATH']}`;
+      const env = { HOME: etcd.folder, KUBECONFIG: kube.kubeconfig, PATH };
+      await run('sh', ['-ec', commands.join('\n')], { cwd: etcd.folder, env });
+      await waitUntil(isClaimBound);
+      expect(await kube.client.get(`${JOBS}/migrate`)).toMatchObject({ spec: { suspend: true } });
+      expect(await kube.client.get(`${SHOP}/configmaps/large`)).toMatchObject({
+        metadata: { name: 'large' },
+      });
       expect(await kube.client.get(SHOP)).toMatchObject({
         metadata: { labels: { team: 'shop' } },
         status: { phase: 'Active' },

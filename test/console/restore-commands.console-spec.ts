@@ -99,6 +99,17 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     expect(await runCommands(page)).toEqual({ '/state': 'in the snapshot' });
   });
 
+  it('do not promise the selected restore point when they recover from a member', async () => {
+    const page = await openRestorePage();
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await page.getByText('A member can still be read').click();
+    await page.getByRole('status').getByText('ignores the selected restore point').waitFor();
+    await page.getByRole('button', { name: 'Copy all' }).click();
+    expect(await page.evaluate<string>('navigator.clipboard.readText()')).toMatch(
+      /^# Recover "prod"\. .* ignores the selected restore point\.\n# .* Do not use this to undo a bad write/,
+    );
+  });
+
   it('are preceded by a comparison that never runs backwards', async () => {
     const page = await install.open();
     await goTo(page, `snapshots/${snapshot}/diff?cluster=prod&beforeTime=${between}`);

@@ -134,6 +134,28 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     expect(manifest.body.yaml).toContain('colour: blue');
   });
 
+  it('list a recreated key on request, and restore the content that it had before its deletion', async () => {
+    expect(await search({ search: 'recreated' })).toMatchObject({ items: [], recreatedCount: 1 });
+    const { items } = await search({ search: 'recreated', recreated: 'true' });
+    expect(items).toMatchObject([{ key: RECREATED, recreated: true }]);
+    const body = { sources: [{ snapshot, revision: newest, keys: [RECREATED], deleted: true }] };
+    const manifest = await call(api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
+    expect(manifest.body.yaml).toContain('colour: red');
+  });
+
+  it('end the command that compares a time with `latest` at the newest stored write', async () => {
+    const readCommand = async (beforeTime: string) => {
+      const request = { params: { snapshot: 'latest' }, query: { cluster: 'prod', beforeTime } };
+      return (await call(api, 'readLookCommands', 200, { key: 'viewer', ...request })).body.commands.diff;
+    };
+    expect(await readCommand(new Date().toISOString())).toMatch(
+      new RegExp(`^etcd-kloset diff latest ${snapshot}@${newest} --time `),
+    );
+    expect(await readCommand('24h ago')).toContain(
+      `etcd-kloset diff ${snapshot} ${snapshot}@${newest} --store `,
+    );
+  });
+
   it('show a limited API key nothing outside its key prefixes and its clusters', async () => {
     expect(await searchKeys({}, 'shop-reader')).toEqual([PRICES]);
     for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted'] as const)

@@ -1,5 +1,5 @@
 /*
- * Lists the keys that were deleted in a period and do not exist again, from the current timeline.
+ * Lists the keys that were deleted in a period, from the current timeline.
  *
  * A view of a base snapshot with its change log knows the keys that were deleted up to its revision. Opening a view is expensive,
  * so the activity counts in the segment headers select the base snapshots that are worth opening.
@@ -7,6 +7,7 @@
 import { resourceKind } from '@etcd-kloset/change-log';
 import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
 import { isRoutinelyDeletedKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
+import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { type RestorePointCatalog } from './restore-point-catalog.ts';
 import { createWriteTimeLookup, type WriteTimeBound } from './write-time.ts';
 
@@ -15,6 +16,8 @@ export interface DeletedKeyQuery {
   readonly until: Date | undefined;
   /** Whether to include the kinds that Kubernetes deletes all the time. */
   readonly routine: boolean;
+  /** Whether to include the keys that exist again. Default: false. */
+  readonly recreated?: boolean;
   /** Gets each key as Latin-1, with the key prefixes of the cluster's API servers. */
   readonly matches: (key: string, prefixes: readonly string[]) => boolean;
   readonly limit: number;
@@ -27,6 +30,7 @@ export interface DeletedObject {
   readonly snapshot: string;
   readonly deletedRevision: number;
   readonly deletedAt: WriteTimeBound;
+  readonly isRecreated: boolean;
   readonly prefixes: readonly string[];
 }
 
@@ -48,25 +52,36 @@ export async function listDeletedKeys(
 ): Promise<{
   readonly items: readonly DeletedObject[];
   readonly truncated: boolean;
+  /** How many of the deleted keys exist again, whether they are listed or not. */
+  readonly recreatedCount: number;
   readonly newestWriteAt: Date | undefined;
 }> {
   const newest = ranges.findLast(({ isCurrentTimeline }) => isCurrentTimeline);
-  if (newest === undefined) return { items: [], truncated: false, newestWriteAt: undefined };
-  const { since, until, routine, matches, limit } = query;
+  if (newest === undefined)
+    return { items: [], truncated: false, recreatedCount: 0, newestWriteAt: undefined };
+  const { since, until, routine, recreated = false, matches, limit } = query;
   const findTime = createWriteTimeLookup(newest.timeline);
   const latest = newest.snapshots.at(-1)!;
   const sources = chooseViewsWithDeletions(newest.timeline, query).reverse();
   const found = new Map<string, DeletedObject>();
+  const deletedNamespaces = new Set<string | undefined>();
   let searched = 0;
   for (const { snapshot, revision } of sources.slice(0, MAX_VIEWS)) {
     if (found.size > limit) break;
     searched++;
     await withView(snapshot, revision, async (view) => {
-      const isWanted = (key: string): boolean =>
-        !found.has(key) &&
-        (routine || !isRoutinelyDeletedKind(resourceKind(Buffer.from(key, 'latin1'), view.kubernetes))) &&
-        matches(key, view.kubernetes);
-      for (const { entry, at } of ((await view.deleted?.(isWanted)) ?? []).toSorted((a, b) => a.at - b.at)) {
+      const classify = (key: string) => classifyKey(key, view.kubernetes);
+      const isCandidate = (key: string): boolean =>
+        !found.has(key) && (routine || classify(key) !== 'routine') && matches(key, view.kubernetes);
+      const deleted =
+        (await view.deleted?.((key) => isCandidate(key) || classify(key) === 'namespace', true)) ?? [];
+      // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
+      for (const { entry, at } of deleted.toSorted((a, b) => b.at - a.at)) {
+        const { name, namespace } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
+        const category = classify(entry.latin1);
+        if (category === 'namespace') deletedNamespaces.add(name);
+        if (!isCandidate(entry.latin1)) continue;
+        if (!routine && category === 'workload' && !deletedNamespaces.has(namespace)) continue;
         const deletedAt = findTime(at)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
         found.set(entry.latin1, {
@@ -74,6 +89,7 @@ export async function listDeletedKeys(
           snapshot,
           deletedRevision: at,
           deletedAt,
+          isRecreated: false,
           prefixes: view.kubernetes,
         });
       }
@@ -81,15 +97,37 @@ export async function listDeletedKeys(
   }
   if (found.size > 0) {
     await withView(latest.id, newest.to > latest.revision ? newest.to : undefined, async (view) => {
-      for await (const block of view.entries()) for (const { latin1 } of block) found.delete(latin1);
+      for await (const block of view.entries()) {
+        for (const { latin1 } of block) {
+          const object = found.get(latin1);
+          if (object !== undefined) found.set(latin1, { ...object, isRecreated: true });
+        }
+      }
     });
   }
-  const items = [...found.values()].sort((a, b) => b.deletedRevision - a.deletedRevision);
+  const objects = [...found.values()];
+  const items = objects
+    .filter(({ isRecreated }) => recreated || !isRecreated)
+    .sort((a, b) => b.deletedRevision - a.deletedRevision);
   return {
     items: items.slice(0, limit),
     truncated: items.length > limit || searched < sources.length,
+    recreatedCount: objects.filter(({ isRecreated }) => isRecreated).length,
     newestWriteAt: new Date(Math.max(Date.parse(latest.time), newest.changeLogUntil?.getTime() ?? 0)),
   };
+}
+
+/** Routinely deleted kinds that nothing recreates unless they have an owner. */
+const WORKLOAD_KINDS: ReadonlySet<string> = new Set(['pods', 'jobs', 'replicasets']);
+
+function classifyKey(
+  key: string,
+  prefixes: readonly string[],
+): 'namespace' | 'workload' | 'routine' | 'other' {
+  const kind = resourceKind(Buffer.from(key, 'latin1'), prefixes);
+  if (kind === 'namespaces') return 'namespace';
+  if (WORKLOAD_KINDS.has(kind)) return 'workload';
+  return isRoutinelyDeletedKind(kind) ? 'routine' : 'other';
 }
 
 /** Returns the views that can show deletions in the period, oldest first. */

@@ -190,7 +190,7 @@ export interface paths {
       cookie?: never;
     };
     /**
-     * Search for keys that were deleted and not recreated
+     * Search for keys that were deleted
      * @description No values are read. Without continuous backup, the result has only the deletions that etcd had not compacted when a snapshot was taken.
      *
      *     Needs the role `reader`.
@@ -2063,6 +2063,8 @@ export interface components {
       keyBase64?: string;
       name?: string;
       namespace?: string;
+      /** @description Whether the key exists again, possibly with other content. */
+      recreated: boolean;
       resource?: string;
       /**
        * @description The last state can be read from this snapshot, at the revision before `deletedRevision`.
@@ -2086,6 +2088,8 @@ export interface components {
        * @example 2026-11-24T19:31:45.123Z
        */
       newestWriteAt?: string;
+      /** @description How many of the deleted keys exist again, whether listed or not. */
+      recreatedCount: number;
       /**
        * @description The name of a store in the configuration.
        * @example main
@@ -5178,6 +5182,15 @@ export interface components {
        */
       store: string;
     };
+    ManifestCommands: {
+      apply: string[];
+      /** @description Free the volumes that are still reserved for the deleted claims. */
+      freeVolumes: string[];
+    };
+    ManifestRemark: {
+      keys: string[];
+      text: string;
+    };
     MassDeletion: {
       /** @description The command that restores the whole cluster to that revision. */
       command: string;
@@ -5668,8 +5681,13 @@ export interface components {
       warnings: string[];
     };
     RestoreManifest: {
+      commands: components['schemas']['ManifestCommands'];
+      /** @description The name of the file that `commands` read. */
+      file: string;
       included: components['schemas']['IncludedObject'][];
       leftOut: components['schemas']['OmittedObject'][];
+      /** @description What to know before the objects with these keys are applied. */
+      remarks: components['schemas']['ManifestRemark'][];
       /** @description The highest revision that was read. */
       revision: number;
       /** @description The objects, in an order that `kubectl apply -f` accepts. */
@@ -5678,10 +5696,12 @@ export interface components {
     RestoreManifestRequest: {
       /** @description Include owned objects that controllers recreate, such as the Pods of a Deployment. */
       all?: boolean;
+      /** @description Give claims new, empty volumes, or Services new cluster IPs. By default, both keep the old ones. */
+      recreate?: ('volumes' | 'addresses')[];
       /** @description Include Secrets. The API key must have `showSecrets`. */
       showSecrets?: boolean;
       sources: {
-        /** @description Set this if the keys were already deleted at that revision. Their last state before the deletion is used. */
+        /** @description Set this if the keys were deleted at or before that revision. Their last state before the deletion is used. */
         deleted?: boolean;
         /** @description etcd keys. Without `deleted`, a key that ends with a slash selects all keys below it. */
         keys: string[];
@@ -8017,7 +8037,9 @@ export interface operations {
   searchDeleted: {
     parameters: {
       query?: {
-        /** @description Include the kinds that Kubernetes deletes all the time, such as events, leases and pods. */
+        /** @description Include the keys that exist again. */
+        recreated?: boolean;
+        /** @description Include the kinds that Kubernetes deletes all the time, such as events, leases, pods and jobs. The pods, jobs and replica sets of a deleted namespace are always included. */
         routine?: boolean;
         /** @description Words that must all occur in the key: a name, a namespace or a kind. */
         search?: string;

@@ -7,6 +7,7 @@ export {
   listEntriesForChanges,
   type ReadValue,
 } from './keys/changes.ts';
+export { buildApplyCommands } from './keys/apply-commands.ts';
 export { type CompareOptions } from './keys/compare-views.ts';
 export { createValueDecryptor } from './keys/encryption-configs.ts';
 export { type ExportedFile, exportObjects, type ExportResult } from './keys/export-objects.ts';

@@ -11,7 +11,13 @@ export { KubernetesError } from './kubernetes-error.ts';
 export { rankForApply } from './objects/apply-order.ts';
 export { describeExternalState } from './objects/external-state-warnings.ts';
 export { findRecreator } from './objects/automatically-recreated-objects.ts';
-export { type Recreatable, toManifest, type ManifestOptions, TOO_LARGE_REMARK } from './objects/manifest.ts';
+export {
+  findFreeVolumeCommand,
+  type Recreatable,
+  toManifest,
+  type ManifestOptions,
+  TOO_LARGE_REMARK,
+} from './objects/manifest.ts';
 export { isSecret, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-label-and-taint-commands.ts';
 export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';

@@ -91,14 +91,14 @@ export class IncidentsService {
     signal: AbortSignal,
   ): Promise<routes.DeletedView> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
-    const { items, truncated, newestWriteAt } = await listDeletedKeys(
+    const { items, truncated, recreatedCount, newestWriteAt } = await listDeletedKeys(
       await this.restorePoints.readCatalog({ cluster, store }),
       {
-        ...{
-          since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS),
-          until: resolveNowKeyword(query.until),
-        },
-        ...{ routine: query.routine, limit: MAX_DELETED },
+        since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS),
+        until: resolveNowKeyword(query.until),
+        routine: query.routine,
+        recreated: query.recreated,
+        limit: MAX_DELETED,
         matches: createKeySearch(query.search ?? ''),
       },
       (snapshot, revision, work) => {
@@ -109,17 +109,24 @@ export class IncidentsService {
       },
     );
     return {
-      ...{ cluster, store, truncated, newestWriteAt: newestWriteAt?.toISOString() },
-      items: items.map(({ entry, snapshot, deletedRevision, deletedAt, prefixes }) => {
+      cluster,
+      store,
+      truncated,
+      recreatedCount,
+      newestWriteAt: newestWriteAt?.toISOString(),
+      items: items.map(({ entry, snapshot, deletedRevision, deletedAt, isRecreated, prefixes }) => {
         const { group, resource, namespace, name: objectName } = parseObjectKey(entry.latin1, prefixes) ?? {};
         return {
-          ...{ ...toTextOrBase64Field('key', entry.latin1), group, resource, namespace, name: objectName },
-          ...{
-            snapshot,
-            deletedRevision,
-            deletedAt: deletedAt.time.toISOString(),
-            timeIsExact: deletedAt.isExact,
-          },
+          ...toTextOrBase64Field('key', entry.latin1),
+          group,
+          resource,
+          namespace,
+          name: objectName,
+          snapshot,
+          recreated: isRecreated,
+          deletedRevision,
+          deletedAt: deletedAt.time.toISOString(),
+          timeIsExact: deletedAt.isExact,
         };
       }),
     };

@@ -79,12 +79,12 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    const { store, all = false, showSecrets = false } = body;
+    const { store, all = false, showSecrets = false, recreate } = body;
     const sources = body.sources.map((source) => ({ ...source, cluster, store }));
     const { omissions: _, ...manifest } = await this.manifests.build(
       caller,
       sources,
-      { all, showSecrets },
+      { all, showSecrets, recreate },
       abortOnClose(response),
     );
     response.status(200).json(manifest);

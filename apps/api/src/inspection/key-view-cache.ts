@@ -143,7 +143,8 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
     },
     read: (entries, take, signal) => view.read(entries, take, signal),
     versions: async (key) => (isVisible(latin1(key)) ? view.versions(key) : []),
-    deleted: async (isWanted) => (await view.deleted?.((key) => isVisible(key) && isWanted(key))) ?? [],
+    deleted: async (isWanted, withRecreated) =>
+      (await view.deleted?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],
     close: () => view.close(),
   };
 }

@@ -1,4 +1,5 @@
 import {
+  buildApplyCommands,
   type ExportedFile,
   exportObjects,
   type KeyEntry,
@@ -21,7 +22,7 @@ import {
   SnapshotReaderService,
   type ValueQuery,
 } from './snapshot-reader.service.ts';
-import { parseObjectKey } from '@etcd-kloset/kubernetes';
+import { findFreeVolumeCommand, parseObjectKey, type Recreatable } from '@etcd-kloset/kubernetes';
 import { type RestoreManifestView } from '../contract/routes/incidents.ts';
 
 interface ManifestsQuery extends ViewQuery {
@@ -33,8 +34,12 @@ interface ManifestsQuery extends ViewQuery {
 
 interface ManifestSource extends ViewQuery {
   readonly keys: readonly string[];
-  /** Whether the keys are deleted at that revision, and their last state is wanted. */
+  /** Whether to read the keys as they were before their last deletion up to that revision. */
   readonly deleted?: boolean;
+}
+
+interface ManifestOptions extends Pick<ManifestsQuery, 'all' | 'showSecrets'> {
+  readonly recreate?: readonly Recreatable[] | undefined;
 }
 
 /** The objects are held in memory, because they must be sorted before they are sent. */
@@ -84,7 +89,7 @@ export class ManifestsService {
   async build(
     caller: Principal,
     sources: readonly ManifestSource[],
-    { all, showSecrets }: Pick<ManifestsQuery, 'all' | 'showSecrets'>,
+    { all, showSecrets, recreate }: ManifestOptions,
     signal: AbortSignal,
   ): Promise<RestoreManifestView & { readonly omissions: readonly string[] }> {
     requireSecretAccess(caller, showSecrets);
@@ -94,6 +99,7 @@ export class ManifestsService {
     const owned = new Map<string, number>();
     const budget = { bytes: MAX_MIB * 1024 * 1024 };
     let revision = 0;
+    let cluster = '';
     for (const { keys, deleted = false, ...which } of sources) {
       await this.reader.withSnapshot(caller, which, async ({ view, held, found }) => {
         const place = await this.readLimits.exports.take(tooManyReadsError, signal);
@@ -105,7 +111,13 @@ export class ManifestsService {
           const readable = showSecrets
             ? view
             : withoutSecrets(view, opener, (entry) => outcomes.set(entry, 'secret'));
-          const options = { opener, all, types: await readApiServicesAndCrds(held.view, entries), signal };
+          const options = {
+            opener,
+            all,
+            recreate,
+            types: await readApiServicesAndCrds(held.view, entries),
+            signal,
+          };
           const { madeAgain } = await exportObjects(readable, entries, options, (file) => {
             const isManifest = file.path.endsWith('.yaml');
             outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');
@@ -127,6 +139,7 @@ export class ManifestsService {
             !showSecrets,
           );
           revision = Math.max(revision, view.revision);
+          cluster = found.cluster;
         } finally {
           place.free();
         }
@@ -139,8 +152,30 @@ export class ManifestsService {
       ({ remarks, bytes }) => formatYamlComments(remarks) + Buffer.from(bytes).toString(),
     );
     const yaml = [formatYamlComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
-    return { yaml, revision, included, leftOut, omissions };
+    const file = `${cluster.replaceAll(/^-|[^\w.-]+/g, '_').slice(0, 60)}-revision-${revision}.yaml`;
+    return { yaml, revision, included, leftOut, omissions, file, ...describeHowToApply(files, file) };
   }
+}
+
+/** Groups the remarks of the manifests, and builds the commands that apply them as one file. */
+function describeHowToApply(
+  manifests: readonly ExportedFile[],
+  file: string,
+): Pick<RestoreManifestView, 'remarks' | 'commands'> {
+  const remarks = manifests.flatMap(({ key, remarks: texts }) =>
+    texts.map((text) => ({ text, key: formatKey(key.latin1), command: findFreeVolumeCommand(text) })),
+  );
+  const byText = Map.groupBy(
+    remarks.filter(({ command }) => command === undefined),
+    ({ text }) => text,
+  );
+  return {
+    remarks: Array.from(byText, ([text, group]) => ({ text, keys: group.map(({ key }) => key) })),
+    commands: {
+      freeVolumes: remarks.flatMap(({ command }) => command ?? []),
+      apply: buildApplyCommands(manifests, { all: ['-f', file], definitions: ['-f', file] }),
+    },
+  };
 }
 
 /** The number of value bytes that a request may still select. */
@@ -179,14 +214,14 @@ async function findEntries(
   return [...entries.values()];
 }
 
-/** Finds the last state of keys that are deleted at the view's revision. */
+/** Finds the state of keys before their last deletion up to the view's revision. */
 async function findDeletedEntries(
   view: KeyView,
   keys: readonly string[],
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
   const wanted = new Set(keys.map((key) => latin1(Buffer.from(key))));
-  const entries = ((await view.deleted?.((key) => wanted.has(key))) ?? []).map(({ entry }) => entry);
+  const entries = ((await view.deleted?.((key) => wanted.has(key), true)) ?? []).map(({ entry }) => entry);
   for (const entry of entries) wanted.delete(entry.latin1);
   const [missing] = wanted;
   if (missing !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missing)}`, view.title);

@@ -24,6 +24,8 @@ import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/resto
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { readSummaryWithKeyCheck } from '../store-index/read-snapshot-list-entry.ts';
 
+type InspectionQuery = InputOf<typeof routes.readLookCommands>['query'];
+
 /** Builds the command lines that restore a snapshot or inspect it with the CLI. */
 @Injectable()
 export class RecoveryService {
@@ -91,10 +93,11 @@ export class RecoveryService {
   async listInspectionCommands(
     caller: Principal,
     snapshot: string,
-    query: InputOf<typeof routes.readLookCommands>['query'],
+    request: InspectionQuery,
   ): Promise<LookCommandsView> {
-    rejectRevisionWithTime(query.revision, query.time);
-    rejectRevisionWithTime(query.beforeRevision, query.beforeTime);
+    rejectRevisionWithTime(request.revision, request.time);
+    rejectRevisionWithTime(request.beforeRevision, request.beforeTime);
+    const query = await this.#endAtNewestWrite(caller, snapshot, request);
     const base =
       query.revision === undefined
         ? snapshot
@@ -122,6 +125,31 @@ export class RecoveryService {
           },
     });
     return { snapshot: found.id, cluster: found.cluster, store: view, commands };
+  }
+
+  /**
+   * Makes a comparison from a time to `latest` end at the newest stored write, because the latest snapshot may be older
+   * than that time. If the time precedes the current timeline, the comparison starts at its oldest snapshot.
+   */
+  async #endAtNewestWrite(
+    caller: Principal,
+    snapshot: string,
+    query: InspectionQuery,
+  ): Promise<InspectionQuery> {
+    const { before, beforeTime, revision, time } = query;
+    if (snapshot !== LATEST || beforeTime === undefined || (before ?? revision ?? time) !== undefined)
+      return query;
+    const { cluster, store } = await this.finder.find(caller, LATEST, query);
+    const { ranges } = await this.restorePoints.readCatalog({ cluster, store });
+    const current = ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
+    const oldest = current[0]?.snapshots[0];
+    if (oldest === undefined) return query;
+    const isTooEarly = beforeTime !== 'now' && beforeTime < new Date(oldest.time);
+    return {
+      ...query,
+      revision: current.at(-1)!.to,
+      ...(isTooEarly && { before: oldest.id, beforeTime: undefined }),
+    };
   }
 }
 

@@ -1,7 +1,7 @@
 import { mkdir, open, readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { TOO_LARGE_REMARK } from '@etcd-kloset/kubernetes';
 import {
+  buildApplyCommands,
   findRevisionBeforeDeletion,
   type BeforeDeletion,
   listChunksForEntries,
@@ -52,8 +52,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const opener = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const remarks = new Map<string, string[]>();
-    let manifests = 0;
-    let hasDefinitions = false;
+    const manifests: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
     const result = await reading(
       () => listChunksForEntries(entries),
       async () => {
@@ -65,8 +64,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
           { opener, all: areAll, types, recreate, signal },
           async (file) => {
             await writeExportedFile(folder, file);
-            if (file.path.endsWith('.yaml')) manifests++;
-            hasDefinitions ||= file.path.includes('-customresourcedefinitions.');
+            if (file.path.endsWith('.yaml')) manifests.push({ path: file.path, remarks: file.remarks });
             for (const remark of file.remarks)
               remarks.set(remark, [...(remarks.get(remark) ?? []), file.path]);
           },
@@ -101,13 +99,14 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
                 `omitted because controllers recreate them: ${madeAgain.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
               ]),
           ...[...remarks].map(([remark, files]) => `${formatFileList(files)}: ${remark}`),
-          ...(manifests === 0
+          ...(manifests.length === 0
             ? []
             : [
                 '\nReview the files, then run:',
-                ...buildKubectlApplyCommands(folder, hasDefinitions, remarks.has(TOO_LARGE_REMARK)).map(
-                  (line) => `  ${line}`,
-                ),
+                ...buildApplyCommands(manifests, {
+                  all: ['-R', '-f', folder],
+                  definitions: ['-R', '-f', path.join(folder, '1-cluster')],
+                }).map((line) => `  ${line}`),
               ]),
           ...(commands === ''
             ? []
@@ -126,25 +125,6 @@ const NODES_SCRIPT = 'nodes.sh';
 
 /** Some values were written still encrypted, because their Kubernetes encryption key was not available. */
 const PARTIAL_SUCCESS: ExitCode = 5;
-
-/**
- * Returns the kubectl commands that apply the export. kubectl resolves all kinds before it applies the first
- * object, so custom resource definitions are applied separately first.
- */
-function buildKubectlApplyCommands(folder: string, hasDefinitions: boolean, isLarge: boolean): string[] {
-  const large = isLarge ? ['--server-side', '--force-conflicts'] : [];
-  const formatApplyCommand = (from: string): string =>
-    shellCommand(['kubectl', 'apply', ...large, '-R', '-f', from]);
-  return [
-    ...(hasDefinitions
-      ? [
-          formatApplyCommand(path.join(folder, '1-cluster')),
-          'kubectl wait --for condition=Established crd --all',
-        ]
-      : []),
-    formatApplyCommand(folder),
-  ];
-}
 
 function formatDeletionWarning(
   namespace: string,

@@ -71,6 +71,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   // The drop-downs stay in place while other commands load.
   const [known, setKnown] = useState<Recovery>();
   if (recovery.data !== undefined && recovery.data !== known) setKnown(recovery.data);
+  const isFromMember =
+    recovery.data?.ways.some(({ name }) => name === 'member') === true && get('procedure') === 'member';
   const choose = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
   return (
@@ -123,7 +125,13 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
         {(found) => (
           <>
             <Text size="sm" component="div" role="status">
-              Restores the state of <PointSummary point={found} />
+              {isFromMember ? (
+                `${FROM_MEMBER}.`
+              ) : (
+                <>
+                  Restores the state of <PointSummary point={found} />
+                </>
+              )}
             </Text>
             {[...new Set([...(recovery.data?.warnings ?? []), ...found.warnings])].map((warning) => (
               <Finding key={warning} tone="warning" title="Check this restore point" message={warning} />
@@ -188,7 +196,7 @@ function RecoveryProcedures({
             store.keys.length > 0 &&
             `You need ${formatOwnerKeys(store.keys)}.`}
         </Text>
-        <CopyToClipboardButton text={toScript(point, procedure.steps)} label="Copy all" />
+        <CopyToClipboardButton text={toScript(point, procedure)} label="Copy all" />
       </Group>
       <ol className="steps">
         {procedure.steps.map(({ title, on, hosts, command, next }) => (
@@ -219,6 +227,9 @@ function formatOwnerKeys(keys: NonNullable<Recovery['store']['keys']>): string {
     .join(' or ');
 }
 
+const FROM_MEMBER =
+  'This procedure keeps the newest data of a member, and ignores the selected restore point';
+
 const LOCATIONS = {
   first: 'On the first host',
   others: 'On each other host, one at a time',
@@ -234,11 +245,16 @@ function formatLocation(on: Step['on'], hosts: Step['hosts']): string {
 }
 
 /** Joins the steps into one script, with the explanations as comments. */
-function toScript({ cluster, revision, time }: ResolvedPoint, steps: readonly Step[]): string {
+function toScript(
+  { cluster, revision, time }: ResolvedPoint,
+  { name, when, steps }: Recovery['ways'][number],
+): string {
+  const heading =
+    name === 'member'
+      ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${when}`
+      : `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
   const parts = steps.map(({ title, on, hosts, command, next }, at) =>
     [`# ${at + 1}. ${title}. ${formatLocation(on, hosts)}`, command, `# ${next}`].join('\n'),
   );
-  return (
-    [`# Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`, ...parts].join('\n\n') + '\n'
-  );
+  return [`# ${heading}`, ...parts].join('\n\n') + '\n';
 }

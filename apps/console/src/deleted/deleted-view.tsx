@@ -36,7 +36,14 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
   const { get, set } = useFilters();
   const [search] = useDebouncedValue(get('search').trim(), 300);
   const [since, until] = [get('since') || '24h ago', get('until') || undefined];
-  const query = { store, since, until, search: search || undefined, routine: get('routine') === 'true' };
+  const query = {
+    store,
+    since,
+    until,
+    search: search || undefined,
+    routine: get('routine') === 'true',
+    recreated: get('recreated') === 'true',
+  };
   const deleted = useQuery({
     queryKey: ['deleted', name, query],
     queryFn: ({ signal }) =>
@@ -82,9 +89,15 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           data={[...customPeriod, ...Object.entries(PERIODS).map(([value, label]) => ({ value, label }))]}
         />
         <Switch
-          label="Include routine deletions (events, leases, pods)"
+          label="Include routine deletions (events, leases, pods, jobs)"
           checked={query.routine}
           onChange={(event) => set({ routine: event.currentTarget.checked ? 'true' : null })}
+          mb={8}
+        />
+        <Switch
+          label="Include objects that exist again"
+          checked={query.recreated}
+          onChange={(event) => set({ recreated: event.currentTarget.checked ? 'true' : null })}
           mb={8}
         />
       </Group>
@@ -101,14 +114,14 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
         </Finding>
       )}
       <QueryResult query={deleted}>
-        {(page) => <DeletedList key={JSON.stringify(query)} page={page} />}
+        {(page) => <DeletedList key={JSON.stringify(query)} page={page} withRoutine={query.routine} />}
       </QueryResult>
     </Stack>
   );
 }
 
-function DeletedList({ page }: { readonly page: DeletedPage }) {
-  const { cluster, store, items, truncated, newestWriteAt } = page;
+function DeletedList({ page, withRoutine }: { readonly page: DeletedPage; readonly withRoutine: boolean }) {
+  const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
   const [selected, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
   const [opened, setOpened] = useState<DeletedObject>();
   const [isRestoringAll, setRestoringAll] = useState(false);
@@ -133,7 +146,21 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
     setSelected(
       new Set(selected.has(object) ? [...selected].filter((each) => each !== object) : [...selected, object]),
     );
-  const coverage = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}Objects that exist again are not listed.`;
+  const unlisted =
+    recreatedCount === 0 || items.some(({ recreated }) => recreated)
+      ? ''
+      : `The list omits ${pluralize(recreatedCount, 'object')} that ${recreatedCount === 1 ? 'was' : 'were'} deleted and recreated, possibly with other content.`;
+  const coverage = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${unlisted}`;
+  const omission = [
+    !withRoutine &&
+      'Routine deletions are not listed. Outside deleted namespaces, they include Pods and Jobs that nothing recreates.',
+    unlisted,
+    unrestorable > 0 &&
+      `Only the command line can restore ${pluralize(unrestorable, 'binary or very long key')}.`,
+    truncated && 'Older deletions did not fit in the list.',
+  ]
+    .filter(Boolean)
+    .join(' ');
   if (items.length === 0) return <Empty title="No deleted objects found">{coverage}</Empty>;
   return (
     <div className={opened === undefined ? 'selectable-list' : 'keys'}>
@@ -181,6 +208,7 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
                     </button>{' '}
                     <span className="dim small">
                       {kind}
+                      {object.recreated && ', exists again'}
                       {object.namespace !== undefined && (
                         <span className="mantine-hidden-from-sm">
                           {' '}
@@ -219,7 +247,11 @@ function DeletedList({ page }: { readonly page: DeletedPage }) {
       )}
       <SelectionBar sources={toSources(selected)} onClear={() => setSelected(new Set())} />
       {isRestoringAll && (
-        <RestoreDialog sources={toSources(restorable)} onClose={() => setRestoringAll(false)} />
+        <RestoreDialog
+          sources={toSources(restorable)}
+          omission={omission || undefined}
+          onClose={() => setRestoringAll(false)}
+        />
       )}
     </div>
   );

@@ -14,13 +14,14 @@ import { TextViewer, downloadFile } from './text-viewer.tsx';
 
 type Manifest = components['schemas']['RestoreManifest'];
 type Entry = Manifest['included'][number];
+type Recreatable = NonNullable<components['schemas']['RestoreManifestRequest']['recreate']>[number];
 type Reason = Manifest['leftOut'][number]['reason'];
 
 /** Keys to read from one restore point. A key that ends with a slash selects everything below it. */
 export interface RestoreSource {
   readonly point: RestorePoint;
   readonly keys: readonly string[];
-  /** The keys no longer exist at the restore point, and their last state before the deletion is wanted. */
+  /** Whether to read the keys as they were before their deletion. */
   readonly deleted?: boolean;
 }
 
@@ -28,17 +29,28 @@ interface RestoreDialogProps {
   readonly sources: readonly RestoreSource[];
   /** Whether the user has already revealed the Secret that is being restored. */
   readonly withSecrets?: boolean;
+  /** What the caller's selection leaves out. */
+  readonly omission?: string | undefined;
   readonly onClose: () => void;
 }
 
+const RECREATABLE: Record<Recreatable, string> = {
+  volumes: 'Claims get new, empty volumes.',
+  addresses: 'Services get new cluster IPs.',
+};
+
 /** Offers objects as a manifest, and lists what the file contains and omits. The console never writes to a cluster. */
-export function RestoreDialog({ sources, withSecrets = false, onClose }: RestoreDialogProps) {
+export function RestoreDialog({ sources, withSecrets = false, omission, onClose }: RestoreDialogProps) {
   const { cluster, store } = sources[0]!.point;
   const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
   const [all, setAll] = useState(false);
+  const [recreate, setRecreate] = useState<readonly Recreatable[]>([]);
   const body = {
-    ...{ store, all, showSecrets },
+    store,
+    all,
+    showSecrets,
+    recreate: [...recreate],
     sources: sources.map(({ point, keys, deleted = false }) => ({
       snapshot: point.id,
       revision: point.atRevision,
@@ -82,15 +94,24 @@ export function RestoreDialog({ sources, withSecrets = false, onClose }: Restore
             checked={all}
             onChange={(event) => setAll(event.currentTarget.checked)}
           />
-        </Group>
-        <QueryResult query={manifest}>
-          {(found) => (
-            <ManifestContents
-              manifest={found}
-              file={`${cluster.replaceAll(/[^\w.-]+/g, '_').slice(0, 60)}-revision-${found.revision}.yaml`}
+          {(Object.keys(RECREATABLE) as Recreatable[]).map((name) => (
+            <Switch
+              key={name}
+              label={`Recreate ${name}`}
+              description={RECREATABLE[name]}
+              checked={recreate.includes(name)}
+              onChange={(event) =>
+                setRecreate(
+                  event.currentTarget.checked
+                    ? [...recreate, name]
+                    : recreate.filter((each) => each !== name),
+                )
+              }
             />
-          )}
-        </QueryResult>
+          ))}
+        </Group>
+        {omission !== undefined && <Finding tone="none" title="Not selected" message={omission} />}
+        <QueryResult query={manifest}>{(found) => <ManifestContents manifest={found} />}</QueryResult>
       </Stack>
     </Modal>
   );
@@ -115,8 +136,8 @@ const REASONS: Record<Reason, { readonly tone: Tone; readonly one: string; reado
   },
 };
 
-function ManifestContents({ manifest, file }: { readonly manifest: Manifest; readonly file: string }) {
-  const { yaml, included, leftOut } = manifest;
+function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
+  const { yaml, included, leftOut, remarks, file, commands } = manifest;
   return (
     <>
       <Finding
@@ -146,6 +167,20 @@ function ManifestContents({ manifest, file }: { readonly manifest: Manifest; rea
           )
         );
       })}
+      {remarks.map(({ text, keys }) => {
+        const selected = new Set(keys);
+        const entries = included.filter(({ key }) => selected.has(key));
+        return (
+          <Finding
+            key={text}
+            tone="warning"
+            title={`Check ${countByKind(entries)}`}
+            message={formatRemark(text)}
+          >
+            <EntryList label="Affected objects" entries={entries} />
+          </Finding>
+        );
+      })}
       {included.length > 0 && (
         <>
           <Group>
@@ -153,10 +188,21 @@ function ManifestContents({ manifest, file }: { readonly manifest: Manifest; rea
               Download {pluralize(included.length, 'object')}
             </Button>
           </Group>
+          {commands.freeVolumes.length > 0 && (
+            <>
+              <Text size="sm" mb={-10}>
+                A volume that still exists is reserved for its deleted claim, and the restored claim would
+                stay Pending. Free the volumes first:
+              </Text>
+              <Command text={commands.freeVolumes.join('\n')} label="Free the volumes" />
+            </>
+          )}
           <Text size="sm" mb={-10}>
             Review the file, then apply it. The console does not write to the cluster.
+            {commands.apply.length > 1 &&
+              ' The first command creates the custom resource definitions, and reports their objects as unknown kinds.'}
           </Text>
-          <Command text={`kubectl apply -f ${file}`} label="Apply" />
+          <Command text={commands.apply.join('\n')} label="Apply" />
           <Text size="sm" mb={-10}>
             To overwrite objects that still exist, including fields that were added since:
           </Text>
@@ -166,6 +212,14 @@ function ManifestContents({ manifest, file }: { readonly manifest: Manifest; rea
       )}
     </>
   );
+}
+
+/** Replaces the options of the command line in a remark with the dialog's switches. */
+function formatRemark(text: string): string {
+  return text
+    .replace(/\(--recreate (\w+)\)/, '(or turn on “Recreate $1”)')
+    .replace(/Add (--server-side .*)\.$/, 'The command below therefore has `$1`.')
+    .replace(/^without (\S+)$/, 'The field `$1` was removed.');
 }
 
 /** `configmaps: 2, services: 1`. */

@@ -26,6 +26,8 @@ export interface DeletedKey {
   readonly entry: KeyEntry;
   /** The revision at which it was deleted. */
   readonly at: number;
+  /** Whether the key exists again at the view's revision. */
+  readonly isRecreated: boolean;
 }
 
 export interface KeyRange {
@@ -57,8 +59,10 @@ export interface KeyView {
   /**
    * Returns the keys that were deleted at or before the view's revision and whose last version is still
    * available. A live cluster does not implement this.
+   *
+   * @param withRecreated whether to include the keys that exist again
    */
-  deleted?(isWanted: (latin1: string) => boolean): Promise<readonly DeletedKey[]>;
+  deleted?(isWanted: (latin1: string) => boolean, withRecreated?: boolean): Promise<readonly DeletedKey[]>;
   close(): Promise<void>;
 }
 

@@ -85,8 +85,8 @@ export async function* liveKeysAt(
 }
 
 /**
- * Returns the keys deleted up to a revision whose last version is still in `rows`. Parameters are as for
- * `liveKeysAt`.
+ * Returns the newest deletion up to a revision of each key whose version before it is still in `rows`. Parameters are
+ * as for `liveKeysAt`.
  */
 export function deletedKeysAt(
   revision: number,
@@ -95,22 +95,24 @@ export function deletedKeysAt(
   isWanted: (latin1: string) => boolean,
 ): readonly DeletedKey[] {
   const deleted: DeletedKey[] = [];
-  let entry: RowEntry | undefined;
-  let at = 0;
-  const recordIfDeleted = (): void => {
-    if (entry !== undefined && entry.latin1 !== '' && isWanted(entry.latin1)) deleted.push({ entry, at });
-    entry = undefined;
+  let version: RowEntry | undefined;
+  let deletion: Pick<DeletedKey, 'entry' | 'at'> | undefined;
+  const finishKey = (): void => {
+    if (deletion !== undefined && isWanted(deletion.entry.latin1))
+      deleted.push({ ...deletion, isRecreated: version !== undefined });
+    version = deletion = undefined;
   };
   for (const row of rows) {
-    if (row.isNewKey) recordIfDeleted();
+    if (row.isNewKey) finishKey();
     if (row.main > revision) continue;
-    if (!row.isTombstone) entry = new RowEntry(row, sourceOf(row.chunk), '');
-    else if (entry !== undefined) {
-      entry.latin1 = row.key;
-      at = row.main;
+    if (!row.isTombstone) version = new RowEntry(row, sourceOf(row.chunk), '');
+    else if (version !== undefined) {
+      version.latin1 = row.key;
+      deletion = { entry: version, at: row.main };
+      version = undefined;
     }
   }
-  recordIfDeleted();
+  finishKey();
   return deleted;
 }
 

@@ -105,9 +105,10 @@ export async function viewSnapshot(
       return Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key));
     },
 
-    async deleted(isWanted) {
+    async deleted(isWanted, withRecreated = false) {
       chunks ??= await readChunks();
-      return deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted);
+      const keys = deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted);
+      return keys.filter(({ isRecreated }) => withRecreated || !isRecreated);
     },
 
     close: () => Promise.resolve(),

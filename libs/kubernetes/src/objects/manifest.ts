@@ -56,6 +56,13 @@ export function toManifest(
 export const TOO_LARGE_REMARK =
   'The object is too large for the annotation that a plain kubectl apply writes. Add --server-side --force-conflicts.';
 
+const FREE_VOLUME = 'To free it, run: ';
+
+/** Returns the command in a claim's remark that frees its volume, or undefined for any other remark. */
+export function findFreeVolumeCommand(remark: string): string | undefined {
+  return remark.startsWith('If volume ') ? remark.split(FREE_VOLUME)[1] : undefined;
+}
+
 const MAX_ANNOTATION_BYTES = 256 * 1024;
 
 /**
@@ -161,7 +168,7 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
     // The user pastes this command into a shell, so it is offered only for a valid name.
     if (/^[a-z0-9][a-z0-9.-]*$/.test(volume))
       remarks.push(
-        `If volume ${volume} still exists, it is reserved for the old claim. To free it, run: kubectl patch pv ${volume} --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`,
+        `If volume ${volume} still exists, it is reserved for the old claim. ${FREE_VOLUME}kubectl patch pv ${volume} --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`,
       );
     remarks.push(
       'If its volume was deleted too, the claim stays pending. Remove spec.volumeName (--recreate volumes) to get a new, empty volume.',

@@ -56,7 +56,7 @@ const manifestRequestSchema = z
           }),
           deleted: z.boolean().optional().meta({
             description:
-              'Set this if the keys were already deleted at that revision. Their last state before the deletion is used.',
+              'Set this if the keys were deleted at or before that revision. Their last state before the deletion is used.',
           }),
         }),
       )
@@ -65,6 +65,14 @@ const manifestRequestSchema = z
     all: z.boolean().optional().meta({
       description: 'Include owned objects that controllers recreate, such as the Pods of a Deployment.',
     }),
+    recreate: z
+      .array(z.enum(['volumes', 'addresses']))
+      .max(2)
+      .optional()
+      .meta({
+        description:
+          'Give claims new, empty volumes, or Services new cluster IPs. By default, both keep the old ones.',
+      }),
     showSecrets: z
       .boolean()
       .optional()
@@ -82,6 +90,18 @@ const restoreManifestSchema = z
         .object({ key: z.string(), ...objectName, reason: z.enum(['secret', 'owned', 'not-an-object']) })
         .meta({ id: 'OmittedObject' }),
     ),
+    remarks: z
+      .array(z.object({ text: z.string(), keys: z.array(z.string()) }).meta({ id: 'ManifestRemark' }))
+      .meta({ description: 'What to know before the objects with these keys are applied.' }),
+    file: z.string().meta({ description: 'The name of the file that `commands` read.' }),
+    commands: z
+      .object({
+        freeVolumes: z.array(z.string()).meta({
+          description: 'Free the volumes that are still reserved for the deleted claims.',
+        }),
+        apply: z.array(z.string()),
+      })
+      .meta({ id: 'ManifestCommands' }),
   })
   .meta({ id: 'RestoreManifest' });
 export type RestoreManifestView = z.infer<typeof restoreManifestSchema>;
@@ -212,6 +232,9 @@ const deletedSchema = z
               description:
                 'The last state can be read from this snapshot, at the revision before `deletedRevision`.',
             }),
+            recreated: z
+              .boolean()
+              .meta({ description: 'Whether the key exists again, possibly with other content.' }),
             deletedRevision: revision,
             deletedAt: time,
             timeIsExact: z.boolean().meta({
@@ -225,6 +248,9 @@ const deletedSchema = z
     truncated: z.boolean().meta({
       description: 'Whether older deletions in the period may be missing. Narrow the period or the search.',
     }),
+    recreatedCount: count.meta({
+      description: 'How many of the deleted keys exist again, whether listed or not.',
+    }),
     newestWriteAt: time.optional().meta({
       description: 'The time of the newest stored write. Later deletions are not in the store yet.',
     }),
@@ -236,7 +262,7 @@ export const searchDeleted = defineRoute({
   method: 'get',
   path: '/v1/clusters/{cluster}/deleted',
   tag,
-  summary: 'Search for keys that were deleted and not recreated',
+  summary: 'Search for keys that were deleted',
   description:
     'No values are read. Without continuous backup, the result has only the deletions that etcd had not compacted when a snapshot was taken.',
   role: 'reader',
@@ -251,8 +277,10 @@ export const searchDeleted = defineRoute({
       .optional()
       .meta({ description: 'Words that must all occur in the key: a name, a namespace or a kind.' }),
     routine: queryBoolean().meta({
-      description: 'Include the kinds that Kubernetes deletes all the time, such as events, leases and pods.',
+      description:
+        'Include the kinds that Kubernetes deletes all the time, such as events, leases, pods and jobs. The pods, jobs and replica sets of a deleted namespace are always included.',
     }),
+    recreated: queryBoolean().meta({ description: 'Include the keys that exist again.' }),
   }),
   answers: { 200: { description: 'The deleted keys.', schema: deletedSchema } },
   problems: READ_PROBLEMS,
