@@ -120,7 +120,7 @@ spec:
             runbook: docs/runbook.md#klosetnotfollowed
 
         - alert: KlosetFollowedGap
-          expr: max by (code, severity, store, cluster) (kloset_problem{code="change-log.gap"})
+          expr: max by (code, severity, store, cluster) (kloset_problem{code="change-log.gap", severity!="info"})
           labels: *severity
           annotations:
             summary: 'The change log of {{ $labels.cluster }} has a gap'
