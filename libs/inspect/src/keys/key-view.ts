@@ -26,8 +26,6 @@ export interface DeletedKey {
   readonly entry: KeyEntry;
   /** The revision at which it was deleted. */
   readonly at: number;
-  /** Whether the key exists again at the view's revision. */
-  readonly isRecreated: boolean;
 }
 
 export interface KeyRange {

@@ -93,13 +93,14 @@ export function deletedKeysAt(
   rows: Iterable<KeyRow>,
   sourceOf: (chunk: number) => string,
   isWanted: (latin1: string) => boolean,
+  withRecreated = false,
 ): readonly DeletedKey[] {
   const deleted: DeletedKey[] = [];
   let version: RowEntry | undefined;
-  let deletion: Pick<DeletedKey, 'entry' | 'at'> | undefined;
+  let deletion: DeletedKey | undefined;
   const finishKey = (): void => {
-    if (deletion !== undefined && isWanted(deletion.entry.latin1))
-      deleted.push({ ...deletion, isRecreated: version !== undefined });
+    if (deletion !== undefined && (withRecreated || version === undefined) && isWanted(deletion.entry.latin1))
+      deleted.push(deletion);
     version = deletion = undefined;
   };
   for (const row of rows) {

@@ -84,8 +84,10 @@ async function createRowsView(
       const rows = iterateRowsByKey(chunks, { from, to: `${from}\0` }, onRaw);
       return Promise.resolve(Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key)));
     },
-    deleted: (isWanted) =>
-      Promise.resolve(deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted)),
+    deleted: (isWanted, withRecreated) =>
+      Promise.resolve(
+        deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted, withRecreated),
+      ),
     close: () => database.close(),
   };
 }

@@ -105,10 +105,15 @@ export async function viewSnapshot(
       return Array.from(rows, (row) => new RowEntry(row, chunkSource(row.chunk), row.key));
     },
 
-    async deleted(isWanted, withRecreated = false) {
+    async deleted(isWanted, withRecreated) {
       chunks ??= await readChunks();
-      const keys = deletedKeysAt(revision, iterateRowsByKey(chunks, {}, onRaw), chunkSource, isWanted);
-      return keys.filter(({ isRecreated }) => withRecreated || !isRecreated);
+      return deletedKeysAt(
+        revision,
+        iterateRowsByKey(chunks, {}, onRaw),
+        chunkSource,
+        isWanted,
+        withRecreated,
+      );
     },
 
     close: () => Promise.resolve(),
