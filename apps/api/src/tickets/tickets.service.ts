@@ -1,11 +1,11 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, withUsersOf } from '@etcd-kloset/restore';
+import { openSnapshot, requireUnambiguousName, withUsersOf } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
-import { TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
+import { LATEST, TICKET_LIFETIME_MINUTES } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type createTicket, type TicketView } from '../contract/routes/restore-tickets.ts';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
@@ -45,7 +45,12 @@ export class TicketsService {
     reference: string,
     { revision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
-    const { cluster, store, id: snapshot } = await this.access.find(caller, reference, scope);
+    const found = await this.access.find(caller, reference, scope);
+    if (reference === LATEST) {
+      const opened = await this.#stores.open(found.store, 'read');
+      await requireUnambiguousName(await openSnapshot(opened.store, opened.ring, found.id, found.cluster));
+    }
+    const { cluster, store, id: snapshot } = found;
     const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
     const users =
       typeof usersFrom === 'object'

@@ -1,0 +1,87 @@
+import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { call, untilScanned } from './spec-support/call.ts';
+import { startTestApi, type TestApi } from './spec-support/test-api.ts';
+import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
+
+await describeWith(
+  Promise.all([requireRedis(), requireEtcd()]),
+  'after etcd has lost its data, the API',
+  ([program]) => {
+    let redis: RedisServer;
+    let etcd: EtcdCluster;
+    let store: TestStore;
+    let api: TestApi;
+    /** The snapshot at revision 2, whose change log reaches revision 3, and the snapshot of the empty etcd. */
+    let ids: Record<'before' | 'empty', string>;
+    let timeBeforeLoss: string;
+
+    beforeAll(async () => {
+      [redis, etcd, store] = await Promise.all([
+        RedisServer.start(program),
+        EtcdCluster.start(),
+        makeTestStore(),
+      ]);
+      await etcd.etcdctl(['put', 'key', 'in the snapshot']);
+      const before = await store.backUp('shop', etcd.endpoints);
+      await etcd.etcdctl(['put', 'key', 'in the change log']);
+      await store.follow('shop', etcd.endpoints);
+      timeBeforeLoss = new Date().toISOString();
+      const member = etcd.members[0]!;
+      await member.kill();
+      await member.removeData();
+      await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
+      ids = { before, empty: await store.backUp('shop', etcd.endpoints) };
+      api = await startTestApi({ redisUrl: redis.url, stores: { main: store } });
+      await untilScanned(api, 'main');
+    });
+    afterAll(async () => {
+      await api.close();
+      await redis.stop();
+      await etcd.stop();
+      store.remove();
+    });
+
+    const ask = (snapshot: string, query: Record<string, string> = {}) => ({
+      params: { snapshot },
+      query: { cluster: 'shop', ...query },
+    });
+    const describeRefusal = (): object => ({
+      code: 'snapshot.ambiguous',
+      detail: expect.stringContaining('lost its data: shop was at revision 3') as string,
+      advice: expect.stringMatching(`${ids.before} .*time .?now`) as string,
+    });
+
+    // The controller plans every RestoreRun with `readRestorePlan`.
+    it.each(['readRestorePlan', 'readRecovery', 'downloadSnapshot'] as const)(
+      'refuses `latest` and the time `now` in %s',
+      async (operation) => {
+        for (const query of [{}, { time: 'now' }] as Record<string, string>[])
+          expect((await call(api, operation, 409, ask('latest', query))).body).toMatchObject(
+            describeRefusal(),
+          );
+      },
+    );
+
+    it('refuses the newest restore point of the cluster', async () => {
+      const request = { params: { cluster: 'shop' }, query: { time: 'now' } };
+      expect((await call(api, 'resolveRestorePoint', 409, request)).body).toMatchObject(describeRefusal());
+    });
+
+    it('issues no ticket for `latest`', async () => {
+      const request = { params: { snapshot: 'latest' }, body: { cluster: 'shop' } };
+      expect((await call(api, 'createTicket', 409, request)).body).toMatchObject(describeRefusal());
+    });
+
+    it('plans the last write before the loss, by the advised snapshot and by a time', async () => {
+      for (const request of [ask(ids.before, { time: 'now' }), ask('latest', { time: timeBeforeLoss })]) {
+        const { body } = await call(api, 'readRestorePlan', 200, request);
+        expect(body).toMatchObject({ snapshot: ids.before, revision: 3 });
+      }
+    });
+
+    it('plans the empty snapshot only by its id, and with a warning', async () => {
+      const { body } = await call(api, 'readRestorePlan', 200, ask(ids.empty));
+      expect(body.warnings).toContainEqual(expect.stringContaining('etcd lost its data'));
+    });
+  },
+);
