@@ -88,7 +88,10 @@ export async function separateForks(
     const linked = isSegment(piece) ? piece.after : (piece.etcd.linkedRevision ?? piece.compactRevision);
     const earlier = list.findReaching(isSegment(piece) ? linked : Math.max(linked, piece.compactRevision));
     const conflicts = earlier.filter((each) => contradicts(each, piece));
-    if (conflicts.length > 0 || isSegment(piece)) return conflicts;
+    if (conflicts.length > 0) return conflicts;
+    // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
+    if (isSegment(piece))
+      return piece.connectedAt === undefined ? findDifferingSnapshots(cluster, earlier, piece, signal) : [];
     // A segment that another continues is judged through that one. Version 0.2 compared snapshots without recording it.
     const unseen = earlier.filter(
       (each) =>
@@ -176,7 +179,21 @@ function lastKnownToBeBelow(piece: HistoryPiece, revision: number): number {
   return write === undefined ? 0 : write[1] - (piece.clockError ?? 0);
 }
 
-/** Compares earlier pieces with the rows that a snapshot still has of their revisions. */
+/** Compares a segment with the rows of the earlier snapshots that reach beyond it. */
+async function findDifferingSnapshots(
+  cluster: Cluster,
+  earlier: readonly HistoryPiece[],
+  segment: SegmentOutline,
+  signal: AbortSignal | undefined,
+): Promise<HistoryPiece[]> {
+  const differing: HistoryPiece[] = [];
+  for (const each of earlier)
+    if (!isSegment(each) && (await findDifferingPieces(cluster, each, [segment], signal)).length > 0)
+      differing.push(each);
+  return differing;
+}
+
+/** Compares other pieces with the rows that a snapshot still has of their revisions. */
 async function findDifferingPieces(
   cluster: Cluster,
   snapshot: SnapshotSummary,

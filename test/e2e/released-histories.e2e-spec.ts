@@ -1,0 +1,70 @@
+/* Version 0.2 wrote this store with real etcd servers, and then restored the wrong data from each cluster, or missed its damage. */
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { type CommandResult, runCommand } from './support/command.ts';
+
+const RELEASED = path.resolve(import.meta.dirname, '../released/histories');
+const expected = JSON.parse(readFileSync(path.join(RELEASED, 'expected.json'), 'utf8')) as Record<
+  'timeBeforeImport' | 'timeBeforeDataLoss' | 'middleSegment',
+  string
+>;
+
+describe('the histories that version 0.2 stored', () => {
+  let folder: string;
+
+  beforeEach(() => {
+    folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-released-'));
+    cpSync(RELEASED, folder, { recursive: true });
+    chmodSync(path.join(folder, 'identity.txt'), 0o600);
+  });
+  afterEach(() => rmSync(folder, { recursive: true, force: true }));
+
+  const run = (cluster: string, ...args: string[]): Promise<CommandResult> =>
+    runCommand([
+      ...args,
+      '--store',
+      path.join(folder, 'store'),
+      '--key-file',
+      path.join(folder, 'identity.txt'),
+      '--cluster',
+      cluster,
+    ]);
+  const get = (cluster: string, ...point: string[]): Promise<CommandResult> =>
+    run(cluster, 'get', 'latest', 'k', ...point);
+
+  // The follower was paused during five writes, a backup, and a rollback to before them. Revision 5 is the first write after that.
+  it('keep a rollback apart that the follower missed', async () => {
+    expect(await get('missed-rollback', '--time', 'now')).toMatchObject({ stdout: 'after-rollback' });
+    expect(await get('missed-rollback', '--revision', '5')).toMatchObject({ stdout: 'after-rollback' });
+    expect((await get('missed-rollback')).stderr).toContain('warning');
+  });
+
+  it('do not let an imported file hide newer writes', async () => {
+    expect(await get('imported', '--time', 'now')).toMatchObject({ stdout: 'newest' });
+    expect(await get('imported', '--time', expected.timeBeforeImport)).toMatchObject({ stdout: 'second' });
+  });
+
+  it('name a data loss, and restore the writes before it', async () => {
+    const { code, stderr } = await get('data-loss', '--time', 'now');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('etcd lost its data')]);
+    const advised = /etcd-kloset recover (\S+)/.exec(stderr)![1]!;
+    expect(await run('data-loss', 'get', advised, 'k', '--time', 'now')).toMatchObject({ stdout: 'last' });
+    expect(await get('data-loss', '--time', expected.timeBeforeDataLoss)).toMatchObject({ stdout: 'first' });
+  });
+
+  it('report a lost segment, and repair it from a copy', async () => {
+    expect(await run('lost-segment', 'check')).toMatchObject({ code: 0 });
+    const copy = path.join(folder, 'copy');
+    cpSync(path.join(folder, 'store'), copy, { recursive: true });
+    rmSync(path.join(folder, 'store', expected.middleSegment));
+    expect(await run('lost-segment', 'check')).toMatchObject({ code: 1 });
+    expect(await get('lost-segment', '--time', 'now')).toMatchObject({
+      stdout: 'one',
+      stderr: expect.stringContaining('newer changes are stored') as string,
+    });
+    expect((await get('lost-segment')).stderr).toContain('those that can be restored');
+    expect(await run('lost-segment', 'repair', '--from', copy, '--yes')).toMatchObject({ code: 0 });
+    expect(await get('lost-segment', '--time', 'now')).toMatchObject({ stdout: 'three' });
+  });
+});
