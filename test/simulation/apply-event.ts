@@ -93,8 +93,9 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
 
 /** Writes what a new control plane writes first. These keys are never changed. */
 export function bootstrapCluster(world: World, etcd: EtcdModel): void {
-  for (const name of ['default', 'kube-system', 'shop'])
-    etcd.apply({ type: 'transaction', changes: [[`/registry/namespaces/${name}`, `uid ${++world.writes}`]] });
+  for (const key of ['default', 'kube-system', 'shop'].map((name) => `/registry/namespaces/${name}`))
+    if (!etcd.disk.state.keys.has(key))
+      etcd.apply({ type: 'transaction', changes: [[key, `uid ${++world.writes}`]] });
 }
 
 async function write(world: World, { count, everySeconds, seed }: EventOf<'write'>): Promise<void> {

@@ -29,6 +29,10 @@ const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question
     /may refer to two clusters/,
     (facts) => facts.hasForeignBackup || (facts.hasDataLoss && facts.openDataLoss === undefined),
   ],
+  [
+    /imported file without any keys/,
+    ({ pieces }) => pieces.some(({ kind, state }) => kind === 'import' && state.keys.size === 0),
+  ],
   [/lost its data/, (facts) => facts.hasDataLoss],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
@@ -116,6 +120,7 @@ export function isCoveredByHash({ world: { etcd, otherEtcd } }: StoreFacts, stat
 /** Whether a refusal is right although the store holds an answer. Whether its cause is true is judged separately. */
 function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string): boolean {
   if (/may refer to two clusters|lost its data/.test(refusal)) return kind !== '--time';
+  if (/imported file without any keys/.test(refusal) && kind === 'latest') return true;
   if (!/^(object|seal|storage)\.|^snapshot\.incomplete/.test(code)) return false;
   // `latest` alone means one snapshot. For other restore points, an older snapshot can stand in once the damage is known.
   return kind === 'latest'
@@ -175,7 +180,9 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
   // Nothing says when an era ended, so its last stored write stands for the time up to the next era.
   const isBeforeDataLoss = facts.openDataLoss?.era === era + 1 && ofEra.at(-1)?.state === disk.state;
   const isUnambiguous =
-    !facts.hasForeignBackup && (!facts.hasDataLoss || (facts.openDataLoss?.era ?? -1) > era);
+    !facts.hasForeignBackup &&
+    !facts.isAfterDataLoss(disk.state, era) &&
+    (!facts.hasDataLoss || (facts.openDataLoss?.era ?? -1) > era);
   const mustAnswer =
     restorable.has(disk.state) && isDated && isUnambiguous && (hasNextWrite || isBeforeDataLoss);
   return {

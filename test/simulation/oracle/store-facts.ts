@@ -74,11 +74,16 @@ export class StoreFacts {
     );
   }
 
+  /** Whether a state lacks the data of a piece from an earlier era. It must then be restored only by an explicit choice. */
+  isAfterDataLoss(state: State, era: number): boolean {
+    return this.livePieces.some((piece) => piece.era < era && hasLostData(piece.state, state));
+  }
+
   /** The snapshot that shows that the cluster has lost the data of the store's first piece, unless an operator has accepted that. */
   get openDataLoss(): HeldPiece | undefined {
     const snapshots = this.livePieces.filter(({ kind, isIntact }) => kind === 'snapshot' && isIntact);
     const [before, latest] = [snapshots.findLast(({ era }) => era < snapshots.at(-1)!.era), snapshots.at(-1)];
-    const first = snapshots.find(({ state }) => state.revision > 1);
+    const first = snapshots.find(({ state }) => hasData(state));
     if (
       before === undefined ||
       latest === undefined ||
@@ -125,6 +130,11 @@ export class StoreFacts {
 
 /** Whether a later state lacks even the first write of an earlier one. */
 function hasLostData(earlier: State, later: State): boolean {
-  const [first] = statesAfter(earlier, 1);
+  const first = statesAfter(earlier, 1).find(hasData);
   return first !== undefined && !isAncestorOrSelf(first, later);
+}
+
+/** A revision bump leaves a row with an empty key, which is not data. */
+function hasData({ keys }: State): boolean {
+  return keys.size > Number(keys.has(''));
 }
