@@ -27,6 +27,7 @@ import {
   findNewerImport,
   findNewestPiece,
   findSegmentsWithoutBase,
+  isImport,
   readRecentHistory,
 } from './current-timeline.ts';
 import { findKnownDamage } from './known-damage.ts';
@@ -36,6 +37,8 @@ import { readSnapshotCatalog } from './restore-point-catalog.ts';
 export interface NewestWrite {
   readonly revision: number;
   readonly time: Date;
+  /** Set if the write is stored, but a restore cannot reach it. */
+  readonly unusable?: string | undefined;
 }
 
 /** What the follower has last recorded about itself. */
@@ -213,15 +216,13 @@ export async function findNewestWriteAfterSnapshot(
 
   const history = await readHistorySinceLatest(cluster, summary, signal);
   const current = findCurrentTimeline(history.timelines);
-  if (
-    current === undefined ||
-    current.snapshots[0]!.source === 'file' ||
-    findNewerImport(history.timelines, current)?.id === summary.id
-  )
+  if (current === undefined || findNewerImport(history.timelines, current)?.id === summary.id)
     return undefined;
-  const newest = [findNewestPiece(current), ...findSegmentsWithoutBase(history, 0)]
-    .sort(compareByObservation)
-    .at(-1)!;
+  const pieces = isImport(current)
+    ? findSegmentsWithoutBase(history, observedAtMs(summary))
+    : [findNewestPiece(current), ...findSegmentsWithoutBase(history, 0)];
+  const newest = pieces.toSorted(compareByObservation).at(-1);
+  if (newest === undefined) return undefined;
   const revision = lastRevisionOf(newest);
   // A file with the same last row has the same data.
   if (
@@ -231,5 +232,10 @@ export async function findNewestWriteAfterSnapshot(
   )
     return undefined;
   const written = history.segments.findLast(({ after, to }) => to === revision && after < to);
-  return { revision, time: written === undefined ? new Date(observedAtMs(newest)) : lastWriteTime(written) };
+  const time = written === undefined ? new Date(observedAtMs(newest)) : lastWriteTime(written);
+  return {
+    revision,
+    time,
+    unusable: findTimelineEnd(history, current, current.snapshots.at(-1)!, new Set(), true).unusable,
+  };
 }

@@ -54,8 +54,9 @@ export async function resolveRevision(
     return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
   }
 
-  const isRolledBack = earlier.some(
-    ({ base }) => isSameEtcd(base, latest) || (base.insteadOf === undefined && base.id < latest.id),
+  // A backup of another cluster under the same name also starts a timeline.
+  const isRolledBack = history.timelines.every(
+    (each) => isImport(each) || isSameEtcd(each.snapshots[0]!, latest),
   );
   // In version 0.2, a higher number on an older snapshot means that times and rollbacks contradict each other.
   const isCertain =
@@ -68,7 +69,7 @@ export async function resolveRevision(
     throw new PipelineError(
       'moment.ambiguous',
       current === undefined
-        ? `revision ${revision} cannot be restored in the current timeline; it exists only in the history ${isRolledBack ? 'before a rollback' : 'of another cluster'}`
+        ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
         advice: `Name the snapshot instead of latest: ${formatTimelineChoices(found)}.`,
@@ -85,7 +86,7 @@ export async function resolveRevision(
   const warnings: string[] = [];
   if (earlier.length > 0)
     warnings.push(
-      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'the other cluster'}, name snapshot ${formatTimelineChoices(earlier)}`,
+      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlier)}`,
     );
   const unlinked = current && findUnlinkedSnapshot(timeline, revision);
   if (unlinked !== undefined)

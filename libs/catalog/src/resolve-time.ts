@@ -49,7 +49,10 @@ export async function resolveTime(
       isLatest ? Infinity : all.findIndex(({ id }) => id === summary.id),
     ),
   );
-  let history = await readRecentHistory(cluster, all.slice(first), () => Promise.resolve(all), signal);
+  // A later snapshot may still hold the revision, and only the older change log knows its time.
+  let history = all.some(isCertainBase)
+    ? await readRecentHistory(cluster, all.slice(first), () => Promise.resolve(all), signal)
+    : await readHistory(cluster, all, signal, +time);
   let damaged = await findKnownDamage(cluster, history.timelines, signal);
   if (damaged.size > 0 && first > 0) {
     history = await readHistory(cluster, all, signal);

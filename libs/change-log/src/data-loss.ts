@@ -54,14 +54,22 @@ export async function findDataLoss(
     snapshots.filter((id) => id <= insteadOf).reverse(),
     (each) => each.insteadOf === undefined && each.source === 'cluster',
   );
-  if (before === undefined || !isSameEtcd(before, summary)) return undefined;
+  // An imported file does not say which etcd wrote it, so the last backup before it decides.
+  const live =
+    summary.source === 'cluster'
+      ? summary
+      : await findFirst(
+          snapshots.filter((id) => id > insteadOf && id < summary.id).reverse(),
+          (each) => each.source === 'cluster',
+        );
+  if (before === undefined || live?.insteadOf !== insteadOf || !isSameEtcd(before, live)) return undefined;
   const isAfterLoss = (each: SnapshotSummary): boolean =>
     each.insteadOf === insteadOf && isSameEtcd(before, each);
   const first =
     (await findFirst(
       snapshots.filter((id) => id > insteadOf),
       isAfterLoss,
-    )) ?? summary;
+    )) ?? live;
 
   const { segments, reached: revision } = planReplay(
     before,

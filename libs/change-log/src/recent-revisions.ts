@@ -77,7 +77,7 @@ export async function compareWithCluster(
     return {
       after,
       cause: 'rollback',
-      reason: `The cluster is at revision ${current}, but was already at revision ${after}: it has been restored.`,
+      reason: `The cluster is at revision ${current}, but was already at revision ${after}: it has been restored, or has lost its data.`,
     };
   const recent = await readRecentRevisions(client, after, signal);
   const { hasDiverged, sharedRevision } = compareCheckpoints(tail.checkpoints, recent.checkpoints);

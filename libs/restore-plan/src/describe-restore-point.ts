@@ -33,7 +33,10 @@ export function describeRevisionAtTime(
 /** The warning for a snapshot that is used without the change log after it. */
 export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
   const remedy = isCommandLine ? 'add --time now' : 'choose the time "now"';
-  return `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}: ${remedy} to include them`;
+  const newer = `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}`;
+  return newest.unusable === undefined
+    ? `${newer}: ${remedy} to include them`
+    : `${newer}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
 }
 
 /** The note for a restore point that was chosen although the store has later ones. */

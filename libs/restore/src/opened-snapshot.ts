@@ -67,6 +67,16 @@ export async function requireUnambiguousName({
   }
   const other = await ignoreObjectError(readSummary(cluster, insteadOf));
   const before = other === undefined ? insteadOf : describeSnapshotOrigin(other);
+  if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
+    throw new KlosetStoreError(
+      'snapshot.ambiguous',
+      `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${before}`,
+      {
+        advice: `Name the snapshot that you mean: ${insteadOf} or ${id}.`,
+        context: { snapshot: id, insteadOf },
+      },
+    );
+  }
   // A nearly empty snapshot is never offered first.
   const choices = 10 * summary.rows.total < (other?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
   throw new KlosetStoreError(

@@ -116,7 +116,9 @@ describe('a name that is used for another cluster', () => {
 
   it('is detected when a cluster restarts empty with the same id after losing its disk', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
-    expect((await backUp('a', [])).insteadOf).toBe(prod.id);
+    const empty = await backUp('a', []);
+    expect(empty.insteadOf).toBe(prod.id);
+    expect(empty.warnings).toContainEqual(expect.stringMatching(`^etcd lost its data.*${prod.id}`));
   });
 
   it('is detected when a clone runs the backup timer of the original', async () => {

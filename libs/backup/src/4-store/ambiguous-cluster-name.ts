@@ -1,5 +1,6 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { isSameEtcd, type RowOverlap } from '@etcd-kloset/change-log';
+import { findDataLoss, isSameEtcd, type RowOverlap } from '@etcd-kloset/change-log';
+import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
@@ -105,7 +106,13 @@ export async function findLastUnambiguousSnapshotId(
     }
     return undefined;
   };
-  const descends = (await descendsFrom(previous.id, previous)) ?? true;
+  // A file does not show that the running cluster has its data again.
+  const isLaterFile = newcomer.etcd.clusterId === undefined && +newcomer.time > Date.parse(previous.time);
+  if (isLaterFile && (await findDataLoss(cluster, previous)) !== undefined) return insteadOf;
+  const descends =
+    (await descendsFrom(previous.id, previous)) ??
+    (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
+    true;
   if (rival !== undefined) {
     // One switch back may be an undone restore. The name is ambiguous only if the two clusters keep alternating.
     const isByTurns = rival.parent !== undefined && rival.parent < previous.id;
@@ -155,7 +162,21 @@ function mayDescendFrom(newcomer: Newcomer, earlier: SnapshotSummary, overlap: R
   return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
 }
 
-export function warnAboutAmbiguousName({ warn }: Observer, name: string, certain: string): void {
+/** @param certain the snapshot that `insteadOf` names */
+export async function warnAboutAmbiguousName(
+  { cluster, warn }: Observer & { readonly cluster: Cluster },
+  { clusterName: name, etcd }: { readonly clusterName: string; readonly etcd: SnapshotSummary['etcd'] },
+  certain: string,
+): Promise<void> {
+  const earlier = await ignoreObjectError(readSummary(cluster, certain));
+  if (earlier?.source === 'cluster' && isSameEtcd(earlier, { etcd })) {
+    const command = suggestCommand('recover', [certain], { cluster: name, time: 'now' });
+    warn?.(
+      `etcd lost its data: ${name} no longer has the keys of snapshot ${certain}. To recover the last write before the loss, run ` +
+        `\`${command}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
+    );
+    return;
+  }
   warn?.(
     `the name ${name} may refer to two clusters: this one, and that of snapshot ${certain}. Both are kept, and \`restore latest\` asks which one you mean. ` +
       `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,

@@ -124,7 +124,7 @@ export async function draftRecord(
   if (options.isFollowed === true) await compareChangeLogWithSnapshot(options, etcd, found);
   if (options.judgedBefore !== true) {
     warnIfRowCountHalved(options, parent.summary, found);
-    if (insteadOf !== undefined) warnAboutAmbiguousName(options, options.facts.clusterName, insteadOf);
+    if (insteadOf !== undefined) await warnAboutAmbiguousName(options, options.facts, insteadOf);
     else warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
   }
   options.signal?.throwIfAborted();

@@ -234,7 +234,7 @@ function compactedError(endpoint: string, from: bigint, compactRevision: bigint)
 }
 
 function clusterRestoredError(what: string): EtcdError {
-  return new EtcdError('etcd.restored', `The cluster ${what}: it has been restored.`, {
+  return new EtcdError('etcd.restored', `The cluster ${what}: it has been restored, or has lost its data.`, {
     advice: 'Take a snapshot, and restart continuous backup from there.',
   });
 }

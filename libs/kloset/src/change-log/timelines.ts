@@ -47,18 +47,26 @@ export interface StoredHistory {
   readonly skipped: readonly SkippedObject[];
 }
 
-/** Like {@link readTimelines}, for callers that must report what cannot be restored. */
+/**
+ * Like {@link readTimelines}, for callers that must report what cannot be restored.
+ *
+ * @param sinceMs reads the change log from this time on, if it is before the oldest snapshot
+ */
 export async function readHistory(
   cluster: Cluster,
   snapshots: readonly SnapshotSummary[],
   signal?: AbortSignal,
+  sinceMs = Infinity,
 ): Promise<StoredHistory> {
   if (snapshots.length === 0) return { timelines: [], segments: [], skipped: [] };
-  const oldest = snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), Infinity);
+  const oldest = snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
   const skipped: SkippedObject[] = [];
   // The oldest snapshot holds revisions from shortly before it was taken, and their times are in earlier segments.
-  const segments = await readSegmentOutlines(cluster, new Date(oldest - 2 * SKEW_MS), signal, (each) =>
-    skipped.push(each),
+  const segments = await readSegmentOutlines(
+    cluster,
+    new Date(Math.max(1, oldest - 2 * SKEW_MS)),
+    signal,
+    (each) => skipped.push(each),
   );
   return { timelines: await groupIntoTimelines(cluster, snapshots, segments, signal), segments, skipped };
 }
