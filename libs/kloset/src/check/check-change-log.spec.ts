@@ -38,7 +38,8 @@ describe('a check of the change log', () => {
       cluster,
       { etcdCluster: 'cdf818194e3a8c32', after, to, times: [] },
       encodeRawRows(sampleRows(after + 1, to - after)),
-      time,
+      // With equal times, the random part of the ids would decide the order in a merged object.
+      new Date(+time + to),
     );
 
   it('accepts intact segments, with and without a key', async () => {
