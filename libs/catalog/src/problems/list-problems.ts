@@ -71,8 +71,9 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   }
   const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
+    // A follower that can be acknowledged is a command, and not one of the services.
     const lagging = [...candidates.values()].flatMap(({ problem }) =>
-      problem.code === 'change-log.lagging' ? problem.clusters : [],
+      problem.code === 'change-log.lagging' && problem.acknowledgement === undefined ? problem.clusters : [],
     );
     const clusters = evidence.clusters.map(({ name }) => name);
     for (const finding of findServiceProblems(evidence.services, lagging, previous?.time, now))

@@ -213,8 +213,8 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     },
     services: ['store-keeper'],
     async cause(site) {
-      const { revision } = await site.client.delete('/many/', '/many0');
-      await site.client.compact(revision, true);
+      await site.client.delete('/many/', '/many0');
+      await site.client.compact(await site.client.put('/k/0', 'second'), true);
       const snapshot = await site.backUp();
       await site.call('POST', '/v1/stores/main/maintenance/prune');
       repairs.set(site, () => site.call('POST', '/v1/clusters/prod/retention/accept', { snapshot }));
