@@ -72,6 +72,8 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     report,
   );
   for (const problem of list.problems) {
+    // The remedy of a consequence, such as accepting the snapshot of an empty etcd, would distract from that of its cause.
+    if (problem.causedBy !== undefined && !isFailure(problem)) continue;
     const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
     report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);
   }
@@ -110,7 +112,7 @@ async function acknowledgeProblems(
 const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
   'confirm-new-cluster': 'To confirm, run `etcd-kloset backup --new-cluster`.',
   acknowledge: 'To acknowledge, run `etcd-kloset status --acknowledge`.',
-  'accept-retention': 'To accept, repeat `etcd-kloset forget` with --accept.',
+  'accept-retention': 'To accept, run `etcd-kloset forget` with your rules and --accept.',
   drill: 'The command is `etcd-kloset drill`.',
 };
 
