@@ -270,3 +270,11 @@ it('reports a loss of data as one incident and one alert, also if its snapshot a
   list = undefined;
   expect(derive(6, [cluster('a', 6)], {}, services)).toEqual(['change-log.gap a']);
 });
+
+it('does not blame the follower service for a follow command that died', () => {
+  const follower = { storedUntil: at(0), maxLagMs: MINUTE, isOptional: true };
+  for (const minute of [5, 7])
+    expect(derive(minute, [cluster('a', 0, { follower })], {}, { hasFollower: false })).toEqual([
+      'change-log.lagging a',
+    ]);
+});

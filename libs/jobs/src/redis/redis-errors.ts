@@ -20,7 +20,9 @@ export function toRedisError(error: unknown): JobsError | undefined {
   const first = unwrapFirstError(error);
   const { message } = hasMessage(first) ? first : error;
   // That message of ioredis only names one of its options.
-  const cause = new Error(message.startsWith('Reached the max retries') ? 'no connection can be made' : message);
+  const cause = new Error(
+    message.startsWith('Reached the max retries') ? 'no connection can be made' : message,
+  );
   if (DENIED.test(message)) {
     return new JobsError('redis.denied', 'Redis rejected the credentials or denied a command.', {
       advice: 'Check the user name and password in the Redis URL, and the permissions of that user.',
