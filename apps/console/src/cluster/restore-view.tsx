@@ -16,12 +16,13 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { storesQuery } from '../api/stores.ts';
-import { PointPicker, PointSummary } from '../snapshot/point-picker.tsx';
+import { PointPicker } from '../snapshot/point-picker.tsx';
 import {
   type PointChoice,
   type ResolvedPoint,
   restorePointQuery,
   parsePointChoice,
+  useStorePermissions,
 } from '../snapshot/restore-point.ts';
 import { clusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
@@ -30,6 +31,7 @@ import { Finding } from '../ui/finding.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult } from '../ui/query-result.tsx';
+import { RestorePlanSummary } from './restore-plan-summary.tsx';
 
 type Recovery = components['schemas']['Recovery'];
 type Step = components['schemas']['RecoveryStep'];
@@ -68,11 +70,30 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     // The commands must not change while the user is typing them.
     staleTime: 'static',
   });
+  const ways = recovery.data?.ways ?? [];
+  const procedure = ways.find(({ name }) => name === get('procedure')) ?? ways[0];
+  const { canDownload } = useStorePermissions({ store: point?.store ?? '' });
+  const planQuery = {
+    cluster,
+    store: point?.store,
+    revision: point?.atRevision,
+    bump: procedure?.name === 'restore-run' ? 'always' : 'kubernetes',
+  } as const;
+  // The plan decrypts the restore point. That can take minutes, so the commands do not wait for it.
+  const plan = useQuery({
+    queryKey: ['restore-plan', path, planQuery],
+    queryFn: ({ signal }) =>
+      bodyOf(
+        api.GET('/v1/snapshots/{snapshot}/restore-plan', { params: { path, query: planQuery }, signal }),
+      ),
+    enabled: canDownload && procedure !== undefined,
+    staleTime: 'static',
+    gcTime: 0,
+  });
   // The drop-downs stay in place while other commands load.
   const [known, setKnown] = useState<Recovery>();
   if (recovery.data !== undefined && recovery.data !== known) setKnown(recovery.data);
-  const isFromMember =
-    recovery.data?.ways.some(({ name }) => name === 'member') === true && get('procedure') === 'member';
+  const isFromMember = procedure?.name === 'member';
   const choose = (next: PointChoice): void =>
     set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
   return (
@@ -124,20 +145,19 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
       <QueryResult query={resolved}>
         {(found) => (
           <>
-            <Text size="sm" component="div" role="status">
-              {isFromMember ? (
-                `${FROM_MEMBER}.`
-              ) : (
-                <>
-                  Restores the state of <PointSummary point={found} />
-                </>
-              )}
-            </Text>
-            {[...new Set([...(recovery.data?.warnings ?? []), ...found.warnings])].map((warning) => (
-              <Finding key={warning} tone="warning" title="Check this restore point" message={warning} />
-            ))}
+            {isFromMember ? (
+              <Text size="sm" component="div" role="status">
+                {FROM_MEMBER}.
+              </Text>
+            ) : (
+              <RestorePlanSummary
+                point={found}
+                recovery={recovery.data}
+                plan={canDownload ? plan : undefined}
+              />
+            )}
             <QueryResult query={recovery}>
-              {(commands) => <RecoveryProcedures recovery={commands} point={found} />}
+              {(commands) => <RecoveryProcedures recovery={commands} procedure={procedure!} point={found} />}
             </QueryResult>
           </>
         )}
@@ -148,15 +168,16 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
 
 function RecoveryProcedures({
   recovery,
+  procedure,
   point,
 }: {
   readonly recovery: Recovery;
+  readonly procedure: Recovery['ways'][number];
   readonly point: ResolvedPoint;
 }) {
   const { ways, remarks, certain, store } = recovery;
   const isNarrow = useMediaQuery('(max-width: 48em)');
-  const { get, set } = useFilters();
-  const procedure = ways.find(({ name }) => name === get('procedure')) ?? ways[0]!;
+  const { set } = useFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
   const usesCli = procedure.name !== 'restore-run';
   return (
