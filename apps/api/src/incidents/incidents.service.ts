@@ -2,6 +2,7 @@ import {
   createWriteTimeLookup,
   describeMassDeletion,
   listDeletedKeys,
+  listRestoreRanges,
   summarizeTimeline,
   type TargetTime,
 } from '@etcd-kloset/catalog';
@@ -61,8 +62,12 @@ export class IncidentsService {
     const described = { cluster, store, snapshot, revision, warnings: [...warnings] };
     if (revision === summary.revision)
       return { ...described, time: summary.time, isSnapshot: true, verified: summary.proof === 'proven' };
-    const { ranges } = await this.restorePoints.readCatalog({ cluster, store });
-    const range = ranges.find(
+    const { ranges, history, damaged } = await this.restorePoints.readCatalog({ cluster, store });
+    // A point on a damaged snapshot is resolved like that snapshot itself, so that its restore plan can name the damage.
+    const candidates = damaged.has(snapshot)
+      ? history.timelines.flatMap(listRestoreRanges).map((each) => ({ ...each, verifiedUpTo: undefined }))
+      : ranges;
+    const range = candidates.find(
       ({ from, to, snapshots }) =>
         from <= revision && revision <= to && snapshots.some(({ id }) => id === snapshot),
     );
