@@ -32,6 +32,8 @@ const PACE: DeletionTimings = { graceMs: 20_000, backupMs: 10_000, freshMs: 1000
 /** Errors that concurrent operations can cause at any time. The operation is simply repeated. */
 const EXPECTED = new Set([
   'store.incomplete',
+  // New backups can stop retention just before a prune, and a deletion can outlast the shortened time limit.
+  'prune.not-deleted',
   'store.backup-too-long',
   'object.missing',
   'copy.other-record',

@@ -154,7 +154,9 @@ export function pruneOne(two: TwoStores, at: Place): Operation {
     run: async (stores, isAlone) => {
       const { clusters } = await prune(stores[at], two.ring, { now: () => two.clock.now });
       const stopped = clusters.find((each) => each.stopped !== undefined)?.stopped;
-      if (stopped !== undefined && isAlone && two.sides[at].isMended) throw stopped;
+      // The random schedule can stop retention, and a deletion can outlast the shortened time limit.
+      if (stopped === undefined || stopped.code === 'prune.not-deleted') return;
+      if (isAlone && two.sides[at].isMended) throw stopped;
     },
   };
 }

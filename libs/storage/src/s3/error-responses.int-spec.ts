@@ -1,5 +1,5 @@
 import {
-  allowOnly,
+  allowAllBut,
   describeWith,
   freePorts,
   makeCertificates,
@@ -65,7 +65,7 @@ await describeWith(requireMinio(), 'errors from MinIO are explained:', (program)
   });
 
   it('access is denied', async () => {
-    const stranger = await server.addUser('stranger', allowOnly('s3:PutObject'));
+    const stranger = await server.addUser('stranger', allowAllBut('s3:GetObject', 's3:ListBucket'));
     const error = await captureError(server.url('bucket'), stranger);
     expect(error).toMatchObject({ code: 'storage.denied', retryable: false });
     expect(error.message).toContain('access is denied, and the request needs s3:GetObject');

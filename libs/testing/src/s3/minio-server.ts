@@ -5,11 +5,33 @@ import { type S3Keys, S3Server } from './s3-server.ts';
 
 const ADMIN_API = '/minio/admin/v3';
 
-/** Returns an IAM policy that allows these actions on every bucket. */
-export function allowOnly(...actions: string[]): object {
+/**
+ * The permissions in docs/stores/s3.md that MinIO can deny separately. It treats s3:ListBucketVersions as s3:ListBucket,
+ * and s3:GetObjectVersion as s3:GetObject.
+ */
+export const S3_PERMISSIONS: readonly string[] = [
+  's3:ListBucket',
+  's3:GetObject',
+  's3:PutObject',
+  's3:DeleteObject',
+  's3:DeleteObjectVersion',
+  's3:GetObjectRetention',
+  's3:PutObjectRetention',
+  's3:GetObjectLegalHold',
+  's3:GetBucketObjectLockConfiguration',
+  's3:GetBucketVersioning',
+  's3:GetLifecycleConfiguration',
+];
+
+/** Returns an IAM policy that allows everything on every bucket, except these actions. */
+export function allowAllBut(...actions: string[]): object {
+  const Resource = 'arn:aws:s3:::*';
   return {
     Version: '2012-10-17',
-    Statement: [{ Effect: 'Allow', Action: actions, Resource: 'arn:aws:s3:::*' }],
+    Statement: [
+      { Effect: 'Allow', Action: 's3:*', Resource },
+      { Effect: 'Deny', Action: actions, Resource },
+    ],
   };
 }
 

@@ -1,0 +1,272 @@
+import { hash, randomBytes } from 'node:crypto';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describeError } from '@etcd-kloset/errors';
+import { lastRuns, type MaintenanceJob, recordRun } from '@etcd-kloset/jobs/internal';
+import {
+  chunkName,
+  clusterByName,
+  encodeCredential,
+  encryptRecord,
+  issueMaintenanceCredential,
+  listClusterObjects,
+  newTimestampedId,
+  pinSnapshot,
+  renewFolderFiles,
+  snapshotName,
+} from '@etcd-kloset/kloset';
+import { newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
+import {
+  type Boot,
+  configurationFrom,
+  createLogger,
+  createServiceInfrastructure,
+  FullStores,
+  newDefinitionKeys,
+  parseDefinitionKeys,
+  signOrder,
+} from '@etcd-kloset/platform';
+import { openStorage, StorageError } from '@etcd-kloset/storage';
+import {
+  allowAllBut,
+  describeWith,
+  MinioServer,
+  RedisServer,
+  requireMinio,
+  requireRedis,
+  S3_PERMISSIONS,
+  type S3Keys,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
+import { mapConcurrently, pollUntil } from '@etcd-kloset/timing';
+import { type Job } from 'bullmq';
+import { MaintenanceProcessor } from './maintenance.processor.ts';
+
+const folder = temporaryFolder();
+const file = (name: string): string => path.join(folder, name);
+const DAY_MS = 86_400_000;
+const TODAY_MS = Math.floor(Date.now() / DAY_MS) * DAY_MS;
+const signing = newDefinitionKeys();
+
+/** The snapshots of the store, with their age in days. Only `expired` has a chunk. */
+const AGES = { expired: 4, pinned: 3, newest: 2 } as const;
+type Snapshot = keyof typeof AGES;
+
+interface Row {
+  /** The snapshot of an order. */
+  readonly snapshot?: Snapshot;
+  /** Whether the job has done its work, given the bucket's listing. */
+  readonly isDone: (listing: string, ids: Readonly<Record<Snapshot, string>>) => boolean;
+}
+
+/** The compiler demands a row for every job. */
+const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
+  prune: { isDone: (listing, ids) => !listing.includes(`snapshots/${ids.expired}`) },
+  check: { isDone: (listing) => listing.includes('/reports/') },
+  pin: { snapshot: 'expired', isDone: (listing, ids) => listing.includes(`pinned/${ids.expired}`) },
+  unpin: { snapshot: 'pinned', isDone: (listing) => !listing.includes('/pinned/') },
+  accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
+};
+const TASKS = Object.keys(JOBS) as MaintenanceJob['task'][];
+
+await describeWith(
+  Promise.all([requireRedis(), requireMinio()]),
+  'on MinIO, the maintenance',
+  ([redisProgram, minioProgram]) => {
+    const { env } = process;
+    const ids = {} as Record<Snapshot, string>;
+    const users = new Map<string, S3Keys>();
+    let redis: RedisServer;
+    let minio: MinioServer;
+    let made: NewStore;
+    let buckets = 0;
+
+    beforeAll(async () => {
+      [redis, minio] = await Promise.all([RedisServer.start(redisProgram), MinioServer.start(minioProgram)]);
+      for (const permission of S3_PERMISSIONS)
+        users.set(permission, await minio.addUser(`no-${permission.slice(3)}`, allowAllBut(permission)));
+      const storage = await openStorage(file('store'), { create: true });
+      made = await newStore(storage);
+      const cluster = clusterByName(made.store, made.ring, 'prod');
+      await renewFolderFiles(cluster, await listClusterObjects(cluster));
+      const chunk = randomBytes(1000);
+      const need = { kind: 'chunk', digest: hash('sha256', chunk, 'hex'), size: chunk.length } as const;
+      await storage.put(chunkName(cluster.id, need.digest), chunk);
+      for (const [snapshot, days] of Object.entries(AGES)) {
+        const time = new Date(TODAY_MS - days * DAY_MS);
+        const id = (ids[snapshot as Snapshot] = newTimestampedId(time));
+        const summary = sampleSummary({
+          id,
+          cluster: 'prod',
+          time: time.toISOString(),
+          rows: { total: 0, new: 0 },
+          buckets: [],
+          chunks: { new: 0, total: 0 },
+        });
+        const map = { rowChunks: [], tables: [], bucketChunks: [] };
+        await storage.put(
+          snapshotName(cluster.id, id),
+          encryptRecord(made.ring, cluster.id, summary, map, snapshot === 'expired' ? [need] : []),
+        );
+      }
+      await pinSnapshot(cluster, ids.pinned);
+      await storage.close();
+      writeFileSync(file('keeper'), encodeCredential(issueMaintenanceCredential(made.bundle)), {
+        mode: 0o600,
+      });
+      writeFileSync(file('api.pub'), signing.publicKey);
+    });
+    afterEach(() => (process.env = env));
+    afterAll(() => Promise.all([redis.stop(), minio.stop()]));
+
+    /** Uploads the store to a new bucket, with earlier times as MinIO's replication sets them. */
+    async function makeBucket(): Promise<string> {
+      const bucket = `store-${++buckets}`;
+      await minio.makeBucket(bucket, { objectLock: true });
+      await mapConcurrently(
+        globSync(['kloset.json', 'keys/*', 'clusters/*/*/*'], { cwd: file('store') }),
+        8,
+        (name) => {
+          const [, days = 5] =
+            Object.entries(AGES).find(([each]) => name.endsWith(ids[each as Snapshot])) ?? [];
+          const headers = {
+            'x-minio-source-mtime': new Date(TODAY_MS - days * DAY_MS).toISOString(),
+          };
+          return minio.request(
+            'PUT',
+            `/${bucket}/${name}`,
+            new Uint8Array(readFileSync(file(`store/${name}`))),
+            headers,
+          );
+        },
+      );
+      return bucket;
+    }
+
+    const list = (bucket: string): Promise<string> => minio.request('GET', `/${bucket}?list-type=2`);
+
+    async function withWorker<Result>(
+      bucket: string,
+      keys: S3Keys,
+      use: (worker: MaintenanceProcessor, boot: Boot) => Promise<Result>,
+    ): Promise<Result> {
+      process.env = { ...env, ...keys };
+      const config = configurationFrom({
+        redis: { url: redis.url, allowNoPersistence: true },
+        stores: {
+          main: { url: minio.url(bucket), keeperKeyFile: file('keeper'), retention: { keepLast: 1 } },
+        },
+        definitions: { publicKeyFile: file('api.pub') },
+      });
+      const log = createLogger({
+        service: 'store-keeper',
+        level: 'error',
+        destination: { write: () => true },
+      });
+      const boot = await createServiceInfrastructure({ service: 'store-keeper', config, log });
+      const worker = new MaintenanceProcessor(boot);
+      try {
+        return await use(worker, boot);
+      } finally {
+        boot.stop.ask();
+        await Promise.all(worker.workers.map((each) => each.close()));
+        await worker.beforeApplicationShutdown();
+        await boot.redis.client.flushdb();
+        await boot.close();
+      }
+    }
+
+    /** @returns the failure that the job reports, or '' */
+    function runJob(
+      bucket: string,
+      keys: S3Keys,
+      task: MaintenanceJob['task'],
+      snapshot?: string,
+    ): Promise<string> {
+      const about = {
+        folder: made.ring.clusterIdOf('prod'),
+        snapshot: snapshot ?? '',
+        requestedAt: new Date().toISOString(),
+      };
+      const api = parseDefinitionKeys(signing.signingKey, signing.publicKey);
+      const order =
+        task === 'prune' || task === 'check'
+          ? undefined
+          : {
+              cluster: 'prod',
+              ...about,
+              signature: signOrder(api, { ...about, store: made.bundle.store, task }),
+            };
+      const job = {
+        data: { version: 1, store: 'main', task, order },
+        timestamp: Date.now(),
+        attemptsStarted: 1,
+        updateData: () => Promise.resolve(),
+      };
+      return withWorker(bucket, keys, async (worker) => {
+        try {
+          const result = (await worker.process(
+            job as unknown as Job<MaintenanceJob>,
+            new AbortController().signal,
+          )) as { stopped?: unknown[] } | undefined;
+          return result?.stopped?.length ? JSON.stringify(result.stopped) : '';
+        } catch (error) {
+          return describeError(error);
+        }
+      });
+    }
+
+    it.each(TASKS)(
+      'job %s does its work, or fails and names the missing permission or the lack of space',
+      async (task) => {
+        const { snapshot, isDone } = JOBS[task];
+        const faults = [undefined, ...S3_PERMISSIONS, 'quota is used up'];
+        const falseReports: string[] = [];
+        for (const fault of faults) {
+          const bucket = await makeBucket();
+          if (fault === 'quota is used up') await minio.setQuota(bucket, 1);
+          const failure = await runJob(
+            bucket,
+            users.get(fault ?? '') ?? minio.credentials,
+            task,
+            snapshot && ids[snapshot],
+          );
+          const isHonest =
+            failure === '' ? isDone(await list(bucket), ids) : fault !== undefined && failure.includes(fault);
+          if (!isHonest) falseReports.push(`With ${fault}: ${failure || 'success'}`);
+        }
+        expect(falseReports).toEqual([]);
+      },
+    );
+
+    it.each(TASKS.filter((task) => JOBS[task].snapshot !== undefined))(
+      'job %s fails, and names an unknown snapshot',
+      async (task) => {
+        const unknown = newTimestampedId(new Date());
+        expect(await runJob(await makeBucket(), minio.credentials, task, unknown)).toContain(unknown);
+      },
+    );
+
+    it('worker frees a full store without waiting for its next daily prune', async () => {
+      const bucket = await makeBucket();
+      await minio.setQuota(bucket, 1);
+      const run = await withWorker(bucket, minio.credentials, async (worker, { redis: handle }) => {
+        const time = new Date(Date.now() - DAY_MS / 24).toISOString();
+        const nothing = {
+          forgotten: 0,
+          removed: 0,
+          freed: { objects: 0, bytes: 0 },
+          waiting: [],
+          stopped: [],
+        };
+        await recordRun(handle, 'main', 'prune', { startedAt: time, finishedAt: time, ...nothing });
+        await new FullStores(handle).markFull('main', new StorageError('storage.full', 'The store is full.'));
+        worker.onApplicationBootstrap();
+        await pollUntil(async () => (await lastRuns(handle, 'main')).prune?.startedAt !== time);
+        return (await lastRuns(handle, 'main')).prune;
+      });
+      expect(run).toMatchObject({ removed: 1, freed: { objects: 2 }, stopped: [] });
+      expect(await list(bucket)).not.toContain('/chunks/');
+    });
+  },
+);
