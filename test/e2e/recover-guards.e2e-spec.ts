@@ -110,6 +110,16 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
   ])('%s', (_, where) => {
     const staging = ['latest', '--cluster', 'staging', ...where, '--yes'];
 
+    it.each([
+      ['cluster', ['latest', '--cluster', 'nosuch']],
+      ['snapshot', ['nosuch', '--cluster', 'prod']],
+    ])('fails, and names an unknown %s', async (_kind, selector) => {
+      const { code, stderr } = await recover(...selector, ...where, '--yes');
+      expect(stderr).toContain('nosuch');
+      expect(code).not.toBe(0);
+      expect(await prod.get(KEY)).toBe('written since');
+    });
+
     it("refuses another cluster's backup despite --yes, and says so in a dry run", async () => {
       const finding = /probably another cluster's backup: .* of staging \(members stg-1\) shares no member/;
       expect(await recover(...staging)).toMatchObject({

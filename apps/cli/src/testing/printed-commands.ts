@@ -9,6 +9,8 @@ import { booleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/
 import { buildProgram, CommanderError, isHelpOrVersion } from '../program.ts';
 import { requireCompatibleOptions } from '../actions/recover-option-conflicts.ts';
 
+export { allCommands };
+
 export interface PrintedCommand {
   /** The words after the program's name, as a shell would pass them. */
   readonly words: readonly string[];
