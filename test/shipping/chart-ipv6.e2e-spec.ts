@@ -129,7 +129,7 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
         );
         expect(output).toMatch(/^ok +Backup of kubernetes.*\nok +Host files of kubernetes: 1 file/m);
         expect(output).toContain(
-          `etcd-kloset recover latest --ssh default --store ${at('var/lib/store')} --store-id `,
+          `etcd-kloset recover --ssh default --store ${at('var/lib/store')} --store-id `,
         );
         expect(
           await runInPod('--print', "fetch('http://[::1]:9464/readyz').then((r) => r.status)"),

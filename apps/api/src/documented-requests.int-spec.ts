@@ -135,16 +135,21 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
   const withBody = operations.filter(({ requestBody }) => requestBody !== undefined);
 
   it('are accepted with minimal input, with each allowed value, and with the examples', async () => {
+    const isWellFormed = (code: string | undefined): boolean => !MALFORMED.includes(code!);
+    // These go first, because together with the others they could exceed the limit on concurrent reads.
+    const minimal = await askAll(
+      operations.map((operation) => [operation, {}] as const),
+      isWellFormed,
+    );
     const answers = await askAll(
       [
-        ...operations.map((operation) => [operation, {}] as const),
         ...iterateParameterValues('good'),
         ...withBody.map((operation) => [operation, {}, getBodyExample(operation.requestBody!)] as const),
       ],
-      (code) => !MALFORMED.includes(code!),
+      isWellFormed,
     );
     expect(answers.length).toBeGreaterThan(100);
-    const refused = answers.slice(0, operations.length).filter(({ code }) => code !== undefined);
+    const refused = minimal.filter(({ code }) => code !== undefined);
     expect(refused.map(({ operation }) => operation)).toEqual(REFUSED);
   });
 
