@@ -14,6 +14,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
   compat: {
     'etcd-versions': /\.int-spec\.ts$|\/(data-dir|older-tool|round-trip)\.compat/,
     kubernetes: /\/(kube-apiserver|kube-data|kubernetes-objects|manifests)\.compat/,
+    network: /\/(openid-proxy|proxy|quota)\.compat/,
     upgrade: /\/(older-program|upgrade|upgrade-credentials)\.compat/,
   },
   chaos: {

@@ -54,8 +54,9 @@ export function proxyUnreachableError({ url, variable }: Proxy, cause: unknown):
 }
 
 export function proxyRefusedError({ url, variable }: Proxy, target: URL, status: number): HttpError {
+  // tinyproxy answers a wrong password with 401.
   const advice =
-    status === 407
+    status === 407 || status === 401
       ? `Check the user name and password in ${variable}. Only Basic authentication is supported.`
       : 'Check that the proxy allows and can reach this host and port, or list the host in NO_PROXY.';
   return new HttpError(

@@ -35,6 +35,7 @@ export {
   STORAGE_FULL,
 } from './faults/http-faults.ts';
 export { ForwardProxy } from './faults/forward-proxy.ts';
+export { Tinyproxy } from './faults/tinyproxy.ts';
 export { type LinkSpeed } from './faults/delay-line.ts';
 export { type Cut, TcpProxy } from './faults/tcp-proxy.ts';
 export { freePorts } from './free-ports.ts';
@@ -82,6 +83,7 @@ export {
   requireSshd,
   requireStoreFormatPython,
   requireSchemathesis,
+  requireTinyproxy,
   requireVersitygw,
   testedEtcdVersions,
 } from './tools/require-tools.ts';

@@ -21,6 +21,8 @@ type Answer = readonly [status: number, body: object, location?: string];
 /** A minimal OpenID provider on loopback that signs everybody in at once. */
 export class IdentityProvider {
   profile: ProviderProfile = { authentication: 'post', claims: {} };
+  /** The URL under which clients reach the provider. Default: its own address. */
+  publicUrl: string | undefined;
   readonly #keys = generateKeyPair('RS256');
   readonly #server: Server = createServer((request, response) => {
     void this.#handleRequest(request).then(([status, body, location]) => {
@@ -30,7 +32,7 @@ export class IdentityProvider {
   });
 
   get issuer(): string {
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return this.publicUrl ?? `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
   async start(): Promise<void> {

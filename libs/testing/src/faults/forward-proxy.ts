@@ -69,8 +69,15 @@ export class ForwardProxy {
       headers,
       agent: false,
     });
-    upstream.on('response', (answer) => answer.pipe(response.writeHead(answer.statusCode!, answer.headers)));
-    request.pipe(upstream).on('error', () => response.destroy());
+    let received: IncomingMessage | undefined;
+    upstream.on('response', (answer) => {
+      received = answer;
+      answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
+    });
+    // MinIO breaks the connection after a complete 412 response, which a real proxy still delivers.
+    request.pipe(upstream).on('error', () => {
+      if (received?.complete !== true) response.destroy();
+    });
   }
 
   #tunnel(request: IncomingMessage, socket: Duplex): void {

@@ -62,6 +62,7 @@ export const requireSeaweedfs = programResolver('seaweedfs');
 export const requireSshd = programResolver('sshd');
 /** A Python with the packages that `docs/store-format.py` needs. */
 export const requireStoreFormatPython = programResolver('store-format');
+export const requireTinyproxy = programResolver('tinyproxy');
 export const requireVersitygw = programResolver('versitygw');
 
 /**

@@ -202,6 +202,14 @@ export const TOOLS = {
     ],
     howToGetIt: 'It is downloaded from a Debian mirror, and needs the libraries of Debian 12.',
   },
+  tinyproxy: {
+    programs: ['tinyproxy'],
+    sources: [
+      { kind: 'path' },
+      { kind: 'debian', suite: 'bookworm', packages: ['tinyproxy-bin'], versionFlag: '-v' },
+    ],
+    howToGetIt: 'Put tinyproxy on PATH.',
+  },
   seaweedfs: {
     programs: ['weed'],
     sources: [{ kind: 'path' }, { kind: 'conda', package: 'seaweedfs=4.18' }],
