@@ -62,7 +62,8 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
 
   async function getUserWithout(permissions: readonly string[]): Promise<NodeJS.ProcessEnv> {
     const key = permissions.join();
-    if (!users.has(key)) users.set(key, await minio.addUser(`user-${users.size}`, allowAllBut(...permissions)));
+    if (!users.has(key))
+      users.set(key, await minio.addUser(`user-${users.size}`, allowAllBut(...permissions)));
     return users.get(key)!;
   }
 
@@ -74,7 +75,10 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
         expectSuccess(trial, usage, outcome);
         return outcome;
       });
-      const runWithFault = (cause: RegExp, apply: (bucket: string) => Promise<NodeJS.ProcessEnv | undefined>): Promise<string | undefined> =>
+      const runWithFault = (
+        cause: RegExp,
+        apply: (bucket: string) => Promise<NodeJS.ProcessEnv | undefined>,
+      ): Promise<string | undefined> =>
         withTrial(async (trial, bucket) => {
           const outcome = await runUsage(trial, command, usage, () => apply(bucket));
           return findFalseReport(trial, usage, baseline, outcome, cause);
@@ -87,7 +91,9 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
         const report = await runWithFault(RegExp(`${permission}\\b`), () => getUserWithout([permission]));
         if (report !== undefined) falseReports.push(`Without ${permission}, it ${report}`);
       }
-      const report = await runWithFault(LACK_OF_SPACE, (bucket) => minio.setQuota(bucket, 1).then(() => undefined));
+      const report = await runWithFault(LACK_OF_SPACE, (bucket) =>
+        minio.setQuota(bucket, 1).then(() => undefined),
+      );
       if (report !== undefined) falseReports.push(`In a full store, it ${report}`);
       expect(falseReports).toEqual([]);
     },

@@ -70,7 +70,9 @@ await describeWith(
         const authorized = await get(begun.headers.get('location')!.replace(issuer, direct));
         const finished = await get(authorized.headers.get('location')!, begun);
         const session = await get(`${api.url}/v1/session`, finished);
-        expect(await session.json()).toMatchObject({ key: { name: `ada@${new URL(issuer).host}`, role: 'admin' } });
+        expect(await session.json()).toMatchObject({
+          key: { name: `ada@${new URL(issuer).host}`, role: 'admin' },
+        });
       } finally {
         await api.close();
       }

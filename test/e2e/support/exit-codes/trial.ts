@@ -167,8 +167,8 @@ export class Trial {
     const after = await this.#listState();
     const changes: Record<string, number> = {};
     for (const [sign, names] of [
-      ['+', after.difference(before)],
-      ['-', before.difference(after)],
+      ['+', [...after].filter((name) => !before.has(name))],
+      ['-', [...before].filter((name) => !after.has(name))],
     ] as const) {
       for (const name of names) {
         const folder =
