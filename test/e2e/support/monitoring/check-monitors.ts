@@ -17,12 +17,12 @@ export interface FailureRow {
   readonly severity?: Severity;
   readonly options?: (site: Installation) => InstallationOptions | Promise<InstallationOptions>;
   /** Runs before the services start. Default: a backup. */
-  readonly prepare?: (site: Installation) => Promise<unknown>;
+  readonly prepare?: (site: Installation) => unknown;
   /** The services besides the API. */
   readonly services?: readonly ServiceName[];
   /** Absent if the failure has happened while no service was running. */
-  readonly cause?: (site: Installation) => Promise<unknown>;
-  readonly remedy: (site: Installation) => Promise<unknown>;
+  readonly cause?: (site: Installation) => unknown;
+  readonly remedy: (site: Installation) => unknown;
   /** A part of the message that people get. */
   readonly says?: string | RegExp;
   /** What `status` reports, with which options of the manual besides those of its cron job. `false`: only the services can know it. */

@@ -6,7 +6,7 @@ import { type FailureRow } from './check-monitors.ts';
 import { HOUR_MS, type Installation, WORKERS } from './installation.ts';
 
 export const FOLLOWING = {
-  prepare: (site: Installation) => Promise.resolve(site.configureCluster({ follow: '10s' })),
+  prepare: (site: Installation) => site.configureCluster({ follow: '10s' }),
   services: [...WORKERS, 'follower'],
 } as const;
 

@@ -17,6 +17,22 @@ export const FAILURES = {
 const ROWS_AT_ONCE = 6;
 const ROW_TIMEOUT_MS = 15 * 60_000;
 
+/** Prints the result of a row at once, because Jest reports nothing before the end of a file. */
+async function runRow(row: FailureRow, promtool: string): Promise<void> {
+  const start = performance.now();
+  const print = (result: string): void => {
+    const seconds = Math.round((performance.now() - start) / 1000);
+    process.stderr.write(`${row.code} if ${row.title} (${seconds} s): ${result}\n`);
+  };
+  try {
+    await checkMonitors(row, promtool);
+    print('passed');
+  } catch (error) {
+    print(`FAILED\n${(error as Error).stack}`);
+    throw error;
+  }
+}
+
 /** Defines a test for each row. `ETCD_KLOSET_ROWS` selects rows by a pattern for their code and title. */
 export function describeFailures(title: string, table: readonly FailureRow[]): Promise<void> {
   const pattern = new RegExp(process.env['ETCD_KLOSET_ROWS'] ?? '');
@@ -26,7 +42,7 @@ export function describeFailures(title: string, table: readonly FailureRow[]): P
     let results: Promise<void>[] = [];
     beforeAll(() => {
       const limit = createLimiter(ROWS_AT_ONCE);
-      results = rows.map((row) => limit(() => checkMonitors(row, programs['promtool']!)));
+      results = rows.map((row) => limit(() => runRow(row, programs['promtool']!)));
       for (const result of results) result.catch(() => undefined);
     });
     afterAll(() => Promise.allSettled(results), ROW_TIMEOUT_MS);

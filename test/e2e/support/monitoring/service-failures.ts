@@ -84,7 +84,7 @@ const ROWS: readonly FailureRow[] = [
   {
     title: 'the definition of a cluster is not signed',
     code: 'cluster.left-out',
-    prepare: (site) => Promise.resolve(site.configure((configuration) => (configuration.clusters = {}))),
+    prepare: (site) => site.configure((configuration) => (configuration.clusters = {})),
     async cause(site) {
       await register(site);
       await site.backUp();
@@ -103,14 +103,14 @@ const ROWS: readonly FailureRow[] = [
   {
     title: 'a nightly schedule has an RPO of two hours',
     code: 'schedule.too-slow',
-    cause: (site) => Promise.resolve(site.configureCluster({ schedule: NIGHTLY })),
-    remedy: (site) => Promise.resolve(site.configureCluster({ objective: '26h' })),
+    cause: (site) => site.configureCluster({ schedule: NIGHTLY }),
+    remedy: (site) => site.configureCluster({ objective: '26h' }),
   },
   {
     title: 'the schedule is paused',
     code: 'schedule.paused',
-    cause: (site) => Promise.resolve(site.configureCluster({ schedule: { ...NIGHTLY, paused: true } })),
-    remedy: (site) => Promise.resolve(site.configureCluster({ schedule: NIGHTLY, objective: '26h' })),
+    cause: (site) => site.configureCluster({ schedule: { ...NIGHTLY, paused: true } }),
+    remedy: (site) => site.configureCluster({ schedule: NIGHTLY, objective: '26h' }),
   },
   {
     title: 'a program requests a backup of an unknown cluster',
