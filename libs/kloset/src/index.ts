@@ -110,7 +110,11 @@ export {
   protectFromPrune,
 } from './pending-deletion/concurrent-prune.ts';
 export { acknowledge, newClusterConfirmation, readAcknowledgements } from './cluster/acknowledgements.ts';
-export { readMonitoringRecord, writeMonitoringRecord } from './cluster/monitoring-records.ts';
+export {
+  readMonitoringRecord,
+  updateMonitoringRecord,
+  writeMonitoringRecord,
+} from './cluster/monitoring-records.ts';
 export { type HarmfulRule, findHarmfulRules, requireHarmlessRules } from './store/harmful-lifecycle-rules.ts';
 export {
   listClusterIds,

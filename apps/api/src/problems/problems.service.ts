@@ -19,8 +19,9 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
 import { recordFirstSightings } from './cluster-records.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
+import { computeSettleMs, type RedisEvidence } from './notifier-election.ts';
 import { emitProblemEvents } from './problem-events.ts';
-import { computeSettleMs, ProblemMonitor, type RedisEvidence } from './problem-monitor.ts';
+import { ProblemMonitor } from './problem-monitor.ts';
 
 export interface Assessment {
   readonly list: ProblemList;

@@ -9,10 +9,12 @@ import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify
 import { type Boot } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 
-const STORE_TIMEOUT_MS = 5000;
+export const STORE_TIMEOUT_MS = 5000;
+
+export type NotifierBoot = Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>;
 
 export class SharedState implements NotifierStateStore {
-  readonly #boot: Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>;
+  readonly #boot: NotifierBoot;
   #state: NotifierState | undefined;
   /** The revision that the store is known to have. */
   #storedRevision = 0;
@@ -22,7 +24,7 @@ export class SharedState implements NotifierStateStore {
   /** Whether this or an earlier process is known to have kept a copy in Redis. */
   wasShared = false;
 
-  constructor(boot: Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>) {
+  constructor(boot: NotifierBoot) {
     this.#boot = boot;
   }
 
@@ -36,8 +38,7 @@ export class SharedState implements NotifierStateStore {
 
   async save(state: NotifierState): Promise<void> {
     this.#state = state;
-    // Without channels, there is nothing that could be repeated or lost.
-    if (state.revision > this.#storedRevision && this.#boot.config.webhooks.length > 0)
+    if (state.revision > this.#storedRevision)
       this.#writing ??= this.#writeToStore().finally(() => (this.#writing = undefined));
     if (!this.isRedisAvailable) return;
     const { client, prefix } = this.#boot.fastRedis;
@@ -63,19 +64,17 @@ export class SharedState implements NotifierStateStore {
     return true;
   }
 
-  /** @returns the copy in the store, or undefined if it has none or does not answer */
-  async adoptFromStore(): Promise<NotifierState | undefined> {
-    if (this.#boot.config.webhooks.length === 0) return undefined;
-    const reading = this.#openFolder()
+  /** Does nothing if the store has no copy or does not answer. */
+  async adoptFromStore(): Promise<void> {
+    const reading = openSharedFolder(this.#boot)
       .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
       .catch(() => undefined);
     const stored = await withTimeoutOr(reading, STORE_TIMEOUT_MS, () => undefined);
-    if (!isState(stored)) return undefined;
+    if (!isState(stored)) return;
     this.#storedRevision = stored.revision;
     this.wasShared = true;
     // With equal revisions, the other copies have the newer list.
     if (stored.revision > (this.#state?.revision ?? -1)) this.#state = stored;
-    return stored;
   }
 
   /** Waits briefly until the store has the last state. */
@@ -95,7 +94,7 @@ export class SharedState implements NotifierStateStore {
 
   async #writeToStore(): Promise<void> {
     try {
-      const folder = await this.#openFolder();
+      const folder = await openSharedFolder(this.#boot);
       while (folder !== undefined && this.#state!.revision > this.#storedRevision) {
         const state = this.#state!;
         await writeMonitoringRecord(folder, 'notified', state);
@@ -106,15 +105,15 @@ export class SharedState implements NotifierStateStore {
       this.#boot.log.debug('The state of the notifications could not be written to the store.', { error });
     }
   }
+}
 
-  async #openFolder(): Promise<Cluster | undefined> {
-    const { config, stores } = this.#boot;
-    const [name] = stores.names;
-    if (name === undefined) return undefined;
-    const { store, ring } = await stores.open(name, 'read');
-    // Several installations can share a store. No cluster has such a name, because it contains a control character.
-    return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
-  }
+/** The folder in the first store that the replicas share. Without channels there is none, because nothing could be repeated or lost. */
+export async function openSharedFolder({ config, stores }: NotifierBoot): Promise<Cluster | undefined> {
+  const [name] = stores.names;
+  if (name === undefined || config.webhooks.length === 0) return undefined;
+  const { store, ring } = await stores.open(name, 'read');
+  // Several installations can share a store. No cluster has such a name, because it contains a control character.
+  return clusterById(store, ring, ring.clusterOnly?.id ?? ring.clusterIdOf(`\n${config.events.source}`));
 }
 
 function isState(value: unknown): value is NotifierState {

@@ -1,20 +1,25 @@
 import { type Cluster } from './cluster-folder.ts';
-import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
+import { readMonitoringRecord, updateMonitoringRecord } from './monitoring-records.ts';
 
 /** Problems close by themselves long before this many newer ones are acknowledged. */
 const MAX_TOKENS = 1000;
 
 /** The tokens of the cluster's problems that an operator has acknowledged. @throws StorageError */
 export async function readAcknowledgements(cluster: Cluster): Promise<string[]> {
-  const record = (await readMonitoringRecord(cluster, 'acknowledged')) as { tokens?: unknown } | undefined;
-  return Array.isArray(record?.tokens) ? record.tokens.filter((token) => typeof token === 'string') : [];
+  return listTokens(await readMonitoringRecord(cluster, 'acknowledged'));
 }
 
 /** Closes problems for the command line and the services alike. @returns all acknowledged tokens @throws StorageError */
 export async function acknowledge(cluster: Cluster, tokens: readonly string[]): Promise<string[]> {
-  const all = [...new Set([...(await readAcknowledgements(cluster)), ...tokens])].slice(-MAX_TOKENS);
-  await writeMonitoringRecord(cluster, 'acknowledged', { tokens: all });
-  return all;
+  const addTokens = (record: unknown): object => ({
+    tokens: [...new Set([...listTokens(record), ...tokens])].slice(-MAX_TOKENS),
+  });
+  return listTokens(await updateMonitoringRecord(cluster, 'acknowledged', addTokens));
+}
+
+function listTokens(record: unknown): string[] {
+  const { tokens } = (record ?? {}) as { tokens?: unknown };
+  return Array.isArray(tokens) ? tokens.filter((token) => typeof token === 'string') : [];
 }
 
 /** The token which confirms that a name now belongs to another cluster than it did at this snapshot. The next backup honours it. */

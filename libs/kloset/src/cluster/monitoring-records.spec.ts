@@ -10,6 +10,7 @@ import {
   createStore,
   ownerRing,
 } from '../index.ts';
+import { acknowledge, readAcknowledgements } from './acknowledgements.ts';
 import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
 
 let folder: string;
@@ -35,6 +36,11 @@ describe('a monitoring record', () => {
     expect(await readMonitoringRecord(cluster, 'notified')).toEqual({ round: 6 });
     expect(await readMonitoringRecord(cluster, 'acknowledged')).toEqual({ tokens: [] });
     expect(await listNames()).toHaveLength(4);
+  });
+
+  it('loses no update of concurrent writers', async () => {
+    await Promise.all(['a', 'b', 'c'].map((token) => acknowledge(cluster, [token])));
+    expect((await readAcknowledgements(cluster)).sort()).toEqual(['a', 'b', 'c']);
   });
 
   it('can be written without the permission to delete', async () => {

@@ -10,7 +10,7 @@ import { decryptObject, encryptObject, type MetadataKind } from '../objects/meta
 import { isStorageError } from '@etcd-kloset/storage';
 import { listWithinMemoryLimit, readObject, SMALL_BYTES } from '../store/read-object.ts';
 
-export type MonitoringTopic = 'acknowledged' | 'notified';
+export type MonitoringTopic = 'acknowledged' | 'notified' | 'notifier';
 
 const RECORD_BYTES = { usual: SMALL_BYTES, most: 16 * 1024 * 1024 };
 const DIGITS = 8;
@@ -24,8 +24,50 @@ const KEPT_RECORDS = 3;
  * @throws StorageError
  */
 export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTopic): Promise<unknown> {
+  return readNewestRecord(cluster, await listRecordIds(cluster, topic));
+}
+
+/** Stores the new record of a topic, whatever the last one says. @throws StorageError */
+export async function writeMonitoringRecord(
+  cluster: Cluster,
+  topic: MonitoringTopic,
+  content: object,
+): Promise<void> {
+  const ids = await listRecordIds(cluster, topic);
+  let number = computeNextNumber(ids);
+  while (!(await createRecord(cluster, topic, number, content))) number++;
+  await deleteOldRecords(cluster, ids);
+}
+
+/**
+ * Replaces the record of a topic atomically: if another writer comes first, `update` is called again with that writer's record.
+ *
+ * @param update returns undefined to keep the record
+ * @returns the record that applies afterwards
+ * @throws StorageError
+ */
+export async function updateMonitoringRecord(
+  cluster: Cluster,
+  topic: MonitoringTopic,
+  update: (current: unknown) => object | undefined,
+): Promise<unknown> {
+  const ids = await listRecordIds(cluster, topic);
+  for (;;) {
+    const current = await readNewestRecord(cluster, ids);
+    const content = update(current);
+    if (content === undefined) return current;
+    const number = computeNextNumber(ids);
+    if (await createRecord(cluster, topic, number, content)) {
+      await deleteOldRecords(cluster, ids);
+      return content;
+    }
+    ids.push(formatRecordId(topic, number));
+  }
+}
+
+async function readNewestRecord(cluster: Cluster, ids: readonly string[]): Promise<unknown> {
   const { store, ring, id: folder } = withoutCacheOrOlderVersions(cluster);
-  for (const id of (await listRecordIds(cluster, topic)).slice(-KEPT_RECORDS).reverse()) {
+  for (const id of ids.slice(-KEPT_RECORDS).reverse()) {
     const name = monitoringPrefix(folder) + id;
     try {
       return parseJson(
@@ -40,20 +82,20 @@ export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTo
   return undefined;
 }
 
-/** Stores the new record of a topic, and deletes old ones if the credentials allow it. @throws StorageError */
-export async function writeMonitoringRecord(
-  cluster: Cluster,
+/** @returns false if a record with that number exists */
+async function createRecord(
+  { store, ring, id: folder }: Cluster,
   topic: MonitoringTopic,
+  number: number,
   content: object,
-): Promise<void> {
-  const { store, ring, id: folder } = cluster;
-  const ids = await listRecordIds(cluster, topic);
-  const plain = Buffer.from(JSON.stringify(content));
-  for (let number = Number(ids.at(-1)?.slice(-DIGITS) ?? 0) + 1; ; number++) {
-    const id = `${topic}-${String(number).padStart(DIGITS, '0')}`;
-    const parts = encryptObject(ring, folder, recordKind(id), [plain]);
-    if ((await store.storage.put(monitoringPrefix(folder) + id, parts)) === 'created') break;
-  }
+): Promise<boolean> {
+  const id = formatRecordId(topic, number);
+  const parts = encryptObject(ring, folder, recordKind(id), [Buffer.from(JSON.stringify(content))]);
+  return (await store.storage.put(monitoringPrefix(folder) + id, parts)) === 'created';
+}
+
+/** @param ids those of the records before the new one */
+async function deleteOldRecords({ store, id: folder }: Cluster, ids: readonly string[]): Promise<void> {
   try {
     for (const id of ids.slice(0, 1 - KEPT_RECORDS))
       await store.storage.delete(monitoringPrefix(folder) + id);
@@ -61,6 +103,14 @@ export async function writeMonitoringRecord(
     // Writers may lack the permission to delete, and objects may be locked.
     if (!isStorageError(error)) throw error;
   }
+}
+
+function computeNextNumber(ids: readonly string[]): number {
+  return Number(ids.at(-1)?.slice(-DIGITS) ?? 0) + 1;
+}
+
+function formatRecordId(topic: MonitoringTopic, number: number): string {
+  return `${topic}-${String(number).padStart(DIGITS, '0')}`;
 }
 
 async function listRecordIds({ store, id: folder }: Cluster, topic: MonitoringTopic): Promise<string[]> {
