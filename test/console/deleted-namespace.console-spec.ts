@@ -42,7 +42,7 @@ await describeWith(
         .list('/api/v1/namespaces')
         .then(({ items }) => items.some(({ metadata }) => metadata.name === 'shop'));
     const isClaimBound = async (): Promise<boolean> =>
-      ((await kube.client.get(CLAIM)) as { status?: { phase?: string } }).status?.phase === 'Bound';
+      (await kube.client.get<{ status?: { phase?: string } }>(CLAIM)).status?.phase === 'Bound';
 
     beforeAll(async () => {
       etcd = await EtcdCluster.start();
