@@ -72,10 +72,10 @@ await describeWith(tools, 'through tinyproxy', ([proxyProgram, minioProgram]) =>
       });
       await minio.setQuota(scheme, 1_000_000);
       const full = await runCommand([...backup, 'other', '--retry-timeout', '5s'], env);
-      expect(full).toMatchObject({
-        code: 1,
-        stderr: expect.stringContaining('the quota is used up') as string,
-      });
+      // Without a tunnel, tinyproxy drops a response that arrives before it has sent the whole upload.
+      const cause =
+        scheme === 'https' ? /the quota is used up/ : /the quota is used up|(closed|reset) the connection/;
+      expect(full).toMatchObject({ code: 1, stderr: expect.stringMatching(cause) as string });
     });
 
     it('a notification is delivered', async () => {

@@ -125,12 +125,15 @@ export class HttpClient {
       return (isTls ? https : http).request(peer, { ...options, method, agent, timeout: idleMs });
     };
     if (proxy !== undefined && url.protocol === 'http:') {
-      return start(proxy.url, {
+      const request = start(proxy.url, {
         path: url.origin + url.pathname + url.search,
         headers: { host: url.host, ...headers, ...proxy.headers },
         servername: serverName(proxy.url),
         prepare: () => Promise.resolve().then(() => ({ secureContext: secureContext() })),
       });
+      // tinyproxy closes the connection after each response without announcing it, which would fail the next request.
+      request.once('response', () => (request.shouldKeepAlive = false));
+      return request;
     }
     const prepare = async (): Promise<ConnectionOptions> => {
       const options = { ...tls, ...(tls?.ca === undefined && { secureContext: secureContext() }) };
