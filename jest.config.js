@@ -40,7 +40,7 @@ export default {
         // `npm test` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
         '<rootDir>/libs/{backup,drill,inspect,pipeline}/src/**/{v2-data,early-warnings,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
       ],
-      globals: { isCompat: true },
+      globals: { isCompat: true, printsEachTest: true },
     },
     {
       ...common,
@@ -50,7 +50,7 @@ export default {
         // `npm test` interrupts a recovery between two steps. Here, it is killed (see `runUntilOutput`).
         '<rootDir>/test/e2e/{recover,recover-one-host}.e2e-spec.ts',
       ],
-      globals: { mostMinutes: 300 },
+      globals: { mostMinutes: 300, printsEachTest: true },
     },
     {
       ...common,
@@ -64,7 +64,7 @@ export default {
       ...common,
       displayName: 'cluster',
       testMatch: ['<rootDir>/test/cluster/**/*.cluster-spec.ts'],
-      globals: { mostMinutes: 300 },
+      globals: { mostMinutes: 300, printsEachTest: true },
     },
     { ...common, displayName: 'image', testMatch: ['<rootDir>/test/shipping/**/*.image-spec.ts'] },
   ],

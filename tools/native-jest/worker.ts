@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { jestExpect } from '@jest/expect';
 import { ModernFakeTimers } from '@jest/fake-timers';
-import type { Config } from '@jest/types';
+import type { Circus, Config } from '@jest/types';
 import { addEventHandler, default as circus, getState, resetState, run } from 'jest-circus';
 import { ModuleMocker } from 'jest-mock';
 import './hooks.ts';
@@ -44,8 +44,18 @@ addEventHandler((event) => {
     jestExpect.setState({ currentTestName: event.test.name, assertionCalls: 0 });
   } else if (event.name === 'test_done') {
     for (const { error } of jestExpect.extractExpectedAssertionsErrors()) event.test.errors.push(error);
+    if (Reflect.get(globalThis, 'printsEachTest') === true) printResult(event.test);
   }
 });
+
+/** Jest reports a file only when it has finished, which takes many minutes in a campaign. */
+function printResult({ name, errors, startedAt }: Circus.TestEntry): void {
+  const seconds = ((Date.now() - (startedAt ?? 0)) / 1000).toFixed(0);
+  const causes = errors.map((error: unknown) => formatError(Array.isArray(error) ? error[0] : error));
+  console.error(
+    [`test: ${causes.length > 0 ? 'failed' : 'passed'} in ${seconds} s: ${name}`, ...causes].join('\n'),
+  );
+}
 
 /** Unhandled rejections. An entry is removed again if the test handles the promise later. */
 const rejected = new Map<Promise<unknown>, unknown>();
@@ -72,7 +82,11 @@ async function runFile(file: FileToRun): Promise<FileAnswer> {
     state.testNamePattern =
       file.testNamePattern === undefined ? undefined : new RegExp(file.testNamePattern, 'i');
     jestExpect.setState({ testPath: file.path });
-    Object.assign(globalThis, { isCompat: undefined, randomTimes: undefined }, file.globals);
+    Object.assign(
+      globalThis,
+      { isCompat: undefined, printsEachTest: undefined, randomTimes: undefined },
+      file.globals,
+    );
     if (file.collectCoverage) await startCoverage();
     const start = Date.now();
     await import(pathToFileURL(file.path).href);
