@@ -40,7 +40,7 @@ export default {
         // `npm test` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
         '<rootDir>/libs/{backup,drill,inspect,pipeline}/src/**/{v2-data,early-warnings,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
       ],
-      globals: { isCompat: true, printsEachTest: true },
+      globals: { isCompat: true, mostMinutes: 60, printsEachTest: true },
     },
     {
       ...common,
