@@ -181,8 +181,8 @@ function exchange(
       response = incoming;
       // The caller sees an error when it reads the body, but may not have begun to read yet.
       response.on('error', () => undefined);
-      // MinIO closes the connection after a 412 without announcing it, which would fail the next request.
-      if (request.method === 'PUT' && response.statusCode! >= 400) request.shouldKeepAlive = false;
+      // MinIO closes the connection after a 403 or a 412 without announcing it, which would fail the next request.
+      if (response.statusCode! >= 400 && response.statusCode !== 404) request.shouldKeepAlive = false;
       if (!request.writableEnded) response.once('close', () => request.destroy());
       resolve(response);
     });
