@@ -116,7 +116,7 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
     'a corrupt older record': corruptOlderRecord,
     'lost chunks': (trial) => trial.deleteObjects(/\/chunks\//),
   };
-  it.each(USAGES.filter(({ usage }) => usage.needsObjectLock !== true))(
+  it.each(USAGES.filter(({ usage }) => usage.needsObjectLock !== true && usage.needsEmptyStore !== true))(
     '$title does all of its work in a damaged store, or fails and names the damage',
     async ({ command, usage }) => {
       const intact = await startTrial();
@@ -131,7 +131,7 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
           usage,
           baseline,
           outcome,
-          /corrupt|missing|cannot be read|unreadable|lost/,
+          /corrupt|missing|cannot be read|unreadable|lost|not have the expected header/,
         );
         if (report !== undefined) falseReports.push(`With ${damage}, it ${report}`);
       }

@@ -47,7 +47,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the command', 
       const withCluster = selectsCluster
         ? row.usages.map(({ args }) => [...args(trial), '--cluster', UNKNOWN])
         : [];
-      await row.usages.at(-1)?.prepare?.(trial);
+      const usage = row.usages.at(-1);
+      if (usage?.needsObjectLock !== true) await usage?.prepare?.(trial);
       const attempts = [...withCluster, ...(row.unmatched?.(trial) ?? [])];
       expect(attempts).not.toEqual([]);
       const falseReports: string[] = [];
@@ -59,4 +60,12 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the command', 
       expect(falseReports).toEqual([]);
     },
   );
+
+  const queries = Object.entries(COMMAND_TABLE).flatMap(([name, { emptyAnswers = [] }]) =>
+    emptyAnswers.map((args) => [name, ...args].join(' ')),
+  );
+  it.each(queries)('%s succeeds, and says that it has found nothing', async (query) => {
+    const { code, stdout, stderr } = await (await startTrial()).run(query.split(' '));
+    expect([code, stdout + stderr]).toEqual([0, expect.stringMatching(`\\bno .*${UNKNOWN}`)]);
+  });
 });

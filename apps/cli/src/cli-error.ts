@@ -11,6 +11,7 @@ type CliErrorCode =
   | 'restore-job.not-verified'
   /** No key matches the selection. */
   | 'export.nothing'
+  | 'forget.no-match'
   | 'export.folder-not-empty'
   /** No configuration file was given, and none exists in the default locations. */
   | 'config.not-found'

@@ -66,7 +66,8 @@ export const find: Action<typeof findOptions> = async (invocation) => {
     if (found.length === 0) {
       const where = options.values === true ? 'no key or value' : 'no key';
       const more = options.values === true ? '' : '; --values searches the values too';
-      report.note(`${where} in ${view.title} contains ${JSON.stringify(text)}${more}`);
+      const scope = below === undefined ? '' : ` under ${below}`;
+      report.note(`${where}${scope} in ${view.title} contains ${JSON.stringify(text)}${more}`);
     }
     return 0;
   });

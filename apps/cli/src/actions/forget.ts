@@ -17,6 +17,7 @@ import {
   selectClusters,
   type Store,
 } from '@etcd-kloset/kloset';
+import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { forgetOptions } from '../commands/forget.ts';
 import { formatTime, plural } from '../output/format.ts';
@@ -25,6 +26,7 @@ import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneDocument, runPrune } from './prune.ts';
+import { formatLabels } from './snapshots.ts';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -137,6 +139,13 @@ async function forgetByRules(
       );
     plans.push(isAccepted ? await plan() : first);
   }
+  const isComplete = plans.every(
+    ({ stopped, unreadable }) => stopped === undefined && unreadable.length === 0,
+  );
+  if (options.label.length > 0 && isComplete && plans.every(({ decisions }) => decisions.length === 0))
+    throw new CliError('forget.no-match', `no snapshot has the labels ${formatLabels(labels)}`, {
+      advice: '`etcd-kloset snapshots` shows the labels.',
+    });
   const forgotten = new Map<ForgetPlan, readonly string[]>();
   for (const plan of plans) {
     forgotten.set(plan, options.dryRun === true ? [] : await applyForgetPlan(plan, new Date(), signal));
@@ -156,8 +165,7 @@ async function forgetByRules(
       ),
     () => (pruned?.lines ?? []).join('\n'),
   );
-  const isWhole = plans.every(({ stopped, unreadable }) => stopped === undefined && unreadable.length === 0);
-  return isWhole ? (pruned?.exitCode ?? 0) : 1;
+  return isComplete ? (pruned?.exitCode ?? 0) : 1;
 }
 
 async function pruneIfRequested(

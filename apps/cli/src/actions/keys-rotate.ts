@@ -81,9 +81,11 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
             )),
       });
       const old = before.map(({ name }) => name);
+      let exitCode: ExitCode = 0;
       try {
         if (old.length > 0) (await removeKeyFiles(store, next, old, { signal })).forEach(report.warn);
       } catch (error) {
+        exitCode = 1;
         report.warn(
           `An old key file could not be removed, and still opens the older backups: ${describeError(error)}`,
         );
@@ -99,7 +101,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
           ...(staying?.shutOut ?? []).map((name) => `${name} is revoked and cannot decrypt new backups.`),
         ].join('\n'),
       );
-      return 0;
+      return exitCode;
     },
   );
 };

@@ -26,9 +26,9 @@ export const locksList: Action<typeof locksListOptions> = async ({
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
     const use = { given: options, sourceOf, environment, report, signal };
-    const ring = options.cluster === undefined ? undefined : await openGivenKeyIfAny(store, 'read', use);
+    const ring = await openGivenKeyIfAny(store, 'read', use);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const survey = await surveyLocks(store, { cluster, signal });
+    const survey = await surveyLocks(store, { cluster, ring, signal });
     report.answer({ store: storage.url, ...lockSurveyDocument(survey) }, () =>
       [
         ...formatLockSurvey(survey, options.cluster),

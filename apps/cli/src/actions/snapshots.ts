@@ -36,8 +36,11 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     const { cause, remedy } = describeRevokedKey(ids);
     report.warn(`${cluster}: ${cause} ${remedy}`);
   }
-  if (wanted.length === 0)
-    report.note(options.forgotten === true ? 'there are no forgotten snapshots' : 'there are no snapshots');
+  if (wanted.length === 0) {
+    const scope =
+      options.label.length === 0 ? '' : ` with ${formatLabels(Object.fromEntries(options.label))}`;
+    report.note(`there are no ${options.forgotten === true ? 'forgotten ' : ''}snapshots${scope}`);
+  }
   report.answer(
     wanted.map((each) => ({
       ...snapshotDocument(each.summary),

@@ -16,7 +16,8 @@ export const locksListOptions = { ...storeOption, ...folderOption, ...keyOptions
 export const locksList = defineCommand({
   name: 'locks list',
   about: 'show when the object locks that protect the snapshots expire',
-  details: `Needs a key only for a cluster's name, and the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
+  details: `With a key, it accepts a cluster's name and skips forgotten snapshots, as \`locks extend\` does.
+Needs the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
 The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
   arguments: [],
   options: locksListOptions,

@@ -17,13 +17,18 @@ export interface Usage {
   readonly code?: number;
   /** The store's folders that the command may leave unchanged, if it warns and names the cause. */
   readonly optional?: readonly string[];
+  /** Set if the right result leaves out damaged snapshots. The command must then name the damage. */
+  readonly omitsDamaged?: true;
   readonly needsObjectLock?: true;
+  readonly needsEmptyStore?: true;
 }
 
 export interface Row {
   readonly usages: readonly Usage[];
   /** Arguments with a selector that matches nothing. `--cluster` is tried for every command that has it. */
   readonly unmatched?: (trial: Trial) => readonly (readonly string[])[];
+  /** Arguments of a query whose true answer is empty. It succeeds, and says what it has not found. */
+  readonly emptyAnswers?: readonly (readonly string[])[];
   /** Set if `--cluster` may name a new cluster. */
   readonly createsCluster?: true;
 }
@@ -50,6 +55,7 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
       {
         args: (trial) => ['--generate-identity', trial.file('new.key')],
         prepare: (trial) => trial.deleteObjects(/./),
+        needsEmptyStore: true,
       },
       { args: (trial) => [trial.file('copy'), '--copy-keys-from', trial.url] },
     ],
@@ -82,7 +88,12 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
       [[UNKNOWN], ['latest', UNKNOWN]].map((words) => [...words, '--output', trial.file('a.db')]),
   },
   'write-back': {
-    usages: [{ args: (trial) => ['latest', 'app/', ...endpoints(trial), '--overwrite', '--yes'] }],
+    usages: [
+      {
+        args: (trial) => ['latest', 'app/', ...endpoints(trial), '--overwrite', '--yes'],
+        prepare: (trial) => trial.changeLiveKey(),
+      },
+    ],
     unmatched: (trial) =>
       [
         [UNKNOWN, 'app/'],
@@ -91,12 +102,12 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
       ].map((words) => [...words, ...endpoints(trial), '--yes']),
   },
   drill: {
-    usages: [{ args: (trial) => ['latest', '--etcd', trial.etcdProgram], optional: ['reports'] }],
-    unmatched: (trial) => [[UNKNOWN, '--etcd', trial.etcdProgram]],
+    usages: [{ args: (trial) => ['latest', ...trial.programOptions], optional: ['reports'] }],
+    unmatched: (trial) => [[UNKNOWN, ...trial.programOptions]],
   },
   snapshots: {
     usages: [{ args: () => [], prints: allSnapshots }],
-    unmatched: () => [['--label', `${UNKNOWN}=1`]],
+    emptyAnswers: [['--label', `${UNKNOWN}=1`]],
   },
   stats: { usages: [{ args: () => [], prints: () => /prod +3 / }] },
   show: {
@@ -105,7 +116,8 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
   },
   ls: {
     usages: [{ args: () => ['latest', 'app/'], prints: () => /key/ }],
-    unmatched: () => [[UNKNOWN], ['latest', UNKNOWN]],
+    unmatched: () => [[UNKNOWN]],
+    emptyAnswers: [['latest', UNKNOWN]],
   },
   get: {
     usages: [{ args: () => ['latest', 'app/key'], prints: () => /value newest/ }],
@@ -117,8 +129,8 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
   },
   find: {
     usages: [{ args: () => ['latest', 'newest', '--values'], prints: () => /app\/key/ }],
-    unmatched: () => [
-      [UNKNOWN, 'key'],
+    unmatched: () => [[UNKNOWN, 'key']],
+    emptyAnswers: [
       ['latest', UNKNOWN],
       ['latest', 'key', UNKNOWN],
     ],
@@ -145,8 +157,8 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     unmatched: () => [[UNKNOWN]],
   },
   'restore-points': {
-    usages: [{ args: () => ['--json'], prints: allSnapshots }],
-    unmatched: () => [[UNKNOWN]],
+    usages: [{ args: () => ['--json'], prints: allSnapshots, omitsDamaged: true }],
+    emptyAnswers: [[UNKNOWN]],
   },
   status: { usages: [{ args: () => ['--json'], prints: ({ ids }) => RegExp(ids.newest) }] },
   check: {

@@ -53,6 +53,7 @@ export function findFalseReport(
     .map(([folder]) => folder)
     .filter((folder) => !(namesCause && usage.optional?.includes(folder.slice(1)) === true));
   if (omitted.length > 0) return `reported success without the changes ${omitted.join()}:${output}`;
+  if (namesCause && usage.omitsDamaged === true) return undefined;
   return usage.prints?.(trial).test(stdout) === false
     ? `reported success without its result:${output}`
     : undefined;

@@ -69,7 +69,8 @@ export class Trial {
   readonly env: NodeJS.ProcessEnv;
   readonly ids: Template['ids'];
   readonly endpoint: string;
-  readonly etcdProgram: string;
+  /** The options that name etcd and etcdutl. */
+  readonly programOptions: readonly string[];
   readonly snapshotFile: string;
   /** A store with the same keys and snapshots, and one more. */
   readonly newerStore: string;
@@ -85,7 +86,7 @@ export class Trial {
     this.storage = storage;
     this.ids = template.ids;
     this.endpoint = etcd.endpoints[0]!;
-    this.etcdProgram = etcd.tools.etcd;
+    this.programOptions = ['--etcd', etcd.tools.etcd, '--etcdutl', etcd.tools.etcdutl!];
     this.snapshotFile = path.join(folder, 'snapshot.db');
     this.newerStore = path.join(folder, 'newer');
     this.env = {
@@ -146,6 +147,11 @@ export class Trial {
       auth,
     });
     await writeClusterDefinition(clusterByName(store, ring, 'prod'), 'prod', { definition }, new Date());
+  }
+
+  /** Gives `app/key` a value that no snapshot has. */
+  async changeLiveKey(): Promise<void> {
+    await (await this.#template.etcd.client()).put('app/key', this.#folder);
   }
 
   async listObjects(): Promise<string[]> {
