@@ -2,13 +2,14 @@
 import { describeDisagreement } from '@etcd-kloset/change-log';
 import {
   type Cluster,
+  checkpointsMatch,
   compareByObservation,
+  findEndCheckpoint,
   findLatestIntact,
   isObservation,
   KEEP_FOLLOWED_MS,
   lastRevisionOf,
   lastWriteTime,
-  listCheckpoints,
   listClusterObjects,
   observedAtMs,
   planReplay,
@@ -23,6 +24,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type ChangeLogDamage, listChangeLogDamage } from './change-log-damage.ts';
 import {
+  describeDoubtAboutOrder,
   findCurrentTimeline,
   findNewerImport,
   findNewestPiece,
@@ -141,9 +143,11 @@ export function findTimelineEnd(
     if (damage.length > 0) return damage[0]!.message;
     if (own.some((each) => isObservation(each) && each.to > reached))
       return `the change log has a gap after revision ${reached}`;
-    const hasOrphans =
-      isCurrent && findSegmentsWithoutBase(history, observedAtMs(findNewestPiece(timeline))).length > 0;
-    return hasOrphans ? 'the newest changes belong to a timeline that has no snapshot' : undefined;
+    if (!isCurrent) return undefined;
+    const hasOrphans = findSegmentsWithoutBase(history, observedAtMs(findNewestPiece(timeline))).length > 0;
+    return hasOrphans
+      ? 'the newest changes belong to a timeline that has no snapshot'
+      : describeDoubtAboutOrder(history, timeline);
   };
   return {
     base,
@@ -224,10 +228,10 @@ export async function findNewestWriteAfterSnapshot(
   const newest = pieces.toSorted(compareByObservation).at(-1);
   if (newest === undefined) return undefined;
   const revision = lastRevisionOf(newest);
-  // A file with the same last row has the same data.
+  // A file with the same last revision has the same data.
   if (
     !isLive &&
-    listCheckpoints(newest).get(summary.revision) === summary.lastRowCrc &&
+    (revision === 1 || checkpointsMatch(findEndCheckpoint(newest), findEndCheckpoint(summary))) &&
     revision === lastRevisionOf(summary)
   )
     return undefined;

@@ -72,6 +72,20 @@ export function findSegmentsWithoutBase(
 }
 
 /**
+ * Explains why a timeline that seems current may not be. A follower whose machine was suspended or reverted knows only that it received
+ * its changes between its last upload and its next connection.
+ */
+export function describeDoubtAboutOrder({ segments }: StoredHistory, timeline: Timeline): string | undefined {
+  const newestMs = observedAtMs(findNewestPiece(timeline));
+  const mayBeNewer = segments.filter(
+    (each) => observedAtMs(each) <= newestMs && newestMs < (each.connectedAt ?? 0),
+  );
+  return mayBeNewer.every((each) => timeline.segments.includes(each))
+    ? undefined
+    : 'a follower whose clock had stopped has stored changes of another history, so etcd may have been reverted to that history';
+}
+
+/**
  * Reads the history from a snapshot on. If the change log since then does not simply continue these snapshots, it reads all of it.
  *
  * @param recent the snapshots from that one on

@@ -10,6 +10,7 @@ import { isSameEtcd } from '@etcd-kloset/change-log';
 import { PipelineError } from '@etcd-kloset/pipeline';
 import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import {
+  describeDoubtAboutOrder,
   findCurrentTimeline,
   findNewestPiece,
   findSegmentsWithoutBase,
@@ -54,10 +55,14 @@ export async function resolveRevision(
     return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
   }
 
-  // A backup of another cluster under the same name also starts a timeline.
-  const isRolledBack = history.timelines.every(
-    (each) => isImport(each) || isSameEtcd(each.snapshots[0]!, latest),
-  );
+  // A backup of another cluster under the same name also starts a timeline, and this store may not hold that backup.
+  const firstSnapshots = history.timelines
+    .filter((each) => !isImport(each))
+    .map(({ snapshots }) => snapshots[0]!);
+  const numbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
+  const isRolledBack =
+    numbers.size > Math.max(...numbers) - Math.min(...numbers) &&
+    firstSnapshots.every((each) => isSameEtcd(each, latest));
   // In version 0.2, a higher number on an older snapshot means that times and rollbacks contradict each other.
   const isCertain =
     latest.etcd.linkedRevision !== undefined ||
@@ -93,6 +98,8 @@ export async function resolveRevision(
     warnings.push(
       `the store has a gap between revision ${revision} and snapshot ${unlinked.id}, so it cannot show that no restore has undone that revision since`,
     );
+  const doubt = describeDoubtAboutOrder(history, timeline);
+  if (doubt !== undefined) warnings.push(doubt);
   const newest = findNewestPiece(timeline);
   if (findSegmentsWithoutBase(history, observedAtMs(newest)).length > 0)
     warnings.push(

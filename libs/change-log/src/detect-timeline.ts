@@ -7,7 +7,14 @@
  *   number is kept for a follower that is still running, but readers do not rely on it beyond that revision.
  * - The number depends only on the store and the cluster, so concurrent backups agree on it.
  */
-import { CLOCK_MARGIN_MS, compareCheckpoints, observedAtMs, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type Checkpoint,
+  CLOCK_MARGIN_MS,
+  compareCheckpoints,
+  createCheckpoint,
+  observedAtMs,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import {
   CRC,
   HASH,
@@ -39,6 +46,7 @@ export interface RowOverlap {
 export interface ObservedState {
   readonly etcd: SnapshotSummary['etcd'];
   readonly revision: number;
+  readonly compactRevision: number;
   /** Undefined if the database could not be decoded, or the members disagree about it. */
   readonly rows: RowSequence | undefined;
   /** The key epoch of the row hashes. */
@@ -74,11 +82,12 @@ export async function detectTimeline(
 async function findLinkedRevision(end: HistoryEnd, observed: ObservedState): Promise<number | undefined> {
   if (end.etcdCluster !== observed.etcd.clusterId || (await hasRevisionFallen(end, observed)))
     return undefined;
-  const found = findFirstRows(observed.rows, new Set([...end.checkpoints.keys(), end.revision]));
-  const tail = compareCheckpoints(
-    end.checkpoints,
-    new Map(Array.from(found, ([revision, { crc }]) => [revision, crc])),
+  const found = findCheckpoints(
+    observed.rows,
+    observed.compactRevision,
+    new Set([...end.checkpoints.keys(), end.revision]),
   );
+  const tail = compareCheckpoints(end.checkpoints, found);
   const lastHash = end.lastRow?.epoch === observed.epoch ? found.get(end.revision)?.hash : undefined;
   const isSameTimeline = (end.snapshot.etcd.timeline ?? end.timeline) === end.timeline;
   const overlap = observed.rows && isSameTimeline ? await observed.compareRows(end.snapshot) : undefined;
@@ -127,23 +136,28 @@ function hasBumpAfter(rows: RowSequence | undefined, revision: number): boolean 
   return false;
 }
 
-/** Returns the checksums of the first rows of some revisions, except those that are compacted. */
-export function findFirstRows(
+/** Returns the checkpoints of the revisions that still have their first row, with the keyed hash of that row. */
+export function findCheckpoints(
   rows: RowSequence | undefined,
+  compactRevision: number,
   revisions: ReadonlySet<number>,
-): ReadonlyMap<number, { readonly crc: number; readonly hash: string }> {
-  const found = new Map<number, { crc: number; hash: string }>();
+): ReadonlyMap<number, Checkpoint & { readonly hash: string }> {
+  const found = new Map<number, { crcs: number[]; hash: string }>();
   const lowest = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
   for (const { f64, u32, bytes, count } of rows?.batches() ?? []) {
     if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowest) continue;
     for (let row = 0; row < count; row++) {
       const [revision, at] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
-      if (revision < lowest || u32[at + SUB] !== 0 || !revisions.has(revision)) continue;
-      found.set(revision, {
-        crc: u32[at + CRC]!,
-        hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16),
-      });
+      if (revision < lowest || !revisions.has(revision)) continue;
+      if (u32[at + SUB] === 0)
+        found.set(revision, { crcs: [], hash: bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) });
+      found.get(revision)?.crcs.push(u32[at + CRC]!);
     }
   }
-  return found;
+  return new Map(
+    Array.from(found, ([revision, { crcs, hash }]) => [
+      revision,
+      { ...createCheckpoint(crcs, revision > compactRevision), hash },
+    ]),
+  );
 }

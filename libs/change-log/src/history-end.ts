@@ -9,6 +9,7 @@ import {
   isSegment,
   lastRevisionOf,
   listCheckpoints,
+  mergeCheckpoints,
   planReplay,
   readNewestSegments,
   readSegmentsAfter,
@@ -90,7 +91,7 @@ export async function readHistoryEnd(
 /** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */
 export function describeTail(last: HistoryPiece, earlier: readonly HistoryPiece[]): HistoryTail {
   const revision = lastRevisionOf(last);
-  const checkpoints = [...earlier, last].flatMap((each) => [...listCheckpoints(each)]);
+  const checkpoints = [...mergeCheckpoints([...earlier, last].map(listCheckpoints))];
   return {
     revision,
     checkpoints: new Map(checkpoints.filter(([each]) => each <= revision)),

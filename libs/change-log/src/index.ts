@@ -4,7 +4,7 @@ export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts'
 export { type DataLoss, findDataLoss, isSameEtcd } from './data-loss.ts';
 export {
   detectTimeline,
-  findFirstRows,
+  findCheckpoints,
   type ObservedState,
   type RowOverlap,
   type TimelineLink,

@@ -1,4 +1,6 @@
 import {
+  type Checkpoint,
+  createCheckpoint,
   encodeWriteTimes,
   keepLastPerInterval,
   type putSegment,
@@ -59,8 +61,8 @@ export type Liveness = Pick<SegmentDescription, 'connectedAt' | 'seenAt' | 'upTo
 export class PendingSegment {
   readonly from: Position;
   readonly timeline: BaseTimeline;
-  /** CRC-32C of the first row of the revision `from`, if the follower received it. */
-  readonly before: number | undefined;
+  /** Identifies the revision `from`, if the follower received it. */
+  readonly before: Checkpoint | undefined;
   /** The id of the last stored segment of the chain. All segments of a chain share this object. */
   readonly chain: { previous?: string | undefined };
   liveness: Liveness = {};
@@ -72,7 +74,12 @@ export class PendingSegment {
   revisions: BufferedRevision[] = [];
   bytes = 0;
 
-  constructor(from: Position, timeline: BaseTimeline, before?: number, chain: PendingSegment['chain'] = {}) {
+  constructor(
+    from: Position,
+    timeline: BaseTimeline,
+    before?: Checkpoint,
+    chain: PendingSegment['chain'] = {},
+  ) {
     this.from = from;
     this.timeline = timeline;
     this.before = before;
@@ -97,7 +104,7 @@ export class PendingSegment {
   /** Returns the empty segment that continues this one. */
   createNextSegment(): PendingSegment {
     const last = this.revisions.at(-1);
-    const before = last === undefined ? this.before : crc32c(last.bytes.subarray(0, last.lengths[0]));
+    const before = last === undefined ? this.before : toCheckpoint(last);
     return new PendingSegment(this.endPosition, this.timeline, before, this.chain);
   }
 
@@ -141,7 +148,8 @@ export class PendingSegment {
       writeTimes: encodeWriteTimes(timely),
       notBefore: this.revisions[0]?.notBeforeMs,
       clockError: clockError === 0 ? undefined : Math.ceil(clockError),
-      before: this.before,
+      before: this.before?.firstRow,
+      beforeLaterRows: this.before?.laterRows,
       previous: this.chain.previous,
       ...this.liveness,
       compacted: this.compacted,
@@ -185,4 +193,9 @@ export class PendingSegment {
     }
     return counter.entries;
   }
+}
+
+function toCheckpoint({ bytes, lengths }: BufferedRevision): Checkpoint {
+  let end = 0;
+  return createCheckpoint(lengths.map((length) => crc32c(bytes.subarray(end, (end += length)))));
 }

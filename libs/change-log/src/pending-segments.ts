@@ -1,5 +1,5 @@
 import { EventEmitter, once } from 'node:events';
-import { type RecordedHash, type SegmentDescription } from '@etcd-kloset/kloset';
+import { type Checkpoint, type RecordedHash, type SegmentDescription } from '@etcd-kloset/kloset';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { FollowerClock } from './follower-clock.ts';
 import { HeartbeatSchedule } from './heartbeat-schedule.ts';
@@ -58,10 +58,10 @@ export class PendingSegments {
   /**
    * Starts a new chain of segments after a position.
    *
-   * @param before the CRC-32C of the first row of that revision
+   * @param before identifies that revision
    * @param previous the id of the stored segment that ends there
    */
-  startChain(from: Position, timeline: BaseTimeline, before?: number, previous?: string): void {
+  startChain(from: Position, timeline: BaseTimeline, before?: Checkpoint, previous?: string): void {
     this.closeOpenSegment();
     this.#open = new PendingSegment(from, timeline, before, { previous });
     this.#head = undefined;

@@ -1,6 +1,6 @@
 /* Reads the last revisions of a history from etcd again, to find out whether etcd still has that history. */
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
-import { compareCheckpoints } from '@etcd-kloset/kloset';
+import { type Checkpoint, compareCheckpoints, createCheckpoint } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { type HistoryTail } from './history-end.ts';
@@ -12,7 +12,7 @@ export const COMPARED_REVISIONS = 16;
 /** The last revisions that a follower has received. */
 export class RecentRevisions implements HistoryTail {
   revision: number;
-  readonly checkpoints = new Map<number, number>();
+  readonly checkpoints = new Map<number, Checkpoint>();
   /** All changes of the last revision. */
   lastRows: readonly WatchedRow[] | undefined;
 
@@ -23,7 +23,10 @@ export class RecentRevisions implements HistoryTail {
   add({ revision, rows }: WatchedRows): void {
     this.revision = Number(revision);
     this.lastRows = rows;
-    this.checkpoints.set(this.revision, crc32c(Buffer.concat([rows[0]!.key, rows[0]!.value])));
+    this.checkpoints.set(
+      this.revision,
+      createCheckpoint(rows.map(({ key, value }) => crc32c(value, crc32c(key)))),
+    );
     this.checkpoints.delete(this.revision - COMPARED_REVISIONS);
   }
 }

@@ -80,6 +80,7 @@ export async function replayChangeLog(
         // A bumped revision leaves revision numbers without any row.
         revision: Math.max(summary.revision, found.last),
         lastRowCrc: undefined,
+        laterRowsCrc: undefined,
         rows: { ...summary.rows, total: summary.rows.total + found.rows },
       },
       map: {

@@ -4,6 +4,7 @@ import {
   hashOfRow,
   ignoreObjectError,
   listClusterObjects,
+  mergeCheckpoints,
   planReplay,
   readCheckpoints,
   readSegmentsAfter,
@@ -54,12 +55,12 @@ export async function findResumePoint(
   const revisions = new Set(Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index));
   const isInSnapshot = summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
   const fromTables = isInSnapshot
-    ? await ignoreObjectError(readCheckpoints(cluster, map, revisions))
+    ? await ignoreObjectError(readCheckpoints(cluster, map, summary.compactRevision, revisions))
     : undefined;
   const { lastRow } = tail;
   return {
     ...tail,
-    checkpoints: new Map([...(fromTables ?? []), ...tail.checkpoints]),
+    checkpoints: mergeCheckpoints([fromTables ?? new Map(), tail.checkpoints]),
     timeline,
     previous: segments.at(-1)?.id,
     matchesHash:

@@ -193,10 +193,17 @@ export {
 } from './change-log/change-log-holes.ts';
 export {
   type Agreement,
+  type Checkpoint,
   type Checkpoints,
+  checkpointsMatch,
+  compareCheckpoints,
+  createCheckpoint,
+  mergeCheckpoints,
+} from './change-log/checkpoints.ts';
+export {
   CLOCK_MARGIN_MS,
   compareByObservation,
-  compareCheckpoints,
+  findEndCheckpoint,
   type HistoryPiece,
   isObservation,
   isSegment,

@@ -1,6 +1,6 @@
 import { PendingSegment, convertWatchEventsToRows } from '@etcd-kloset/change-log';
 import { connectEtcd } from '@etcd-kloset/etcd';
-import { type Cluster, putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, findEndCheckpoint, putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { writeChanges } from './demo-etcd.ts';
 import { type SimulatedKubernetes } from './simulated-kubernetes.ts';
 
@@ -40,7 +40,7 @@ export async function simulateChangeLog({
   const client = await connectEtcd({ endpoints: [endpoint] });
   try {
     const position = { etcdCluster: base.etcd.clusterId!, revision: base.revision };
-    let segment = new PendingSegment(position, Promise.resolve(base.etcd.timeline), base.lastRowCrc);
+    let segment = new PendingSegment(position, Promise.resolve(base.etcd.timeline), findEndCheckpoint(base));
     const from = BigInt(base.revision + 1);
     for await (const watched of convertWatchEventsToRows(client.watch({ from }), from)) {
       if (watched.rows.length === 0) continue;

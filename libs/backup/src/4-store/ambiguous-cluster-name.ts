@@ -6,7 +6,9 @@ import {
   ignoreObjectError,
   isBackdatedId,
   newClusterConfirmation,
+  observedAtMs,
   readAcknowledgements,
+  readSegmentsAfter,
   readSummary,
   type SnapshotSummary,
   timeOfId,
@@ -35,6 +37,8 @@ const MIN_SURVIVING_SHARE = 0.01;
 export interface OwnParent extends ReadParent {
   /** The latest snapshot, if another cluster took it after this cluster's last backup. */
   readonly rival?: SnapshotSummary | undefined;
+  /** The latest snapshot, if it is ambiguous and the last unambiguous one is the parent instead. */
+  readonly ambiguous?: SnapshotSummary | undefined;
 }
 
 /**
@@ -53,7 +57,7 @@ export async function chooseParentFromSameCluster(
     return read;
   if (latest.insteadOf !== undefined) {
     const certain = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
-    return certain.snapshot === undefined ? read : certain;
+    return certain.snapshot === undefined ? read : { ...certain, ambiguous: latest };
   }
   const before = read.listing.snapshots
     .filter((id) => id < latest.id && !isBackdatedId(id))
@@ -86,7 +90,7 @@ export async function findLastUnambiguousSnapshotId(
   cluster: Cluster,
   newcomer: Newcomer,
   previous: SnapshotSummary,
-  { rival, listing }: Pick<OwnParent, 'rival' | 'listing'>,
+  { rival, ambiguous, listing }: Pick<OwnParent, 'rival' | 'ambiguous' | 'listing'>,
 ): Promise<string | undefined> {
   const { insteadOf } = previous;
   /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data stands in for it. */
@@ -112,7 +116,7 @@ export async function findLastUnambiguousSnapshotId(
   const descends =
     (await descendsFrom(previous.id, previous)) ??
     (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
-    true;
+    (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
   if (rival !== undefined) {
     // One switch back may be an undone restore. The name is ambiguous only if the two clusters keep alternating.
     const isByTurns = rival.parent !== undefined && rival.parent < previous.id;
@@ -120,12 +124,28 @@ export async function findLastUnambiguousSnapshotId(
     return (await descendsFrom(rival.id, rival)) === true ? undefined : rival.id;
   }
   if (insteadOf === undefined) return descends ? undefined : previous.id;
-  if (descends && newcomer.time.getTime() - timeOfId(insteadOf).getTime() > CLAIM_EXPIRY_MS) return undefined;
+  const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
+  if (descends && (await hasClaimExpired(cluster, insteadOf, certain, newcomer.time))) return undefined;
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
-  const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
   const overlap = certain && (await newcomer.compareRows(certain));
+  // If that snapshot cannot be read, a doubt about an imported file passes only to a snapshot that has the file's rows.
+  const dependsOnFile = overlap === undefined && previous.source === 'file';
+  if (dependsOnFile && (await newcomer.compareRows(previous))?.sharedRows === 0) return undefined;
   return overlap !== undefined && isRestoredFrom(newcomer, certain!, overlap) ? undefined : insteadOf;
+}
+
+/** A cluster keeps its claim to the name while its follower runs, even without a new snapshot. */
+async function hasClaimExpired(
+  cluster: Cluster,
+  id: string,
+  summary: SnapshotSummary | undefined,
+  now: Date,
+): Promise<boolean> {
+  const expiredBeforeMs = now.getTime() - CLAIM_EXPIRY_MS;
+  if (timeOfId(id).getTime() >= expiredBeforeMs) return false;
+  const segments = summary === undefined ? [] : await readSegmentsAfter(cluster, summary);
+  return segments.every((each) => observedAtMs(each) < expiredBeforeMs);
 }
 
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */

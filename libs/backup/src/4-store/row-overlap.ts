@@ -1,16 +1,28 @@
 /* Compares the rows of a new snapshot with stored history by their checksums, which works across key rotations. */
-import { findFirstRows, type RowOverlap } from '@etcd-kloset/change-log';
+import { findCheckpoints, type RowOverlap } from '@etcd-kloset/change-log';
 import {
+  checkpointsMatch,
   type Cluster,
   createTableLoader,
   ignoreObjectError,
   iterateLiveRows,
   listCheckpoints,
+  mergeCheckpoints,
   readSegmentsAfter,
   resolveSnapshot,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { CRC, FLAGS, FLAG_TOMBSTONE, MAIN, ROW_F64, ROW_U32, type RowSequence, SUB } from '@etcd-kloset/mvcc';
+import {
+  CRC,
+  FLAGS,
+  FLAG_TOMBSTONE,
+  MAIN,
+  REVISION_KEY_SIZE,
+  ROW_F64,
+  ROW_U32,
+  type RowSequence,
+  SUB,
+} from '@etcd-kloset/mvcc';
 import { createEventLoopYielder } from '@etcd-kloset/pipeline';
 import { type Parent } from './parent-snapshot.ts';
 import { type StoredRowsResult } from './store-rows.ts';
@@ -30,7 +42,11 @@ export function createRowComparison(
   const compare: CompareRows = async (snapshot) => {
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
     const { count: olderRows, last } = countRowsUpTo(rows, snapshot.revision);
-    const sizes = { storedRows: snapshot.rows.total, storedRevision: snapshot.revision, olderRows };
+    const sizes = {
+      storedRows: isEmpty(snapshot) ? 0 : snapshot.rows.total,
+      storedRevision: snapshot.revision,
+      olderRows,
+    };
     // Nearly always, the deduplication has just found all of these rows in the parent.
     if (olderRows === 0 || (snapshot.id === parent.summary?.id && sawAll && knownRows === olderRows))
       return { ...sizes, sharedRows: olderRows, sharedRevision: last, hasDiverged: false };
@@ -41,6 +57,13 @@ export function createRowComparison(
     if (!results.has(snapshot.id)) results.set(snapshot.id, compare(snapshot));
     return results.get(snapshot.id)!;
   };
+}
+
+/** A restore with a revision bump leaves a row without a value, even in an empty database. That row is not data. */
+function isEmpty({ rows, buckets }: SnapshotSummary): boolean {
+  return (
+    rows.total === 0 || buckets.find(({ name }) => name === 'key')?.bytes === rows.total * REVISION_KEY_SIZE
+  );
 }
 
 function countRowsUpTo(
@@ -94,23 +117,44 @@ async function findSharedRows(
   return found;
 }
 
+/** Like `compareRows`, but asks the change log after the snapshot if the snapshot itself shares no row. */
+export async function compareWithSnapshotAndChangeLog(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  { rows, compactRevision }: { readonly rows: RowSequence; readonly compactRevision: number },
+  compareRows: CompareRows,
+  signal: AbortSignal | undefined,
+): Promise<RowOverlap | undefined> {
+  if (isEmpty(snapshot))
+    return (
+      (await compareWithChangeLog(cluster, snapshot, rows, compactRevision, signal)) ?? compareRows(snapshot)
+    );
+  const overlap = await compareRows(snapshot);
+  if (overlap?.sharedRows !== 0) return overlap;
+  return { ...overlap, sharedRows: await countWritesSharedWithChangeLog(cluster, snapshot, rows, signal) };
+}
+
 /**
  * Compares rows with the change log after the snapshot of an empty cluster, which has no rows of its own.
  *
  * @returns undefined if there are no changes
  */
-export async function compareWithChangeLog(
+async function compareWithChangeLog(
   cluster: Cluster,
   empty: SnapshotSummary,
   rows: RowSequence,
+  compactRevision: number,
   signal: AbortSignal | undefined,
 ): Promise<RowOverlap | undefined> {
   const segments = await readSegmentsAfter(cluster, empty, signal);
-  const stored = new Map(segments.flatMap((each) => [...listCheckpoints(each)]));
+  const stored = mergeCheckpoints(segments.map(listCheckpoints));
   const storedRevision = segments.reduce((highest, { to }) => Math.max(highest, to), 0);
-  const comparable = [...findFirstRows(rows, new Set(stored.keys()))];
-  const shared = comparable.filter(([revision, { crc }]) => stored.get(revision) === crc);
-  if (stored.size === 0 || segments.every(({ after }) => after > 1)) return undefined;
+  const comparable = [...findCheckpoints(rows, compactRevision, new Set(stored.keys()))];
+  const shared = comparable.filter(([revision, checkpoint]) =>
+    checkpointsMatch(stored.get(revision), checkpoint),
+  );
+  if (stored.size === 0 || segments.every(({ after }) => after > Math.max(1, empty.revision)))
+    return undefined;
   return {
     storedRows: stored.size,
     storedRevision,
@@ -119,4 +163,21 @@ export async function compareWithChangeLog(
     olderRows: comparable.length,
     hasDiverged: shared.length < comparable.length,
   };
+}
+
+/** Counts the writes that the rows share with the change log after a snapshot. etcd may have compacted all rows of the snapshot itself. */
+async function countWritesSharedWithChangeLog(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  rows: RowSequence,
+  signal: AbortSignal | undefined,
+): Promise<number> {
+  const stored = mergeCheckpoints((await readSegmentsAfter(cluster, snapshot, signal)).map(listCheckpoints));
+  let shared = 0;
+  for (const { f64, u32, count } of rows.batches())
+    for (let row = 0; row < count; row++) {
+      const isWrite = (u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
+      if (isWrite && stored.get(f64[row * ROW_F64 + MAIN]!)?.firstRow === u32[row * ROW_U32 + CRC]) shared++;
+    }
+  return shared;
 }

@@ -1,25 +1,11 @@
-import {
-  type Cluster,
-  isObjectError,
-  idBetween,
-  newBackdatedId,
-  newTimestampedId,
-  putRetraction,
-  observedAtMs,
-  readSummary,
-  SKEW_MS,
-  timeOfId,
-  type SnapshotSummary,
-  timestampPrefix,
-  ignoreObjectError,
-} from '@etcd-kloset/kloset';
+import { type Cluster, putRetraction, type SnapshotSummary, ignoreObjectError } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
 import { type AttachmentFile, type DecodedFile, type Observer, version } from '@etcd-kloset/pipeline';
 import {
   findDifferingSegments,
   type ChangeLogGap,
   detectTimeline,
-  findFirstRows,
+  findCheckpoints,
   type HistoryEnd,
   type ObservedState,
   readHistoryEnd,
@@ -37,9 +23,14 @@ import {
   warnAboutAmbiguousName,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { type Parent } from '../4-store/parent-snapshot.ts';
-import { type CompareRows, compareWithChangeLog, createRowComparison } from '../4-store/row-overlap.ts';
+import {
+  type CompareRows,
+  compareWithSnapshotAndChangeLog,
+  createRowComparison,
+} from '../4-store/row-overlap.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
+import { newSnapshotId, sortAfterCorruptRecord, sortAfterParent } from './snapshot-id.ts';
 
 /** The metadata of a snapshot that does not come from its rows. */
 export interface SnapshotFacts {
@@ -119,18 +110,26 @@ export async function draftRecord(
   const link = await linkToStoredHistory(options, end, compareRows, found);
   const etcd = { ...options.facts.etcd, ...link };
   const clockOffsetMs = await options.clockOffset;
-  const lastRowCrc = findFirstRows(found.sequence, new Set([found.revision])).get(found.revision)?.crc;
+  const last = findCheckpoints(found.sequence, found.compactRevision, new Set([found.revision])).get(
+    found.revision,
+  );
   const insteadOf = await resolveUnambiguousSnapshot(options, parent, { end, link, compareRows }, found);
   if (options.isFollowed === true) await compareChangeLogWithSnapshot(options, etcd, found);
   if (options.judgedBefore !== true) {
     warnIfRowCountHalved(options, parent.summary, found);
+    // A concurrent backup may have stored a higher revision of the same history.
+    const isLinked =
+      (link?.linkedRevision ?? 0) > 0 && found.verdict.proof === 'proven' && parent.read.rival === undefined;
     if (insteadOf !== undefined) await warnAboutAmbiguousName(options, options.facts, insteadOf);
-    else warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
+    else if (!isLinked)
+      warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
   }
   options.signal?.throwIfAborted();
   const { time, isDoubted } = options.facts;
+  const afterParent = sortAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary);
+  const idTime = isLive ? await sortAfterCorruptRecord(cluster, parent.listing.snapshots, afterParent) : time;
   const id = await newSnapshotId(cluster, parent.listing.snapshots, {
-    time: isLive ? sortAfterParent(time, clockOffsetMs, parent.read.rival ?? parent.summary) : time,
+    time: idTime,
     revision: found.revision,
     isDoubted,
   });
@@ -149,7 +148,8 @@ export async function draftRecord(
     summary: {
       ...buildSummary(id, options, parent, stored, found, attached),
       etcd,
-      lastRowCrc,
+      lastRowCrc: last?.firstRow,
+      laterRowsCrc: last?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
       insteadOf,
     },
@@ -167,12 +167,13 @@ async function linkToStoredHistory(
   { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
   end: HistoryEnd | undefined,
   compareRows: CompareRows,
-  { revision, sequence, verdict }: Found,
+  { revision, compactRevision, sequence, verdict }: Found,
 ): Promise<TimelineLink | undefined> {
   if (readClusterRevision === undefined) return undefined;
   return detectTimeline(end, {
     etcd,
     revision,
+    compactRevision,
     // The rows of a corrupt member differ from the store without any rollback.
     rows: verdict.proof === 'mismatch' ? undefined : sequence,
     epoch: cluster.ring.epoch,
@@ -239,12 +240,16 @@ async function resolveUnambiguousSnapshot(
   const isContinued =
     link !== undefined && link.linkedRevision > 0 && link.timeline === previous.etcd.timeline;
   if (isContinued && previous.insteadOf === undefined && parent.read.rival === undefined) return undefined;
-  const compareWithStored: CompareRows = async (snapshot) =>
-    (snapshot.rows.total === 0 &&
-      sequence &&
-      end &&
-      (await compareWithChangeLog(cluster, snapshot, sequence, signal))) ||
-    compareRows(snapshot);
+  const compareWithStored: CompareRows = (snapshot) =>
+    sequence && end
+      ? compareWithSnapshotAndChangeLog(
+          cluster,
+          snapshot,
+          { rows: sequence, compactRevision },
+          compareRows,
+          signal,
+        )
+      : compareRows(snapshot);
   const newcomer = {
     etcd: facts.etcd,
     isRolledBack: end !== undefined && link?.linkedRevision === 0,
@@ -321,48 +326,6 @@ function buildSummary(
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
-}
-
-/** Ids order snapshots. If the clocks of two hosts disagree, the id of the later snapshot is moved behind that of the earlier one. */
-function sortAfterParent(time: Date, clockOffsetMs = 0, parent: SnapshotSummary | undefined): Date {
-  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime() + clockOffsetMs) return time;
-  const earliest = timeOfId(parent.id).getTime() + 1;
-  return earliest > time.getTime() && earliest - time.getTime() <= 2 * SKEW_MS ? new Date(earliest) : time;
-}
-
-interface NewSnapshot {
-  readonly time: Date;
-  readonly revision: number;
-  /** The snapshot must never count as the latest one. */
-  readonly isDoubted?: boolean | undefined;
-}
-
-/**
- * Generates the id of a new snapshot. Snapshots can share a time, as with files whose names give only the
- * day. Their ids then sort by revision, and for equal revisions by the order in which they were stored.
- *
- * @param listed the ids of the cluster's snapshots
- */
-async function newSnapshotId(
-  cluster: Cluster,
-  listed: readonly string[],
-  { time, revision, isDoubted = false }: NewSnapshot,
-): Promise<string> {
-  const id = isDoubted ? newBackdatedId(time) : newTimestampedId(time);
-  const sameTime = listed.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
-  if (sameTime.length === 0) return id;
-  const revisions = await Promise.all(sameTime.map((each) => tryReadRevision(cluster, each)));
-  const at = revisions.findLastIndex((each) => each !== undefined && each <= revision);
-  return idBetween(sameTime[at], sameTime[at + 1]) ?? id;
-}
-
-async function tryReadRevision(cluster: Cluster, id: string): Promise<number | undefined> {
-  try {
-    return (await readSummary(cluster, id)).revision;
-  } catch (error) {
-    if (!isObjectError(error)) throw error;
-    return undefined;
-  }
 }
 
 export function createWarnCallback({ warn }: Observer): (sentence: string) => void {

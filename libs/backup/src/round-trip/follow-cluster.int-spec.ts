@@ -299,6 +299,23 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     }
   });
 
+  it('starts a timeline when a rollback changed only the second row of the last transaction', async () => {
+    const writeTransaction = (value: string): Promise<bigint> =>
+      writer.txn([
+        { key: 'a', value: 'same' },
+        { key: 'b', value },
+      ]);
+    await writeTransaction('undone');
+    await backUp();
+    await beginAnew();
+    await writeTransaction('current');
+    const follower = follow();
+    await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
+    expect(follower.said.join('\n')).toMatch(/The cluster was restored.*Taking a full snapshot/);
+    const { snapshots } = await listSnapshots([test.cluster]);
+    expect(snapshots.map(({ summary }) => summary.etcd.timeline)).toEqual([1, 2]);
+  });
+
   it("stores a retraction when a key's version shows that a write was omitted", async () => {
     await backUp();
     const proxy = await TcpProxy.start(Number(etcd.members[0]!.address.split(':')[1]));

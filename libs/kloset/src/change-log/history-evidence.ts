@@ -1,16 +1,10 @@
-/*
- * What a snapshot or a segment proves about the history of its cluster. Writers and readers compare this evidence to find rollbacks.
- *
- * A revision number alone proves nothing, because etcd reuses it after a rollback. The checksum of the revision's first row does.
- */
+/* What a snapshot or a segment proves about the history of its cluster. Writers and readers compare this evidence to find rollbacks. */
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { type Checkpoint, type Checkpoints } from './checkpoints.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
 /** A snapshot of a running cluster, or a segment. */
 export type HistoryPiece = SnapshotSummary | SegmentOutline;
-
-/** The CRC-32C of the first row of some revisions, by revision. */
-export type Checkpoints = ReadonlyMap<number, number>;
 
 /** The clocks of a host and a store can differ by this much without being noticed. */
 export const CLOCK_MARGIN_MS = 3000;
@@ -45,36 +39,38 @@ export function lastWriteTime({ receivedMs, arrived }: Pick<SegmentOutline, 'rec
   return new Date(receivedMs > arrived.getTime() + 1000 ? arrived : receivedMs);
 }
 
+/** Returns the checkpoint of the revision that a segment continues. */
+export function findStartCheckpoint({ before, beforeLaterRows }: SegmentOutline): Checkpoint | undefined {
+  return before === undefined ? undefined : { firstRow: before, laterRows: beforeLaterRows };
+}
+
+/** Returns the checkpoint of the last revision. */
+export function findEndCheckpoint(piece: HistoryPiece): Checkpoint | undefined {
+  if (!isSegment(piece)) {
+    const { lastRowCrc, laterRowsCrc } = piece;
+    return lastRowCrc === undefined ? undefined : { firstRow: lastRowCrc, laterRows: laterRowsCrc };
+  }
+  if (piece.after === piece.to) return findStartCheckpoint(piece);
+  const { lastCrc, to } = piece;
+  return lastCrc === undefined
+    ? undefined
+    : { firstRow: lastCrc, laterRows: piece.laterRowCrcs?.get(to) ?? 0 };
+}
+
 export function listCheckpoints(piece: HistoryPiece): Checkpoints {
-  const checkpoints = new Map<number, number>();
-  const add = (revision: number, crc: number | undefined): void => {
-    if (crc !== undefined) checkpoints.set(revision, crc);
-  };
-  if (!isSegment(piece)) add(piece.revision, piece.lastRowCrc);
-  else {
+  const checkpoints = new Map<number, Checkpoint>();
+  const [start, end] = [isSegment(piece) ? findStartCheckpoint(piece) : undefined, findEndCheckpoint(piece)];
+  if (isSegment(piece)) {
+    if (start !== undefined) checkpoints.set(piece.after, start);
     const crcs = Buffer.from(piece.rowCrcs ?? '', 'base64');
-    add(piece.after, piece.before);
-    for (let index = 0; index < crcs.length >> 2; index++)
-      add(piece.after + 1 + index, crcs.readUInt32LE(4 * index));
-    add(piece.to, piece.lastCrc);
+    for (let index = 0; index < crcs.length >> 2; index++) {
+      const revision = piece.after + 1 + index;
+      checkpoints.set(revision, {
+        firstRow: crcs.readUInt32LE(4 * index),
+        laterRows: piece.laterRowCrcs?.get(revision) ?? 0,
+      });
+    }
   }
+  if (end !== undefined) checkpoints.set(lastRevisionOf(piece), end);
   return checkpoints;
-}
-
-/** How two sets of checkpoints relate. */
-export interface Agreement {
-  /** Whether a revision has different rows, which proves a rollback. */
-  readonly hasDiverged: boolean;
-  /** The highest revision that has the same row in both, or 0. */
-  readonly sharedRevision: number;
-}
-
-export function compareCheckpoints(ours: Checkpoints, theirs: Checkpoints): Agreement {
-  let [hasDiverged, sharedRevision] = [false, 0];
-  for (const [revision, crc] of ours) {
-    const other = theirs.get(revision);
-    if (other === crc) sharedRevision = Math.max(sharedRevision, revision);
-    else if (other !== undefined) hasDiverged = true;
-  }
-  return { hasDiverged, sharedRevision };
 }

@@ -1,7 +1,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, createTableLoader } from '../rows/live-rows.ts';
-import { type Checkpoints } from './history-evidence.ts';
+import { type Checkpoints, createCheckpoint } from './checkpoints.ts';
 
 /** Identifies the first row of a revision. After a rollback, the same revision has a different row. */
 export interface RowChecksums {
@@ -38,21 +38,27 @@ export async function readRowChecksums(
 }
 
 /**
- * Looks up the first rows of some revisions in a snapshot's tables. It needs no owner key.
+ * Looks up some revisions in a snapshot's tables. It needs no owner key.
  *
  * @throws KlosetStoreError
  */
 export async function readCheckpoints(
   cluster: Cluster,
   { tables, rowChunks }: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
+  compactRevision: number,
   revisions: ReadonlySet<number>,
 ): Promise<Checkpoints> {
-  const checkpoints = new Map<number, number>();
+  const rowCrcs = new Map<number, number[]>();
   for await (const { count, main, sub, crc } of iterateLiveRows(
     rowChunks,
     createTableLoader(cluster, tables),
   ))
-    for (let row = 0; row < count; row++)
-      if (sub[row] === 0 && revisions.has(main[row]!)) checkpoints.set(main[row]!, crc[row]!);
-  return checkpoints;
+    for (let row = 0; row < count; row++) {
+      if (!revisions.has(main[row]!)) continue;
+      if (sub[row] === 0) rowCrcs.set(main[row]!, []);
+      rowCrcs.get(main[row]!)?.push(crc[row]!);
+    }
+  return new Map(
+    Array.from(rowCrcs, ([revision, crcs]) => [revision, createCheckpoint(crcs, revision > compactRevision)]),
+  );
 }

@@ -1,4 +1,5 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { checksumLaterRows } from './checkpoints.ts';
 import { readSegmentHeaders, type SkippedObject, type StoredSegment } from './segment-headers.ts';
 import { lastReceivedMs, readWriteTimes } from './write-times.ts';
 
@@ -11,11 +12,15 @@ export interface SegmentOutline extends Omit<StoredSegment, 'times' | 'several'>
   readonly writeTimes: string;
   /** When the follower received the last revision, in milliseconds since 1970. */
   readonly receivedMs: number;
+  /** For the revisions with several rows; see `checksumLaterRows`. */
+  readonly laterRowCrcs?: ReadonlyMap<number, number> | undefined;
 }
 
 export function outlineSegment(header: StoredSegment): SegmentOutline {
-  const { times: _times, several: _several, ...outline } = header;
-  return { ...outline, writeTimes: readWriteTimes(header), receivedMs: lastReceivedMs(header) };
+  const { times: _times, several, ...outline } = header;
+  const laterRowCrcs =
+    several && new Map(several.map(([revision, ...crcs]) => [revision!, checksumLaterRows(crcs)]));
+  return { ...outline, writeTimes: readWriteTimes(header), receivedMs: lastReceivedMs(header), laterRowCrcs };
 }
 
 /**

@@ -44,6 +44,8 @@ export const descriptionSchema = z.object({
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */
   before: crc.optional(),
+  /** The checksum of the other rows of that revision. See `checksumLaterRows`. */
+  beforeLaterRows: crc.optional(),
   /** The id of the segment that this one continues. It is absent if the follower started from a snapshot. */
   previous: z.string().optional(),
   /** Since when the follower has watched without interruption. This and the next three times are in milliseconds, by the store's clock. */

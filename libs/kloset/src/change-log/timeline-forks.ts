@@ -11,10 +11,12 @@
 import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { checkpointsDiffer, checkpointsMatch, compareCheckpoints } from './checkpoints.ts';
 import {
   CLOCK_MARGIN_MS,
   compareByObservation,
-  compareCheckpoints,
+  findEndCheckpoint,
+  findStartCheckpoint,
   type HistoryPiece,
   isObservation,
   isSegment,
@@ -103,11 +105,21 @@ export async function separateForks(
     return findDifferingPieces(cluster, piece, unseen, signal);
   };
 
+  // The pieces are ordered by a lower bound of their time, so the last one of a list need not be the one that reaches furthest.
+  const findResumedList = async (
+    older: readonly PieceList[],
+    piece: HistoryPiece,
+  ): Promise<PieceList | undefined> => {
+    for (const list of older.toReversed())
+      if (endsBefore(list, piece) && (await findConflicts(list, piece)).length === 0) return list;
+    return undefined;
+  };
+
   const lists = [new PieceList()];
   for (const piece of [...snapshots, ...observations].sort(compareByObservation)) {
     const current = lists.at(-1)!;
     const conflicts = await findConflicts(current, piece);
-    const resumed = conflicts.length === 0 ? current : lists.findLast((list) => endsBefore(list, piece));
+    const resumed = conflicts.length === 0 ? current : await findResumedList(lists.slice(0, -1), piece);
     if (resumed !== undefined) lists.push(...lists.splice(lists.indexOf(resumed.add(piece)), 1));
     else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
     else {
@@ -137,8 +149,11 @@ export async function separateForks(
 /** Whether a piece continues the last one of a list, as it does when a rollback is undone. */
 function endsBefore({ pieces }: PieceList, piece: HistoryPiece): boolean {
   const last = pieces.at(-1);
-  if (last === undefined || !isSegment(piece) || piece.before === undefined) return false;
-  return lastRevisionOf(last) === piece.after && listCheckpoints(last).get(piece.after) === piece.before;
+  if (last === undefined || !isSegment(piece)) return false;
+  return (
+    lastRevisionOf(last) === piece.after &&
+    checkpointsMatch(findEndCheckpoint(last), findStartCheckpoint(piece))
+  );
 }
 
 function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
@@ -153,7 +168,7 @@ function isBeyondFork(earlier: HistoryPiece, segment: SegmentOutline): boolean {
 function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   const end = lastRevisionOf(earlier);
   if (isSegment(earlier) && isSegment(later) && end === later.after)
-    return differ(earlier.lastCrc ?? (earlier.after === end ? earlier.before : undefined), later.before);
+    return checkpointsDiffer(findEndCheckpoint(earlier), findStartCheckpoint(later));
   const { hasDiverged, sharedRevision } = compareCheckpoints(
     listCheckpoints(earlier),
     listCheckpoints(later),
@@ -163,10 +178,6 @@ function contradicts(earlier: HistoryPiece, later: HistoryPiece): boolean {
   const writtenByMs =
     isSegment(earlier) && earlier.upToDateAt === undefined ? earlier.receivedMs : observedAtMs(earlier);
   return sharedRevision < end && lastKnownToBeBelow(later, end) > writtenByMs + CLOCK_MARGIN_MS;
-}
-
-function differ(a: number | undefined, b: number | undefined): boolean {
-  return a !== undefined && b !== undefined && a !== b;
 }
 
 /** Returns the last time at which a piece shows the cluster below a revision. */
@@ -204,7 +215,12 @@ async function findDifferingPieces(
   if (comparable.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch') return [];
   const revisions = comparable.flatMap((each) => [...listCheckpoints(each).keys()]);
   const read = async () =>
-    readCheckpoints(cluster, (await readSnapshot(cluster, snapshot.id)).map, new Set(revisions));
+    readCheckpoints(
+      cluster,
+      (await readSnapshot(cluster, snapshot.id)).map,
+      snapshot.compactRevision,
+      new Set(revisions),
+    );
   const rows = await ignoreObjectError(read(), signal);
   return rows === undefined
     ? []

@@ -81,6 +81,8 @@ export const summarySchema = z.object({
   compactRevision: revision,
   /** CRC-32C of the first row of the last revision. The change log must continue from this row. */
   lastRowCrc: count.optional(),
+  /** The checksum of the other rows of that revision, unless it is compacted. See `checksumLaterRows`. */
+  laterRowsCrc: count.optional(),
   pageSize: bytes,
   rows: z.object({ total: count, new: count }),
   /** Rows and bytes of each bucket, in name order. */

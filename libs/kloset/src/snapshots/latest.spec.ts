@@ -126,6 +126,13 @@ describe('the latest snapshot', () => {
     expect(await ask([taken(2, 900), copied])).toMatchObject({ id: copied.id, read: 2 });
   });
 
+  it('is not a slow backup that finished after a later one, and took that one as its parent', async () => {
+    const etcd = { ...first.etcd, timeline: 1 };
+    const fast = taken(1, 121, first, { etcd });
+    const slow = taken(1.01, 120, fast, { etcd });
+    expect(await ask([first, slow, fast])).toMatchObject({ id: fast.id, doubt: undefined });
+  });
+
   it('uses the store’s clock to decide what is in the future', async () => {
     const later = taken(-2, 130, first);
     const other = taken(1, 140, first);

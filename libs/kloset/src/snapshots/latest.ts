@@ -114,11 +114,18 @@ async function chooseLatestPastDatedSnapshot(
   if (newest?.etcd.clusterId === undefined || newest.copiedFrom !== undefined) return { id };
   if (newest.parent === before) return { id };
   const other = await read(before);
-  if (other?.parent === id && other.source === 'cluster' && other.copiedFrom === undefined)
+  if (other?.parent === id && other.source === 'cluster' && other.copiedFrom === undefined) {
+    // A slow backup may choose its parent after a later backup has finished. Within a timeline, the revision shows that.
+    const isSameTimeline =
+      isSameEtcdCluster(other, newest) &&
+      other.etcd.timeline !== undefined &&
+      other.etcd.timeline === newest.etcd.timeline;
+    if (isSameTimeline && other.revision < newest.revision) return { id };
     return {
       id: before,
       doubt: `${id} has a later time, but was taken first: the latest snapshot is ${before}`,
     };
+  }
   // A missing parent is no evidence, because snapshots can be copied individually.
   if (newest.parent === undefined || !ids.includes(newest.parent)) return { id };
   const isBehind =

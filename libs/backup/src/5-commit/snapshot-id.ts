@@ -1,0 +1,70 @@
+import {
+  type Cluster,
+  idBetween,
+  isBackdatedId,
+  isObjectError,
+  newBackdatedId,
+  newTimestampedId,
+  observedAtMs,
+  readSummary,
+  SKEW_MS,
+  type SnapshotSummary,
+  timeOfId,
+  timestampPrefix,
+} from '@etcd-kloset/kloset';
+
+/** Ids order snapshots. If the clocks of two hosts disagree, the id of the later snapshot is moved behind that of the earlier one. */
+export function sortAfterParent(time: Date, clockOffsetMs = 0, parent: SnapshotSummary | undefined): Date {
+  if (parent?.source !== 'cluster' || observedAtMs(parent) >= time.getTime() + clockOffsetMs) return time;
+  const earliest = timeOfId(parent.id).getTime() + 1;
+  return earliest > time.getTime() && earliest - time.getTime() <= 2 * SKEW_MS ? new Date(earliest) : time;
+}
+
+/** A snapshot with a corrupt record must not stay the latest one only because the clock of its host was ahead. */
+export async function sortAfterCorruptRecord(
+  cluster: Cluster,
+  listed: readonly string[],
+  time: Date,
+): Promise<Date> {
+  const last = listed.findLast((id) => !isBackdatedId(id));
+  if (last === undefined) return time;
+  const aheadMs = timeOfId(last).getTime() + 1 - time.getTime();
+  const isInTheWay =
+    aheadMs > 0 && aheadMs <= SKEW_MS && (await tryReadRevision(cluster, last)) === undefined;
+  return isInTheWay ? new Date(time.getTime() + aheadMs) : time;
+}
+
+interface NewSnapshot {
+  readonly time: Date;
+  readonly revision: number;
+  /** The snapshot must never count as the latest one. */
+  readonly isDoubted?: boolean | undefined;
+}
+
+/**
+ * Generates the id of a new snapshot. Snapshots can share a time, as with files whose names give only the
+ * day. Their ids then sort by revision, and for equal revisions by the order in which they were stored.
+ *
+ * @param listed the ids of the cluster's snapshots
+ */
+export async function newSnapshotId(
+  cluster: Cluster,
+  listed: readonly string[],
+  { time, revision, isDoubted = false }: NewSnapshot,
+): Promise<string> {
+  const id = isDoubted ? newBackdatedId(time) : newTimestampedId(time);
+  const sameTime = listed.filter((each) => timestampPrefix(each) === timestampPrefix(id)).sort();
+  if (sameTime.length === 0) return id;
+  const revisions = await Promise.all(sameTime.map((each) => tryReadRevision(cluster, each)));
+  const at = revisions.findLastIndex((each) => each !== undefined && each <= revision);
+  return idBetween(sameTime[at], sameTime[at + 1]) ?? id;
+}
+
+async function tryReadRevision(cluster: Cluster, id: string): Promise<number | undefined> {
+  try {
+    return (await readSummary(cluster, id)).revision;
+  } catch (error) {
+    if (!isObjectError(error)) throw error;
+    return undefined;
+  }
+}
