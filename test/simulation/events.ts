@@ -137,7 +137,7 @@ const ALWAYS_ENABLED: ReadonlySet<string> = new Set([
  */
 export function generateHistory(seed: number, length: number): HistoryEvent[] {
   const random = new Random(`history ${seed}`);
-  const create = (type: keyof Generators) => ({ type, ...GENERATORS[type][1](random) }) as HistoryEvent;
+  const create = (type: keyof Generators): HistoryEvent => createEvent(type, random);
   const urn = (Object.keys(GENERATORS) as (keyof Generators)[]).flatMap((type) => {
     const factor = ALWAYS_ENABLED.has(type) ? 1 : random.pick([0, 0, 0, 1, 1, 2, 4]);
     return Array.from({ length: Math.round(10 * GENERATORS[type][0] * factor) }, () => type);
@@ -146,7 +146,40 @@ export function generateHistory(seed: number, length: number): HistoryEvent[] {
   if (!random.oneIn(6))
     events.push({ type: 'start follower', follower: 0, intervalSeconds: random.pick([10, 60]) });
   while (events.length < length) events.push(create(random.pick(urn)));
-  return events;
+  const episodes = new Random(`episode ${seed}`);
+  if (!episodes.oneIn(8)) return events;
+  const episode = generateUnseenRollback(episodes);
+  return events.toSpliced(
+    episodes.between(2, Math.max(2, length - episode.length)),
+    episode.length,
+    ...episode,
+  );
+}
+
+function createEvent<Type extends keyof Generators>(
+  type: Type,
+  random: Random,
+): EventOf<Type> & HistoryEvent {
+  return { type, ...GENERATORS[type][1](random) } as EventOf<Type> & HistoryEvent;
+}
+
+/** A rollback undoes a backup while a follower is away. Independent events meet in this order in fewer than 1 of 1,000 histories. */
+function generateUnseenRollback(random: Random): HistoryEvent[] {
+  const write = createEvent('write', random);
+  // A paused follower still receives the writes in its socket's buffer, unless etcd has closed the connection.
+  const absence: HistoryEvent[] = random.oneIn(2)
+    ? [{ type: 'cut follower from etcd', follower: 0 }]
+    : [{ type: 'pause follower', follower: 0 }, createEvent('restart etcd', random)];
+  return [
+    ...absence,
+    write,
+    createEvent('backup', random),
+    { ...createEvent('roll back', random), stepsBack: random.between(1, write.count + 1) },
+    { type: 'resume followers' },
+    createEvent('write', random),
+    createEvent('wait', random),
+    { ...createEvent('compare with model', random), store: 'primary' },
+  ];
 }
 
 export function describeEvent({ type, ...details }: HistoryEvent): string {

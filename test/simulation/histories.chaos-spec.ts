@@ -4,8 +4,16 @@ const MINUTES = Number(process.env['ETCD_KLOSET_SECONDS'] ?? 480) / 60;
 const HISTORIES = process.env['ETCD_KLOSET_ROUNDS'] ?? '100000';
 /** Shrinking a failure takes about a minute. */
 const TIMEOUT_MS = (MINUTES + 10) * 60_000;
+/** Rare combinations that once gave a wrong answer. A change to the generator can turn them into other histories. */
+const REGRESSION_SEEDS = [1000391, 2000281, 2000472, 2000475];
 
 describe('random histories', () => {
+  it('pass with the seeds that once failed', async () => {
+    expect(await runSimulation(['--seed', REGRESSION_SEEDS.join(',')])).toContain(
+      `\n${REGRESSION_SEEDS.length} histories, 0 failed`,
+    );
+  });
+
   it(
     'give only right answers, earlier states with a warning, and true refusals',
     async () => {

@@ -46,7 +46,8 @@ async function endFaults(world: World, apply: (event: HistoryEvent) => Promise<v
   await apply({ type: 'wait', seconds: 90 });
   await apply({ type: 'backup', incremental: false, verifyChangeLog: true, inBackground: false });
   await apply({ type: 'write', count: 2, everySeconds: 2, seed: 1 });
-  await apply({ type: 'wait', seconds: 90 });
+  // A follower may notice a key rotation only at its next upload. It then restarts, and needs another interval.
+  await apply({ type: 'wait', seconds: world.stores.primary.keys.bundle.current > 1 ? 150 : 90 });
 }
 
 /** Lets the processes run to their end, so that they close their files and threads. */

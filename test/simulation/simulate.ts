@@ -1,7 +1,7 @@
 /**
  * Runs random histories against the product's real code. See README.md.
  *
- *   npx node test/simulation/simulate.ts [--seed N] [--histories N] [--minutes N] [--events N] [--shrink N] [--log] [--operations]
+ *   npx node test/simulation/simulate.ts [--seed N[,N...]] [--histories N] [--minutes N] [--events N] [--shrink N] [--log] [--operations]
  */
 import { parseArgs } from 'node:util';
 import { replaceGlobals } from './runtime/replace-globals.ts';
@@ -28,16 +28,14 @@ await (await import('./runtime/in-process-threads.ts')).loadThreads();
 const { describeEvent, generateHistory } = await import('./events.ts');
 const { runHistory, shrinkHistory } = await import('./run-history.ts');
 
-const firstSeed = Number(options.seed);
+/** A list of seeds is run as it is. */
+const seedList = options.seed.split(',').map(Number);
+const total = seedList.length > 1 ? seedList.length : Number(options.histories);
 const failingSeeds = new Map<string, number[]>();
 let histories = 0;
-console.log(`Running histories from seed ${firstSeed} on.`);
-for (
-  ;
-  histories < Number(options.histories) && process.uptime() < 60 * Number(options.minutes);
-  histories++
-) {
-  const seed = firstSeed + histories;
+console.log(`Running histories from seed ${seedList[0]!} on.`);
+for (; histories < total && process.uptime() < 60 * Number(options.minutes); histories++) {
+  const seed = seedList[histories] ?? seedList[0]! + histories;
   const { violations, log, etcd } = await runHistory(seed, generateHistory(seed, Number(options.events)));
   if (options.log && violations.length === 0) console.log(`seed ${seed}\n${log.join('\n')}`);
   if (options.operations) console.log(`operations ${seed} ${JSON.stringify(etcd.operations)}`);
@@ -53,7 +51,7 @@ console.log(
 for (const [index, [rule, seeds]] of [...failingSeeds].entries()) {
   const [seed] = seeds as [number];
   console.log(
-    `\nFAILED: ${rule}\n  in ${seeds.length} histories, with --seed ${seeds.slice(0, 12).join(', ')}`,
+    `\nFAILED: ${rule}\n  in ${seeds.length} histories, with --seed ${seeds.slice(0, 12).join(',')}`,
   );
   const generated = generateHistory(seed, Number(options.events));
   const events = index < Number(options.shrink) ? await shrinkHistory(seed, generated, rule) : generated;

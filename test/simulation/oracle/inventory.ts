@@ -58,22 +58,31 @@ export class Inventory {
       const folder = name.slice(0, name.indexOf('/snapshots/'));
       const needs = record.needs.map(({ kind, digest }) => `${folder}/${kind}s/${digest}`);
       this.#placements.set(object, [{ id, epoch: record.epoch, arrivedAt, needs }]);
-      if (!this.pieces.has(id))
-        this.#add(world, describeSnapshot(world, object, decryptRecordSummary(store.cluster(), id, record)));
+      if (this.pieces.has(id)) return;
+      const summary = decryptRecordSummary(store.cluster(), id, record);
+      const { timeline, linkedRevision } = summary.etcd;
+      this.#add(world, describeSnapshot(world, object, summary), {
+        timeline,
+        linkedRevision,
+        insteadOf: summary.insteadOf,
+      });
     } else if (name.endsWith('-joined')) {
       this.#placements.set(object, readJoinedDirectory(bytes));
     } else if (name.startsWith('followed/')) {
       const segment = openSegment(store.cluster(), id, bytes);
       this.#placements.set(object, [{ id, epoch: segment.epoch, arrivedAt, needs: [] }]);
-      if (!this.pieces.has(id)) this.#add(world, describeSegment(object, segment));
+      const { timeline, seenAt } = segment;
+      if (!this.pieces.has(id))
+        this.#add(world, describeSegment(object, segment), { timeline, seenAt: seenAt && new Date(seenAt) });
     }
   }
 
-  #add(world: World, piece: Piece | undefined): void {
+  /** @param claims of the product, only for the log */
+  #add(world: World, piece: Piece | undefined, claims: object): void {
     if (piece === undefined) return;
     const { id, kind, states, state, era } = piece;
     world.note(
-      `  stored ${kind} ${id}: revisions ${states[0]?.revision ?? '-'} to ${state.revision} of era ${era}`,
+      `  stored ${kind} ${id}: revisions ${states[0]?.revision ?? '-'} to ${state.revision} of era ${era} ${JSON.stringify(claims)}`,
     );
     this.pieces.set(id, piece);
   }

@@ -147,6 +147,7 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
       isEarlier,
       mustAnswer:
         newest !== undefined &&
+        !(facts.hasForeignOwner && pieces.some(({ kind, isForeign }) => kind === 'snapshot' && isForeign)) &&
         [...facts.restorableStates(newest.era)].some((state) => state.revision === revision),
     };
   return {

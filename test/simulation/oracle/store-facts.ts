@@ -1,7 +1,7 @@
-import { isAncestorOrSelf, type Period, type State, statesAfter } from '../model/etcd-model.ts';
+import { isAncestorOrSelf, type Period, type State, stateAt, statesAfter } from '../model/etcd-model.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
-import { findRestorableStates, type HeldPiece } from './inventory.ts';
+import { findRestorableStates, type HeldPiece, type Piece } from './inventory.ts';
 
 /** What is true of one store at one time, according to the model. */
 export class StoreFacts {
@@ -54,23 +54,26 @@ export class StoreFacts {
     return [...this.world.inventory.pieces.values()].some(({ isForeign }) => isForeign);
   }
 
-  /** Whether a state is from the other cluster, and that cluster had the name first as far as the store knew. */
+  /** Whether the other cluster had the name first, as far as the store knew. */
+  get hasForeignOwner(): boolean {
+    return this.pieces.some((piece) => piece.isForeign && piece.isFirst);
+  }
+
   isOwnerOfName(state: State): boolean {
-    return (
-      this.pieces.some((piece) => piece.isForeign && piece.isFirst) &&
-      this.world.otherEtcd.periods.some(({ disk }) => disk.state === state)
-    );
+    return this.hasForeignOwner && this.world.otherEtcd.periods.some(({ disk }) => disk.state === state);
   }
 
   get hasRollback(): boolean {
     return this.world.etcd.period.era > 0;
   }
 
-  /** Whether any stored piece has none of the keys that an earlier one began with. */
+  /** Whether any stored piece has none of the keys that an earlier one began with, or nothing stored can show that it has. */
   get hasDataLoss(): boolean {
     const own = [...this.world.inventory.pieces.values()].filter(({ isForeign }) => !isForeign);
-    return own.some((later) =>
-      own.some((earlier) => earlier.era !== later.era && hasLostData(earlier.state, later.state)),
+    return own.some(
+      (later, index) =>
+        own.some((earlier) => earlier.era !== later.era && hasLostData(earlier.state, later.state)) ||
+        sharesNoKey(own.slice(0, index), later),
     );
   }
 
@@ -93,8 +96,13 @@ export class StoreFacts {
       return undefined;
     const isRecent = scheduler.now - before.observedAt < 7 * 86_400_000;
     const isFirstLoss = !hasLostData(first.state, before.state);
+    // The cluster may have been restored from a file or a damaged snapshot that was stored before all of these.
+    const original = [...this.world.inventory.pieces.values()].find(
+      ({ isForeign, state }) => !isForeign && hasData(state),
+    )!;
     return isRecent &&
       isFirstLoss &&
+      hasLostData(original.state, latest.state) &&
       latest.era === this.newest!.era &&
       hasLostData(before.state, latest.state)
       ? latest
@@ -132,6 +140,16 @@ export class StoreFacts {
 function hasLostData(earlier: State, later: State): boolean {
   const first = statesAfter(earlier, 1).find(hasData);
   return first !== undefined && !isAncestorOrSelf(first, later);
+}
+
+/** Whether a snapshot after a rollback has no key in any version that was stored before it. That looks exactly like a data loss. */
+function sharesNoKey(stored: readonly Piece[], { kind, era, state }: Piece): boolean {
+  const earlier = stored.filter((each) => each.kind !== 'import' && each.era < era && hasData(each.state));
+  const hasSharedKey = (each: Piece): boolean =>
+    [...state.keys].some(
+      ([key, row]) => key !== '' && isAncestorOrSelf(stateAt(state, row.revision), each.state),
+    );
+  return kind === 'snapshot' && earlier.length > 0 && !earlier.some(hasSharedKey);
 }
 
 /** A revision bump leaves a row with an empty key, which is not data. */
