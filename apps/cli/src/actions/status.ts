@@ -15,6 +15,7 @@ import { acknowledge, clusterByName, type KeyRing, type Store, suggestClusters }
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
+import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
@@ -49,6 +50,22 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
     await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
   };
+  const printResult = ({ clusters, list }: StoreStatus): boolean => {
+    const ok = !list.problems.some(isFailure);
+    const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
+    report.answer(
+      {
+        ok,
+        maxAgeSeconds: toSeconds(maxAge),
+        maxDrillAgeSeconds: toSeconds(requireDrill),
+        maxBehindSeconds: toSeconds(maxLag),
+        problems: list.problems.map(problemDocument),
+        clusters: clusters.map((state) => clusterDocument(state, now)),
+      },
+      () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
+    );
+    return ok;
+  };
   const { clusters, list, url, suggestion } = await withStore(invocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
     const result = await readStoreStatus(store, ring, policy);
@@ -62,7 +79,9 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     // Otherwise the metrics of the last successful run would hide the failure.
     if (isKlosetError(error) && !(error instanceof UsageError) && !invocation.signal.aborted) {
       const url = redactUrl(options.store);
-      await writeMetrics({ clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) }, url);
+      const result = { clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) };
+      await writeMetrics(result, url);
+      if (exitCodeForError(error) === 1) printResult(result);
     }
     throw error;
   });
@@ -77,20 +96,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     const subject = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
     report.warn(`${subject}${problem.cause} ${suggestion ?? formatAdvice(problem)}`);
   }
-  const ok = !list.problems.some(isFailure);
-  const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
-  report.answer(
-    {
-      ok,
-      maxAgeSeconds: toSeconds(maxAge),
-      maxDrillAgeSeconds: toSeconds(requireDrill),
-      maxBehindSeconds: toSeconds(maxLag),
-      problems: list.problems.map(problemDocument),
-      clusters: clusters.map((state) => clusterDocument(state, now)),
-    },
-    () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
-  );
-  return ok ? 0 : 1;
+  return printResult({ clusters, list }) ? 0 : 1;
 };
 
 async function acknowledgeProblems(

@@ -35,7 +35,7 @@ In the types on this page, \`?\` marks a field that can be absent. A key or valu
 
 A failed command prints no document. The last line of standard error is then \`{"error":{"code","message","advice"}}\`, with a stable
 \`code\` and an \`advice\` that may be null. A result that is not a success, such as a \`check\` that found damage, has both a document and a
-non-zero exit code.`;
+non-zero exit code. If \`status\` cannot read the store, it prints both the error and a document that lists it as a problem.`;
 
 /** Returns docs/reference/cli.md, before Prettier formats it. */
 export function renderCliReference(outputs: JsonOutputs): string {

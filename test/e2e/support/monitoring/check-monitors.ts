@@ -126,14 +126,11 @@ async function checkStatus(
     ETCD_KLOSET_KEY_FILE: site.store.writerKeyFile,
   }).result;
   expect(result).toMatchObject({ code: isOpen && severity === 'critical' ? 1 : 0 });
-  // If the store cannot be opened, the JSON is the error.
-  if (code !== 'store.unavailable') {
-    const { problems } = JSON.parse(result.stdout) as {
-      problems: { code: string; causedBy: string | null }[];
-    };
-    const causes = problems.filter(({ causedBy }) => causedBy === null);
-    expect(causes).toMatchObject(isOpen ? [{ code, severity }] : []);
-  }
+  const { problems } = JSON.parse(result.stdout) as {
+    problems: { code: string; causedBy: string | null }[];
+  };
+  const causes = problems.filter(({ causedBy }) => causedBy === null);
+  expect(causes).toMatchObject(isOpen ? [{ code, severity }] : []);
   await checkAlerts(site, await readFile(file, 'utf8'), code, isOpen ? severity : undefined, promtool);
 }
 
