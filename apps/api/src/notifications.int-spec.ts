@@ -209,6 +209,8 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     const [problem] = (await call(api, 'listOpenProblems', 200, { key: 'red-viewer' })).body.items;
     expect(problem).toMatchObject({ action: 'acknowledge', restorePoint: { revision: 7 } });
     expect(problem!.command).toContain('--store STORE');
+    const forOperator = (await call(api, 'listOpenProblems', 200, { key: 'red-operator' })).body.items;
+    expect(forOperator[0]!.command).toContain(`--store ${store.url} `);
     const { items } = (await call(api, 'listOpenProblems', 200, { key: 'green-admin' })).body;
     expect(items).toEqual([]);
     const request = { params: { cluster: 'fresh' }, body: { problem: problem!.id } };

@@ -6,7 +6,7 @@ import {
   SEVERITIES,
 } from '@etcd-kloset/catalog';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Principal } from '@etcd-kloset/platform';
+import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -17,11 +17,13 @@ import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { toNotifiedAddress } from './notified-address.ts';
 import { ProblemsService } from './problems.service.ts';
 import { saveReport } from './reported-problems.ts';
 
 @Controller()
 export class ProblemsController {
+  @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
@@ -46,7 +48,14 @@ export class ProblemsController {
     const sortKey = ({ severity, id }: Problem): string =>
       `${SEVERITIES.indexOf(severity)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
-    return ok({ ...page, items: page.items.map(describeProblem) });
+    const findAddress = ({ store, restorePoint }: Problem): string | undefined =>
+      restorePoint !== undefined && store !== undefined && hasRole(caller, 'operator')
+        ? toNotifiedAddress(this.boot.stores.config(store).url)
+        : undefined;
+    return ok({
+      ...page,
+      items: page.items.map((problem) => describeProblem(problem, findAddress(problem))),
+    });
   }
 
   @Operation(routes.acknowledgeProblem)
@@ -89,7 +98,7 @@ export class ProblemsController {
   }
 }
 
-function describeProblem(problem: Problem): routes.OpenProblemView {
+function describeProblem(problem: Problem, storeAddress: string | undefined): routes.OpenProblemView {
   const {
     id,
     code,
@@ -105,7 +114,7 @@ function describeProblem(problem: Problem): routes.OpenProblemView {
     endedAt,
   } = problem;
   const { title } = PROBLEM_KINDS[code];
-  const command = formatRecoveryCommand(problem);
+  const command = formatRecoveryCommand(problem, storeAddress);
   return {
     id,
     code,
