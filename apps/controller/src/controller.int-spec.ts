@@ -35,7 +35,7 @@ describe('reconciling BackupTargets and BackupRuns', () => {
   });
 
   /** Creates the watches and reconcilers, as the controller does at startup. */
-  async function open(maxClusters = 250): Promise<void> {
+  async function open(maxClusters = 250, isAcceptanceAllowed = false): Promise<void> {
     management = watchManagementCluster(kube.client, {
       ...{ name: undefined, log },
       ...{ onTargets: () => undefined, onRuns: () => undefined },
@@ -54,14 +54,16 @@ describe('reconciling BackupTargets and BackupRuns', () => {
       config: { rules: [rule], clusterDomain: 'cluster.local' },
       ...{ api, log, management, digestKey: 'key', wake: () => undefined },
     });
-    runs = new RunReconciler(api, management);
+    runs = new RunReconciler(api, management, undefined, [
+      { ...rule, namespaces: ['shop'], allowAcceptRetention: isAcceptanceAllowed },
+    ]);
     await until(() => management.targets.all() !== undefined && management.runs.all() !== undefined);
   }
 
   /** Simulates a controller restart, after which all Secrets are read again. */
-  async function reopen(maxClusters?: number): Promise<void> {
+  async function reopen(maxClusters?: number, isAcceptanceAllowed?: boolean): Promise<void> {
     await management.stop();
-    await open(maxClusters);
+    await open(maxClusters, isAcceptanceAllowed);
   }
 
   async function declare(name: string, more: object = {}): Promise<void> {
@@ -441,6 +443,31 @@ metadata:
     api.deletions.add('shop.web');
     await reconcile(runs);
     expect(api.deletions.size).toBe(1);
+  });
+
+  it('accepts retention only if a rule allows it, and continues only when the worker has done it', async () => {
+    await declare('web');
+    await reconcile();
+    await reconcile();
+    const spec = { target: 'web', type: 'Backup', deadlineSeconds: 600, acceptRetention: 'reviewed' };
+    const readStatus = (name: string) =>
+      management.runs.all()!.find((run) => run.metadata.name === name)?.status;
+    kube.put(runPath('refused'), { spec });
+    await until(() => management.runs.all()!.length === 1);
+    await reconcile(runs);
+    expect(readStatus('refused')).toMatchObject({ phase: 'Failed', error: { code: 'run.not-allowed' } });
+    expect(api.acceptances).toEqual([]);
+
+    kube.put(runPath('allowed'), { spec });
+    await reopen(undefined, true);
+    api.hasMaintenanceWorker = false;
+    await reconcile(runs);
+    await reconcile(runs);
+    expect([api.acceptances, api.backups]).toEqual([['shop.web reviewed'], []]);
+    expect(readStatus('allowed')).toMatchObject({ phase: 'Pending' });
+    api.hasMaintenanceWorker = true;
+    await runs.round(new Date(Date.now() + 30_000));
+    expect([api.acceptances.length, api.backups.length]).toEqual([2, 1]);
   });
 
   it('requests a second backup if a run joined a backup that was already running', async () => {

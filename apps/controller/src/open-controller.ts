@@ -168,6 +168,7 @@ function startReconcileLoops({
     api,
     management,
     (cluster) => restores?.listPausedClusters()?.includes(cluster) === true,
+    config.rules,
   );
   const discovery = new Discovery(management, config.discover, log);
   const notListed = new Error('The BackupTargets have not been reconciled yet.');

@@ -402,6 +402,11 @@ spec:
                 acknowledge:
                   type: boolean
                   description: Acknowledges the mass deletions that are open when the run starts.
+                acceptRetention:
+                  type: string
+                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.
+                  minLength: 1
+                  maxLength: 64
                 deadlineSeconds:
                   type: integer
                   description: The run fails if it has not finished this many seconds after it was created.

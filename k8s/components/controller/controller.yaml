@@ -371,6 +371,11 @@ spec:
           properties:
             spec:
               properties:
+                acceptRetention:
+                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.
+                  maxLength: 64
+                  minLength: 1
+                  type: string
                 acknowledge:
                   description: Acknowledges the mass deletions that are open when the run starts.
                   type: boolean

@@ -49,6 +49,8 @@ export interface KlosetApi {
   ): Promise<Schemas['AcceptedBackup']>;
   /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
   acknowledge(name: string): Promise<void>;
+  /** Accepts the snapshots up to this one. The API queues the request, and then waits briefly for the maintenance worker. */
+  acceptRetention(name: string, snapshot: string): Promise<Schemas['KeeperOrder']>;
   job(id: string): Promise<JobView>;
   drill(name: string): Promise<void>;
   cluster(name: string): Promise<ClusterView>;
@@ -121,6 +123,13 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
     async acknowledge(name) {
       await bodyOf(client.POST('/v1/clusters/{cluster}/acknowledgements', { params: clusterParams(name) }));
     },
+    acceptRetention: (name, snapshot) =>
+      bodyOf(
+        client.POST('/v1/clusters/{cluster}/retention/accept', {
+          params: clusterParams(name),
+          body: { snapshot },
+        }),
+      ),
     job: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
     async drill(name) {
       await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: clusterParams(name) }));

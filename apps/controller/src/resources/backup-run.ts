@@ -14,6 +14,8 @@ interface RunSpec {
   readonly labels?: Readonly<Record<string, string>>;
   readonly newCluster?: boolean;
   readonly acknowledge?: boolean;
+  /** The ID of the newest snapshot that the user has reviewed. */
+  readonly acceptRetention?: string;
   readonly deadlineSeconds: number;
 }
 

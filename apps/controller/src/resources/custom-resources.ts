@@ -126,6 +126,11 @@ const RUN_SPEC = object(
       type: 'boolean',
       description: 'Acknowledges the mass deletions that are open when the run starts.',
     },
+    acceptRetention: {
+      ...text('The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.'),
+      minLength: 1,
+      maxLength: 64,
+    },
     deadlineSeconds: {
       ...integer('The run fails if it has not finished this many seconds after it was created.'),
       ...{ minimum: 1, maximum: 604_800, default: 14_400 },

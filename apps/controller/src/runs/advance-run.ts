@@ -16,6 +16,9 @@ interface RunContext {
   readonly now: Date;
 }
 
+/** A request for a drill or an acceptance is repeated at this interval in case it was lost. Repeating it does no harm. */
+const REQUEST_INTERVAL_MS = 30_000;
+
 /** A finished run never changes its phase again. */
 export function isFinished({ status }: BackupRun): boolean {
   return status?.phase === 'Complete' || status?.phase === 'Failed';
@@ -78,6 +81,19 @@ export async function acknowledgeDeletions(
   }
 }
 
+/** Accepts the snapshots up to `snapshot`. @returns whether the maintenance worker has done it */
+export async function acceptRetention(
+  { api, run, cluster, now }: RunContext & { readonly api: KlosetApi },
+  snapshot: string,
+  requestedAt: Map<string, number>,
+): Promise<boolean> {
+  const uid = run.metadata.uid!;
+  if (now.getTime() - (requestedAt.get(uid) ?? -Infinity) < REQUEST_INTERVAL_MS) return false;
+  if ((await api.acceptRetention(cluster, snapshot)).state === 'done') return true;
+  requestedAt.set(uid, now.getTime());
+  return false;
+}
+
 async function findClusterJob(
   api: RunContext['api'],
   id: string,
@@ -137,12 +153,6 @@ async function findLabelConflict(
 }
 
 /**
- * The drill request is repeated at this interval in case it was lost. Repeating it does not affect a running
- * drill.
- */
-const DRILL_REQUEST_INTERVAL_MS = 30_000;
-
-/**
  * Requests a drill, and finishes the run once a drill has tested the snapshot that was newest at its start,
  * or a later one.
  */
@@ -164,7 +174,7 @@ export async function advanceDrillRun(
     drill.snapshot >= status.snapshot!;
   if (!isOurs) {
     const uid = run.metadata.uid!;
-    if (now.getTime() - (askedAt.get(uid) ?? -Infinity) >= DRILL_REQUEST_INTERVAL_MS) {
+    if (now.getTime() - (askedAt.get(uid) ?? -Infinity) >= REQUEST_INTERVAL_MS) {
       await api.drill(cluster);
       askedAt.set(uid, now.getTime());
     }

@@ -1,4 +1,5 @@
 import { describeError } from '@etcd-kloset/errors';
+import { type ControllerConfig } from '@etcd-kloset/platform';
 import { type KlosetApi, isFinalApiError } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
 import { type ManagementCluster } from '../management-cluster.ts';
@@ -8,9 +9,11 @@ import { type BackupTarget } from '../resources/backup-target.ts';
 import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
 import { updateStatus } from '../resources/update-status.ts';
 import { formatClusterName } from '../targets/cluster-declaration.ts';
+import { findMatchingRule } from '../targets/namespace-rules.ts';
 import {
   toFailedStatus,
   isFinished,
+  acceptRetention,
   acknowledgeDeletions,
   advanceBackupRun,
   advanceDrillRun,
@@ -23,6 +26,14 @@ import {
  */
 const MAX_RUNS_PER_ROUND = 10;
 
+/** The safety checks of retention also protect the backups from an intruder in the namespace. */
+const ACCEPTANCE_NOT_ALLOWED = {
+  code: 'run.not-allowed',
+  message: 'This namespace may not resume retention.',
+  advice:
+    'An administrator can accept the snapshots in the console, or set allowAcceptRetention in controller.rules.',
+};
+
 /**
  * Reconciles the BackupRuns of one management cluster. A round may be interrupted anywhere, and two
  * controllers may run at once.
@@ -31,8 +42,10 @@ export class RunReconciler {
   readonly #api: KlosetApi;
   readonly #management: ManagementCluster;
   readonly #isRestoring: (cluster: string) => boolean;
+  readonly #rules: ControllerConfig['rules'];
   readonly #reconciledAt = new Map<string, number>();
   readonly #drillRequestedAt = new Map<string, number>();
+  readonly #acceptanceRequestedAt = new Map<string, number>();
   readonly #namespaceServedAt = new Map<string, number>();
 
   /** @param isRestoring whether a RestoreRun has paused the backups of a cluster */
@@ -40,7 +53,9 @@ export class RunReconciler {
     api: KlosetApi,
     management: ManagementCluster,
     isRestoring = (_cluster: string): boolean => false,
+    rules: ControllerConfig['rules'] = [],
   ) {
+    this.#rules = rules;
     this.#isRestoring = isRestoring;
     this.#api = api;
     this.#management = management;
@@ -112,7 +127,14 @@ export class RunReconciler {
     if (status.job === undefined && run.spec.type !== 'Drill' && this.#isRestoring(cluster))
       return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
     const asked = { api: this.#api, run, cluster, now };
+    const acceptedSnapshot = status.phase === 'Pending' ? run.spec.acceptRetention : undefined;
     try {
+      if (acceptedSnapshot !== undefined) {
+        const rule = findMatchingRule(this.#rules, { management: management.name, namespace: namespace! });
+        if (rule?.allowAcceptRetention !== true) return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
+        if (!(await acceptRetention(asked, acceptedSnapshot, this.#acceptanceRequestedAt)))
+          return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
+      }
       if (run.spec.acknowledge === true && status.phase === 'Pending')
         await acknowledgeDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
@@ -138,7 +160,12 @@ export class RunReconciler {
 
   #retain(open: readonly BackupRun[]): void {
     const keys = new Set(open.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]));
-    for (const known of [this.#reconciledAt, this.#drillRequestedAt, this.#namespaceServedAt])
+    for (const known of [
+      this.#reconciledAt,
+      this.#drillRequestedAt,
+      this.#acceptanceRequestedAt,
+      this.#namespaceServedAt,
+    ])
       for (const key of known.keys()) if (!keys.has(key)) known.delete(key);
   }
 }

@@ -21,6 +21,9 @@ export class FakeApi implements KlosetApi {
   readonly backups: { cluster: string; key: string; newCluster?: boolean | undefined }[] = [];
   /** The clusters that have a mass deletion which can be acknowledged. */
   readonly deletions = new Set<string>();
+  /** The requests to accept retention, as `CLUSTER SNAPSHOT`. */
+  readonly acceptances: string[] = [];
+  hasMaintenanceWorker = true;
   readonly jobs = new Map<string, Partial<JobView>>();
   answer: ClusterProbe = { reachable: true, members: [], errors: [] };
   /** If set, backup requests join an existing job that has these fields. */
@@ -66,6 +69,11 @@ export class FakeApi implements KlosetApi {
     return this.deletions.delete(cluster)
       ? Promise.resolve()
       : Promise.reject(problem(404, 'problem.not-found'));
+  }
+
+  acceptRetention(cluster: string, snapshot: string): ReturnType<KlosetApi['acceptRetention']> {
+    this.acceptances.push(`${cluster} ${snapshot}`);
+    return Promise.resolve({ state: this.hasMaintenanceWorker ? 'done' : 'waiting' });
   }
 
   backUp(...[cluster, key, , newCluster]: Parameters<KlosetApi['backUp']>): ReturnType<KlosetApi['backUp']> {

@@ -10,20 +10,25 @@ export interface ResourceLocation {
   readonly namespace: string;
 }
 
-/**
- * Returns the first rule that matches the management cluster and namespace.
- * @throws TargetProblem `NotAllowed` if no rule matches
- */
-export function findRule(rules: readonly Rule[], { management, namespace }: ResourceLocation): Rule {
-  const found = rules.find(
+/** Returns the first rule that matches the management cluster and namespace. */
+export function findMatchingRule(
+  rules: readonly Rule[],
+  { management, namespace }: ResourceLocation,
+): Rule | undefined {
+  return rules.find(
     ({ clusters, namespaces }) =>
       (clusters === undefined || (management !== undefined && clusters.includes(management))) &&
       namespaces.some((pattern) => matchesGlob(namespace, pattern)),
   );
+}
+
+/** Like {@link findMatchingRule}. @throws TargetProblem `NotAllowed` if no rule matches */
+export function findRule(rules: readonly Rule[], location: ResourceLocation): Rule {
+  const found = findMatchingRule(rules, location);
   if (found !== undefined) return found;
   throw new TargetProblem(
     'NotAllowed',
-    `No rule allows BackupTargets in the namespace ${namespace}. An administrator can add one to controller.rules.`,
+    `No rule allows BackupTargets in the namespace ${location.namespace}. An administrator can add one to controller.rules.`,
   );
 }
 

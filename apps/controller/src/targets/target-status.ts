@@ -151,7 +151,8 @@ function buildReadyCondition(
   };
 }
 
-type ProblemCode = ClusterView['status']['health']['problems'][number]['code'];
+type HealthProblem = ClusterView['status']['health']['problems'][number];
+type ProblemCode = HealthProblem['code'];
 
 /** The reasons of the condition `Protected` that are not the problem's code in camel case. */
 const PROBLEM_REASONS: Readonly<Partial<Record<ProblemCode, string>>> = {
@@ -168,7 +169,13 @@ const REMEDY_HINTS: Readonly<Partial<Record<ProblemCode, string>>> = {
   'etcd.data-lost': ` To restore, create a RestoreRun.${NEW_CLUSTER_HINT}`,
   'name.ambiguous': NEW_CLUSTER_HINT,
   'etcd.mass-deletion': ' To acknowledge, create a BackupRun with acknowledge: true.',
+  'retention.stopped':
+    ' If snapshots wait for acceptance, create a BackupRun whose acceptRetention is the ID of the newest one.',
 };
+
+function describeProblem(problem: HealthProblem): string {
+  return formatWithAdvice(problem) + (REMEDY_HINTS[problem.code] ?? '');
+}
 
 /** Translates the cluster's open problems into the condition `Protected`. */
 function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
@@ -176,14 +183,13 @@ function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
   if (view === undefined)
     return { type, status: 'False', reason: 'NotRegistered', message: 'The cluster is not backed up.' };
   const { health, newest, newestProven } = view.status;
-  const warnings = health.warnings.map((warning) => ` ${formatWithAdvice(warning)}`).join('');
+  const warnings = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
   const [problem] = health.problems;
   if (problem !== undefined) {
     const reason =
       PROBLEM_REASONS[problem.code] ??
       problem.code.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase());
-    const hint = REMEDY_HINTS[problem.code] ?? '';
-    return { type, status: 'False', reason, message: formatWithAdvice(problem) + hint + warnings };
+    return { type, status: 'False', reason, message: describeProblem(problem) + warnings };
   }
   const message = health.summary + warnings;
   const awaitsFollower =

@@ -53,6 +53,10 @@ const rule = z.strictObject({
   allowRestores: boolean().prefault(false).meta({
     description: 'Whether these namespaces may restore their own clusters with a `RestoreRun`.',
   }),
+  allowAcceptRetention: boolean().optional().meta({
+    description:
+      'Whether these namespaces may resume the retention of their own clusters after a safety check has stopped it. Default: no.',
+  }),
   inheritBackups: z
     .array(text({ pattern: /^[0-9a-f-]{36}$/, otherwise: 'is not the UID of a namespace' }))
     .max(1000)
