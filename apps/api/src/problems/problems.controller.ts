@@ -45,8 +45,9 @@ export class ProblemsController {
     const names = new Set(clusters.map(({ name }) => name));
     const isLimited = caller.clusters !== undefined || query.cluster !== undefined;
     const problems = isLimited ? selectProblems(list, (name) => names.has(name), false) : list.problems;
-    const sortKey = ({ severity, id }: Problem): string =>
-      `${SEVERITIES.indexOf(severity)} ${id}`.slice(0, 600);
+    // An outage must not be on a later page than its hundreds of consequences.
+    const sortKey = ({ severity, causedBy, id }: Problem): string =>
+      `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
     const findAddress = ({ store, restorePoint }: Problem): string | undefined =>
       restorePoint !== undefined && store !== undefined && hasRole(caller, 'operator')
