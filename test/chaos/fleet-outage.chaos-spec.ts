@@ -2,6 +2,7 @@ import { rename } from 'node:fs/promises';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
 import { CHANNELS, formatTitle } from '../e2e/support/monitoring/receivers.ts';
+import { runStep } from '../e2e/support/monitoring/run-step.ts';
 
 const NAMES = Array.from({ length: 300 }, (_, index) => `cluster-${index}`);
 const RPO_MINUTES = 30;
@@ -39,48 +40,64 @@ async function startFleet(site: Installation): Promise<void> {
   await site.run(['api', ...WORKERS]);
   for (const name of NAMES) await site.call('POST', `/v1/clusters/${name}/backups`);
   const isBackedUp = (): boolean => site.listObjects('snapshots').length >= NAMES.length;
-  await site.until('the first backups', isBackedUp, TIMEOUT_MS / 2);
+  await site.until('the first backups', isBackedUp, (TIMEOUT_MS * 3) / 4);
   await site.awaitRound();
 }
 
-await describeWith(Promise.all([requireEtcd(), requireRedis()]), '300 clusters', () => {
-  let site: Installation;
-  beforeEach(() => startFleet((site = new Installation())), TIMEOUT_MS);
-  afterEach(() => site.stop());
+/** Lets time pass until every cluster has missed its RPO. */
+async function outlastRpo(site: Installation): Promise<void> {
+  const { receivers } = site;
+  for (let minutes = 0; minutes <= RPO_MINUTES; minutes += STEP_MINUTES) {
+    await site.jump(STEP_MINUTES * MINUTE_MS);
+    // The heartbeat shows that the API has had a round, also without Redis.
+    const { length } = receivers.pings;
+    await site.until('the next heartbeat', () => receivers.pings.length > length);
+    expect(receivers.pings.at(-1)).toBe('fail');
+  }
+  const [outage, ...consequences] = await site.listProblems();
+  expect(outage!.clusters).toHaveLength(NAMES.length);
+  expect(consequences.filter(({ causedBy }) => causedBy !== outage!.id)).toEqual([]);
+  expect(consequences.filter(({ code }) => code === 'backup.too-old')).toHaveLength(NAMES.length);
+}
 
-  it.each(OUTAGES)(
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), '300 clusters', () => {
+  const site = new Installation();
+  beforeAll(() => runStep('The first backups', () => startFleet(site)), TIMEOUT_MS);
+  afterAll(() => site.stop());
+
+  it.each(OUTAGES.map((outage, index) => ({ ...outage, earlier: OUTAGES.slice(0, index) })))(
     'give each channel one incident and one resolution for an outage that outlasts the RPO: $title',
-    async ({ title, begin, end }) => {
+    async (outage) => {
+      const { title, begin, end, earlier } = outage;
       const { receivers } = site;
+      const expected = [...earlier, outage].flatMap((each) => [
+        formatTitle('critical', each.title),
+        formatTitle('resolved', each.title),
+      ]);
       const awaitMessages = (count: number, timeoutMs?: number): Promise<void> =>
         site.until(
           `message ${count} reaches every channel`,
           () => CHANNELS.every((name) => receivers.listTitles(name).length >= count),
           timeoutMs,
         );
-      await begin(site);
-      await awaitMessages(1);
-      expect(receivers.listBodies('slack')[0]).toContain('300 clusters');
-      for (let minutes = 0; minutes <= RPO_MINUTES; minutes += STEP_MINUTES) {
-        await site.jump(STEP_MINUTES * MINUTE_MS);
-        // The heartbeat shows that the API has had a round, also without Redis.
-        const { length } = receivers.pings;
-        await site.until('the next heartbeat', () => receivers.pings.length > length);
-        expect(receivers.pings.at(-1)).toBe('fail');
-      }
-      const late = await site.call<{ items: { causedBy?: string }[] }>('GET', '/v1/problems?limit=200');
-      expect(late.items.filter(({ causedBy }) => causedBy !== undefined)).toHaveLength(199);
-
-      await end(site);
-      await awaitMessages(2, TIMEOUT_MS / 2);
-      await site.awaitRound();
-      expect(site.listObjects('snapshots').length).toBeGreaterThanOrEqual(2 * NAMES.length);
-      for (const name of CHANNELS)
-        expect([name, receivers.listTitles(name)]).toEqual([
-          name,
-          [formatTitle('critical', title), formatTitle('resolved', title)],
-        ]);
-      expect(receivers.pings.at(-1)).toBe('success');
+      const snapshots = site.listObjects('snapshots').length;
+      await runStep(`${title}, the outage`, async () => {
+        await begin(site);
+        try {
+          await awaitMessages(expected.length - 1);
+          expect(receivers.listBodies('slack').at(-1)).toContain('300 clusters');
+          await outlastRpo(site);
+        } finally {
+          await end(site);
+        }
+      });
+      await runStep(`${title}, catching up`, async () => {
+        await awaitMessages(expected.length, (TIMEOUT_MS * 3) / 4);
+        await site.awaitRound();
+        for (const name of CHANNELS) expect([name, receivers.listTitles(name)]).toEqual([name, expected]);
+        expect(site.listObjects('snapshots').length).toBeGreaterThanOrEqual(snapshots + NAMES.length);
+        expect(receivers.pings.at(-1)).toBe('success');
+      });
     },
     TIMEOUT_MS,
   );

@@ -11,9 +11,17 @@ const INTERVAL_HOURS = 2;
 
 const site = new Installation();
 
+/** Version 0.2.0 does not know the event `problem.opened`, so a program can subscribe to it only after the upgrade. */
+function subscribeProgram(event: 'cluster.overdue' | 'problem.opened'): void {
+  site.configure(({ webhooks }) => (webhooks.find(({ name }) => name === 'events')!.events = [event]));
+}
+
 /** What operators and machines do to a healthy installation, by the hour of the day. */
 const ROUTINES: Readonly<Record<number, () => Promise<unknown>>> = {
-  2: () => site.run(SERVICES.toReversed()),
+  2: async () => {
+    await site.run(SERVICES.toReversed());
+    subscribeProgram('problem.opened');
+  },
   6: () => site.run(['api']),
   8: async () => {
     await site.etcd.members[0]!.stop();
@@ -61,6 +69,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a day of norma
         configuration.clusters = {};
         configuration.workers = { drill: { etcd, etcdutl } };
       });
+      subscribeProgram('cluster.overdue');
       await site.jump(HOUR_MS * INTERVAL_HOURS - (site.clock.now() % (HOUR_MS * INTERVAL_HOURS)) + MINUTE_MS);
       await site.run(SERVICES, { release: release! });
       await site.call('PUT', '/v1/clusters/prod', {
@@ -80,6 +89,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a day of norma
         await writeAsUsual(hour);
         await awaitScheduledBackup();
         await site.awaitRound();
+        process.stderr.write(`${hour} of 24 hours have passed.\n`);
         for (const name of CHANNELS)
           expect([hour, name, site.receivers.listBodies(name)]).toEqual([hour, name, []]);
       }

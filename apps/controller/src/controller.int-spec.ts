@@ -450,8 +450,7 @@ metadata:
     await reconcile();
     await reconcile();
     const spec = { target: 'web', type: 'Backup', deadlineSeconds: 600, acceptRetention: 'reviewed' };
-    const readStatus = (name: string) =>
-      management.runs.all()!.find((run) => run.metadata.name === name)?.status;
+    const readStatus = (name: string) => kube.get(runPath(name))?.status;
     kube.put(runPath('refused'), { spec });
     await until(() => management.runs.all()!.length === 1);
     await reconcile(runs);

@@ -206,6 +206,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     code: 'retention.stopped',
     async prepare(site) {
       site.configureStore({ retention: { keepLast: 1 } });
+      await site.configureSigningKey();
       await site.client.txn(
         Array.from({ length: 120 }, (_, index) => ({ key: `/many/${index}`, value: 'x' })),
       );

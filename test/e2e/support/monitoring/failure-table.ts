@@ -3,6 +3,7 @@ import { createLimiter } from '@etcd-kloset/timing';
 import { BACKUP_FAILURES } from './backup-failures.ts';
 import { checkMonitors, type FailureRow } from './check-monitors.ts';
 import { ETCD_FAILURES } from './etcd-failures.ts';
+import { runStep } from './run-step.ts';
 import { SERVICE_FAILURES } from './service-failures.ts';
 import { STORE_FAILURES } from './store-failures.ts';
 
@@ -17,22 +18,6 @@ export const FAILURES = {
 const ROWS_AT_ONCE = 6;
 const ROW_TIMEOUT_MS = 15 * 60_000;
 
-/** Prints the result of a row at once, because Jest reports nothing before the end of a file. */
-async function runRow(row: FailureRow, promtool: string): Promise<void> {
-  const start = performance.now();
-  const print = (result: string): void => {
-    const seconds = Math.round((performance.now() - start) / 1000);
-    process.stderr.write(`${row.code} if ${row.title} (${seconds} s): ${result}\n`);
-  };
-  try {
-    await checkMonitors(row, promtool);
-    print('passed');
-  } catch (error) {
-    print(`FAILED\n${(error as Error).stack}`);
-    throw error;
-  }
-}
-
 /** Defines a test for each row. `ETCD_KLOSET_ROWS` selects rows by a pattern for their code and title. */
 export function describeFailures(title: string, table: readonly FailureRow[]): Promise<void> {
   const pattern = new RegExp(process.env['ETCD_KLOSET_ROWS'] ?? '');
@@ -42,7 +27,9 @@ export function describeFailures(title: string, table: readonly FailureRow[]): P
     let results: Promise<void>[] = [];
     beforeAll(() => {
       const limit = createLimiter(ROWS_AT_ONCE);
-      results = rows.map((row) => limit(() => runRow(row, programs['promtool']!)));
+      results = rows.map((row) =>
+        limit(() => runStep(`${row.code} if ${row.title}`, () => checkMonitors(row, programs['promtool']!))),
+      );
       for (const result of results) result.catch(() => undefined);
     });
     afterAll(() => Promise.allSettled(results), ROW_TIMEOUT_MS);

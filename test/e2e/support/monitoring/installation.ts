@@ -1,7 +1,7 @@
 import { globSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type components } from '@etcd-kloset/client';
+import { type components, itemsOf } from '@etcd-kloset/client';
 import { keys, lastRuns } from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput, type ServiceName } from '@etcd-kloset/platform';
 import {
@@ -13,7 +13,8 @@ import {
 } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { parse, stringify } from 'yaml';
-import { type CommandResult, startCommand } from '../command.ts';
+import { type CommandResult, runJson, startCommand } from '../command.ts';
+import { clientOf } from '../services/api-calls.ts';
 import { type ServiceProcess } from '../services/service-process.ts';
 import { type ServicesStore, type StorePlace } from '../services/test-store.ts';
 import { TestSystem } from '../services/test-system.ts';
@@ -112,6 +113,14 @@ export class Installation {
     this.configure(({ stores }) => Object.assign(stores['main']!, settings));
   }
 
+  /** Gives the services a key pair for definitions and requests. They read it when they start. */
+  async configureSigningKey(): Promise<void> {
+    const signingKeyFile = path.join(this.folder, 'signing.key');
+    await runJson(['services', 'signing-key', '--output', signingKeyFile]);
+    const definitions = { signingKeyFile, publicKeyFile: `${signingKeyFile}.pub` };
+    this.configure((configuration) => (configuration.definitions = definitions));
+  }
+
   /** Starts services, and first stops those that are running. */
   async run(
     services: readonly ServiceName[],
@@ -174,7 +183,13 @@ export class Installation {
   }
 
   async listProblems(): Promise<OpenProblem[]> {
-    return (await this.call<{ items: OpenProblem[] }>('GET', '/v1/problems?limit=200')).items;
+    const client = clientOf(this.system);
+    const items = itemsOf((cursor) =>
+      client.GET('/v1/problems', { params: { query: { limit: 200, cursor } } }),
+    );
+    const problems: OpenProblem[] = [];
+    for await (const problem of items) problems.push(problem);
+    return problems;
   }
 
   readCluster(): Promise<components['schemas']['Cluster']> {

@@ -1,8 +1,6 @@
 /* The rows of the table of failures that begin in the services. `status` knows nothing of them. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { requestBackup } from '@etcd-kloset/jobs';
-import { runJson } from '../command.ts';
 import { type FailureRow } from './check-monitors.ts';
 import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
 
@@ -88,11 +86,8 @@ const ROWS: readonly FailureRow[] = [
     async cause(site) {
       await register(site);
       await site.backUp();
-      const signingKeyFile = path.join(site.folder, 'signing.key');
-      await runJson(['services', 'signing-key', '--output', signingKeyFile]);
       await site.end('api');
-      const definitions = { signingKeyFile, publicKeyFile: `${signingKeyFile}.pub` };
-      site.configure((configuration) => (configuration.definitions = definitions));
+      await site.configureSigningKey();
       await site.run(['api']);
     },
     async remedy(site) {
