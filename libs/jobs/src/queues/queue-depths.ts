@@ -92,9 +92,13 @@ export async function findUnservedQueues(
         ? 0
         : await orRedisError(client.zcount(queueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
     if (oldestWaitMs <= waitMs && overdue === 0 && active === 0) continue;
-    const ids = await orRedisError(client.lrange(queueKey('active'), 0, SAMPLED_JOBS - 1));
+    const listActive = (): Promise<string[]> =>
+      orRedisError(client.lrange(queueKey('active'), 0, SAMPLED_JOBS - 1));
+    const ids = await listActive();
     const signsOfLife = [queueKey('limiter'), ...ids.map((id) => queueKey(`${id}:lock`))];
-    if ((await orRedisError(client.exists(signsOfLife))) === 0) unserved.push(queue);
+    if ((await orRedisError(client.exists(signsOfLife))) > 0) continue;
+    // A busy worker may have finished those jobs, and released their locks, since they were listed.
+    if ((await listActive()).join() === ids.join()) unserved.push(queue);
   }
   return unserved;
 }
