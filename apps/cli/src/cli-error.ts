@@ -27,6 +27,7 @@ type CliErrorCode =
   | 'keys.of-epoch'
   /** A rotation would revoke owners that were not named with `--revoke`. */
   | 'keys.left-behind'
+  | 'keys.command-failed'
   | 'keys.not-found'
   | 'keys.ambiguous'
   /** The revision was compacted between two backups, or never existed. */

@@ -66,6 +66,7 @@ SNAPSHOT is \`latest\`, a snapshot id or an id prefix.
 STORE is ${ADDRESS_FORMS}. Storage credentials
 come from the same variables, files and agents that the AWS, Azure and SSH tools use.
 Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE. Separate list items with commas.
+A command that needs a store and names none reads /etc/etcd-kloset, or the folder in ETCD_KLOSET_HOST_CONFIG.
 
 Exit codes:
 ${EXIT_CODES.map(([code, meaning]) => `  ${code.padEnd(10)}${meaning}`).join('\n')}

@@ -5,10 +5,11 @@ import { type Command } from 'commander';
 import { allCommands, failureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
-import { variableName } from './options/option.ts';
+import { type Options, variableName } from './options/option.ts';
 import {
   booleanFlags,
   type Environment,
+  type ResolvedOptions,
   resolveOptions,
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';
@@ -37,25 +38,22 @@ export interface Host {
  * @returns the exit code
  */
 export async function runCommandLine(words: readonly string[], host: Host): Promise<number> {
-  const { stdout, stderr, environment, signal } = host;
+  const { stdout, stderr, signal } = host;
   const [answers, errors] = [createSafeWriter(stdout), createSafeWriter(stderr)];
   let exitCode = 0;
-  let json = wantsJson(words, environment);
+  let json = wantsJson(words, host.environment);
   let adviseOnFailure: (() => string) | undefined;
   host.beforeForcedExit?.(() => reportFailure(signal.reason));
+  const output = { writeOut: answers.write, writeErr: errors.write, columns: stderr.columns };
   const runAction = async (
     definition: CommandDefinition,
     given: Command,
     positional: readonly string[],
   ): Promise<void> => {
-    const settled = resolveOptions(definition.options, given, environment);
-    json = settled.values['json'] === true;
-    // The key modules are loaded only if a key is given, to keep startup fast.
-    const isGiven = (key: string): boolean => ((settled.values[key] ?? []) as readonly string[]).length > 0;
-    const { values, sourceOf } =
-      isGiven('keyFile') || isGiven('toKeyFile')
-        ? await (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(settled)
-        : settled;
+    const environment = await addHostConfiguration(definition, given, host.environment);
+    const resolved = resolveOptions(definition.options, given, environment);
+    json = resolved.values['json'] === true;
+    const { values, sourceOf } = await resolveKeys(resolved, environment, signal);
     const report = await createReporter({
       stdout,
       stderr,
@@ -80,11 +78,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       report.end();
     }
   };
-  const program = buildProgram(
-    runAction,
-    { writeOut: answers.write, writeErr: errors.write, columns: stderr.columns },
-    words,
-  );
+  const program = buildProgram(runAction, output, words);
   try {
     await program.parseAsync(normalizeBooleanFlags(words, booleanFlags(allCommands)), { from: 'user' });
     return exitCode;
@@ -110,6 +104,36 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     const code = exitCodeForError(error);
     return code === 1 ? failureExitCode(words) : code;
   }
+}
+
+/** A command that needs a store and names none uses the configuration of this host. */
+async function addHostConfiguration(
+  { options }: CommandDefinition,
+  given: Command,
+  environment: Environment,
+): Promise<Environment> {
+  const namesStore = given.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
+  if (options['store']?.required !== true || namesStore) return environment;
+  const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
+  // The storage and HTTP libraries read their credentials and proxies from the process.
+  Object.assign(process.env, variables);
+  return { ...environment, ...variables };
+}
+
+/** The key modules are loaded only if a key is given, to keep startup fast. */
+async function resolveKeys(
+  resolved: ResolvedOptions<Options>,
+  environment: Environment,
+  signal: AbortSignal,
+): Promise<ResolvedOptions<Options>> {
+  const withKeys =
+    resolved.values['keyCommand'] === undefined
+      ? resolved
+      : await (await import('./store/key-command.ts')).addKeysFromCommand(resolved, environment, signal);
+  const isGiven = (key: string): boolean => ((withKeys.values[key] ?? []) as readonly string[]).length > 0;
+  return isGiven('keyFile') || isGiven('toKeyFile')
+    ? (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(withKeys)
+    : withKeys;
 }
 
 /** Prompts go to standard error, so that they are visible when standard output is redirected. */

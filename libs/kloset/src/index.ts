@@ -302,6 +302,7 @@ export { isObjectError, KlosetStoreError, type StoreErrorCode, ignoreObjectError
 export { checkRecipient, isPostQuantum } from './keys/age.ts';
 export {
   encodeCredential,
+  parseCredential,
   readCredentialFile,
   detectKeyFileRole,
   writeCredentialFile,
@@ -339,6 +340,7 @@ export { addEpoch, createMasterBundle, type MasterBundle, ownerRing } from './ke
 export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {
   generateIdentity,
+  provideSecretFile,
   readIdentityFile,
   readPassphraseFile,
   readSecretFile,

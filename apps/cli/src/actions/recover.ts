@@ -6,6 +6,7 @@ import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
 import { requireYes } from '../output/confirmation.ts';
+import { isKeyCommandOutput } from '../store/key-command.ts';
 import { type GivenKeys, listStoreOptions } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
@@ -38,6 +39,7 @@ const REPEATED_OPTIONS = [
   'store',
   'storeId',
   'cluster',
+  'keyCommand',
   'passphraseFile',
   'sshProgram',
   'hostRoot',
@@ -62,7 +64,7 @@ function listRepeatedOptions({ options, sourceOf }: RecoverInvocation): CommandO
   return {
     ssh: options.ssh.join(',') || undefined,
     ...Object.fromEntries(names.map((name) => [name, options[name]])),
-    keyFile: sourceOf('identityFile') === 'command line' ? options.identityFile : undefined,
+    keyFile: sourceOf('identityFile') === 'command line' ? options.identityFile.filter((file) => !isKeyCommandOutput(file)) : undefined,
   };
 }
 

@@ -77,7 +77,8 @@ export const backup = defineCommand({
   about: 'take a snapshot of a cluster and verify it against the members',
   details: `Reads a consistent snapshot from one member, stores the new data, and compares the snapshot's
 hash with the hashes that the members report. A writer key is sufficient. The connection options and
-ETCDCTL_* variables are those of etcdctl.
+ETCDCTL_* variables are those of etcdctl. Without them, --attach-preset also supplies the endpoint and the
+certificates of this host's member.
 
 Exit code 3 means that the snapshot is stored, but the members disagree with each other or with the change
 log.`,
@@ -90,10 +91,7 @@ log.`,
     },
     {
       what: 'a kubeadm control plane',
-      line:
-        'backup --store /srv/backups/etcd --cluster prod --key-file w.key --endpoints https://127.0.0.1:2379 ' +
-        '--cacert /etc/kubernetes/pki/etcd/ca.crt --cert /etc/kubernetes/pki/etcd/server.crt ' +
-        '--key /etc/kubernetes/pki/etcd/server.key --attach-preset kubeadm',
+      line: 'backup --store /srv/backups/etcd --cluster prod --key-file w.key --attach-preset kubeadm',
     },
   ],
   load: async () => (await import('../actions/backup.ts')).backup,

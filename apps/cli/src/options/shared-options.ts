@@ -60,6 +60,7 @@ const keyFile = list(
   undefined,
   { completes: 'file' },
 );
+const keyCommand = value('COMMAND', 'a shell command that prints the key, such as that of a secret manager');
 const identityFile = list('FILE', 'the owner key: a file of age identities', undefined, {
   completes: 'file',
   hidden: true,
@@ -76,7 +77,7 @@ const storeId = value(
 
 /** For commands that need the owner key. */
 export const ownerKeyOptions = {
-  ...inGroup('Key', { keyFile, identityFile, passphraseFile }),
+  ...inGroup('Key', { keyFile, keyCommand, identityFile, passphraseFile }),
   ...inGroup('Store', { storeId }),
 } as const;
 

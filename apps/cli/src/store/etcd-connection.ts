@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { parseEndpoint, type EtcdAuth, type EtcdConnection, type EtcdTls } from '@etcd-kloset/etcd';
+import type { HostKind } from '@etcd-kloset/hosts';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
 import { etcdOptions } from '../options/shared-options.ts';
 import { type OptionValues } from '../options/option.ts';
@@ -8,6 +9,11 @@ import { type Report } from '../output/report.ts';
 import { UsageError } from '../usage-error.ts';
 
 type EtcdOptions = OptionValues<typeof etcdOptions>;
+
+interface PresetOptions {
+  readonly attachPreset?: HostKind | undefined;
+  readonly attachRoot?: string | undefined;
+}
 
 /**
  * Builds the connection settings from the etcdctl-style options.
@@ -20,7 +26,7 @@ export async function etcdConnection({
   report,
   environment,
 }: {
-  readonly options: EtcdOptions;
+  readonly options: EtcdOptions & PresetOptions;
   readonly sourceOf: (name: keyof typeof etcdOptions) => Source;
   readonly report: Report;
   readonly environment: Environment;
@@ -28,15 +34,41 @@ export async function etcdConnection({
   checkEtcdctlVariables(environment, sourceOf, report);
   if (options.endpoints.length === 0) throw new UsageError('--endpoints is empty.');
   options.endpoints.forEach(parseEndpoint);
+  const tls = resolveTls(options);
+  const isUnspecified = sourceOf('endpoints') === 'default' && tls === undefined;
   return {
     endpoints: options.endpoints,
-    tls: resolveTls(options),
+    tls,
+    ...(isUnspecified && (await findPresetConnection(options))),
     auth: await resolveAuth(options, sourceOf, report),
     dialTimeoutMs: options.dialTimeout,
     commandTimeoutMs: options.commandTimeout,
     hashTimeoutMs: options.hashTimeout,
     onlyEndpoints: options.onlyEndpoints,
     onUnreachable: ({ message }) => report.warn(`an endpoint is unusable: ${message}`),
+  };
+}
+
+/** Reads the endpoint and the certificates from the files of the preset's distribution, if this host has an etcd member. */
+async function findPresetConnection({
+  attachPreset,
+  attachRoot = '/',
+}: PresetOptions): Promise<Pick<EtcdConnection, 'endpoints' | 'tls'> | undefined> {
+  if (attachPreset === undefined) return undefined;
+  const { detectEtcdMember, HostError, resolveHostPath } = await import('@etcd-kloset/hosts');
+  const files = { root: attachRoot };
+  const { member } = await detectEtcdMember(files, { kind: attachPreset }).catch((error: unknown) => {
+    // The default endpoint may still work. Otherwise the backup reports what is wrong with the host's files.
+    if (error instanceof HostError) return { member: undefined };
+    throw error;
+  });
+  const endpoint = member?.clientUrls[0];
+  if (endpoint === undefined) return undefined;
+  const tls = endpoint.startsWith('https:') ? member?.tls : undefined;
+  const locate = (file: string): string => resolveHostPath(files, file).here;
+  return {
+    endpoints: [endpoint],
+    tls: tls && { caFile: locate(tls.caFile), certFile: locate(tls.certFile), keyFile: locate(tls.keyFile) },
   };
 }
 

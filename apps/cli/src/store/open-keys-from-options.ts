@@ -12,6 +12,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
+import { isKeyCommandOutput } from './key-command.ts';
 import { verifyStoreIdentity, rememberStore, requireStoreId } from './store-identity.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -197,30 +198,35 @@ export function storeArguments(store: string | undefined): string[] {
   return ['--store', isFolder ? path.resolve(store) : (store ?? 'STORE')];
 }
 
+type OwnerKeyOptions = Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> & {
+  readonly keyCommand?: string | undefined;
+};
+
 /** Returns the owner key arguments for a suggested command, with absolute paths. */
-export function ownerKeyArguments({
-  identityFile,
-  passphraseFile,
-}: Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'>): string[] {
+export function ownerKeyArguments(options: OwnerKeyOptions): string[] {
+  const { keyFile, keyCommand, passphraseFile } = listOwnerKeyOptions(options);
   return [
-    ...identityFile.flatMap((file) => ['--key-file', path.resolve(file)]),
-    ...passphraseFile.flatMap((file) => ['--passphrase-file', path.resolve(file)]),
+    ...keyFile.flatMap((file) => ['--key-file', file]),
+    ...(keyCommand === undefined ? [] : ['--key-command', keyCommand]),
+    ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),
   ];
 }
 
 /** Returns the store and the owner key as options of `suggestCommand`, with absolute paths. */
-export function listStoreOptions({
-  store,
-  identityFile,
-  passphraseFile,
-}: Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> & { readonly store: string | undefined }): {
-  store: string;
+export function listStoreOptions(
+  options: OwnerKeyOptions & { readonly store: string | undefined },
+): ReturnType<typeof listOwnerKeyOptions> & { store: string } {
+  return { store: storeArguments(options.store)[1]!, ...listOwnerKeyOptions(options) };
+}
+
+function listOwnerKeyOptions({ identityFile, keyCommand, passphraseFile }: OwnerKeyOptions): {
   keyFile: string[];
+  keyCommand: string | undefined;
   passphraseFile: string[];
 } {
   return {
-    store: storeArguments(store)[1]!,
-    keyFile: identityFile.map((file) => path.resolve(file)),
+    keyFile: identityFile.filter((file) => !isKeyCommandOutput(file)).map((file) => path.resolve(file)),
+    keyCommand: identityFile.some(isKeyCommandOutput) ? keyCommand : undefined,
     passphraseFile: passphraseFile.map((file) => path.resolve(file)),
   };
 }

@@ -16,10 +16,18 @@ interface SecretText {
 /** The content of pipes that were peeked at, because a pipe can be read only once. */
 const peekedPipes = new Map<string, SecretText>();
 
+/** Secrets that are in no file, by the name that stands for them. */
+const providedSecrets = new Map<string, SecretText>();
+
+/** Makes {@link readSecretFile} return this text for a name, for as long as the process runs. */
+export function provideSecretFile(name: string, text: string): void {
+  providedSecrets.set(name, { text, warnings: [] });
+}
+
 /** Reads a secret file so that {@link readSecretFile} can read it again afterwards, even if it is a pipe. */
 export async function peekSecretFile(file: string, what: string): Promise<string> {
   const read = await readSecretFile(file, what);
-  if (!(await stat(file)).isFile()) peekedPipes.set(file, read);
+  if (!providedSecrets.has(file) && !(await stat(file)).isFile()) peekedPipes.set(file, read);
   return read.text;
 }
 
@@ -36,7 +44,7 @@ export async function readSecretFile(
   what: string,
   options?: DecodeOptions & { readonly isPhrase?: boolean },
 ): Promise<SecretText> {
-  const before = peekedPipes.get(file);
+  const before = providedSecrets.get(file) ?? peekedPipes.get(file);
   if (before !== undefined) {
     peekedPipes.delete(file);
     return before;

@@ -1,0 +1,41 @@
+/* Reads and edits files in the format of systemd's `EnvironmentFile=`, which systemd.exec(5) describes. */
+
+export type Variables = Readonly<Record<string, string>>;
+
+/** A name, and a value that may begin with a quoted part. Quotes and a backslash can continue a value on the next line. */
+const ASSIGNMENT =
+  /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\[^])*)")?((?:[^\\\n]|\\[^])*)(?:\n|$)/gm;
+
+export function parseEnvironmentFile(text: string): Variables {
+  const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
+  return Object.fromEntries(
+    Array.from(normalizeText(text).matchAll(ASSIGNMENT), ([, name, single = '', double = '', plain]) => [
+      name!,
+      single + double.replace(/\\(["\\`$\n])/g, unescape) + plain!.trimEnd().replace(/\\([^])/g, unescape),
+    ]),
+  );
+}
+
+/** Sets variables, or removes those that are undefined. Comments and all other lines stay as they are. */
+export function updateEnvironmentFile(
+  text: string,
+  changes: Readonly<Record<string, string | undefined>>,
+): string {
+  const current = parseEnvironmentFile(text);
+  const formatLine = (name: string): string =>
+    changes[name] === undefined ? '' : `${name}=${quoteValue(changes[name])}\n`;
+  const edited = normalizeText(text).replace(ASSIGNMENT, (line, name: string) =>
+    name in changes && changes[name] !== current[name] ? formatLine(name) : line,
+  );
+  const added = Object.keys(changes).filter((name) => !(name in current));
+  return edited.replace(/[^\n]$/, '$&\n') + added.map(formatLine).join('');
+}
+
+/** A shell reads the result in the same way, so the file can also be sourced. */
+function quoteValue(value: string): string {
+  return /^[\w@%+=:,./-]*$/.test(value) ? value : `"${value.replace(/["\\`$]/g, '\\$&')}"`;
+}
+
+function normalizeText(text: string): string {
+  return text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n');
+}

@@ -1,0 +1,60 @@
+/* The configuration of a host that takes backups. The systemd units and the commands that name no store read the same files. */
+import { readFile, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { type Environment } from '../options/resolve-options.ts';
+import { UsageError } from '../usage-error.ts';
+import { parseEnvironmentFile, type Variables } from './environment-file.ts';
+
+export const CONFIG_FOLDER = '/etc/etcd-kloset';
+
+export const CONFIG_FILES = {
+  variables: 'backup.env',
+  writerKey: 'writer.key',
+  maintenanceKey: 'keeper.key',
+  s3Credentials: 'aws',
+  channels: 'channels.json',
+} as const;
+
+/** The variables that default to a file of the folder, unless that file is missing or empty. */
+const FILE_VARIABLES = {
+  ETCD_KLOSET_WRITER_KEY_FILE: CONFIG_FILES.writerKey,
+  ETCD_KLOSET_KEEPER_KEY_FILE: CONFIG_FILES.maintenanceKey,
+  AWS_SHARED_CREDENTIALS_FILE: CONFIG_FILES.s3Credentials,
+} as const;
+
+export function findConfigFolder(environment: Environment): string {
+  return environment['ETCD_KLOSET_HOST_CONFIG'] || CONFIG_FOLDER;
+}
+
+/**
+ * Returns the host's variables that the environment does not set. A host without a configuration has none.
+ *
+ * @throws UsageError if the configuration cannot be read
+ */
+export async function readHostVariables(environment: Environment): Promise<Variables> {
+  const folder = findConfigFolder(environment);
+  const file = path.join(folder, CONFIG_FILES.variables);
+  const text = await readOptionalFile(file).catch((error: unknown) => {
+    throw new UsageError(
+      `--store is missing, and ${file} cannot be read (${(error as NodeJS.ErrnoException).code!}).`,
+      "To use this host's configuration, run the command as root. Otherwise give --store STORE.",
+    );
+  });
+  if (text === undefined) return {};
+  const variables: Record<string, string> = {};
+  for (const [variable, name] of Object.entries(FILE_VARIABLES)) {
+    const found = await stat(path.join(folder, name)).catch(() => undefined);
+    if (found !== undefined && found.size > 0) variables[variable] = path.join(folder, name);
+  }
+  return Object.fromEntries(
+    Object.entries({ ...variables, ...parseEnvironmentFile(text) }).filter(([name]) => !environment[name]),
+  );
+}
+
+/** @returns undefined if there is no such file */
+export function readOptionalFile(file: string): Promise<string | undefined> {
+  return readFile(file, 'utf8').catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  });
+}

@@ -1,0 +1,80 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import { provideSecretFile } from '@etcd-kloset/kloset';
+import { CliError } from '../cli-error.ts';
+import { type Options } from '../options/option.ts';
+import { type Environment, type ResolvedOptions } from '../options/resolve-options.ts';
+
+/** Messages use this in place of a file name. They do not repeat the command, which may contain a token. */
+const OUTPUT_NAME = '<(--key-command)';
+
+const KEY_OPTIONS = ['keyFile', 'identityFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
+const WRITER_OR_MAINTENANCE_KEY = /^[ \t]*ETCD-KLOSET-.*$/gm;
+
+export function isKeyCommandOutput(file: string): boolean {
+  return file.startsWith(OUTPUT_NAME);
+}
+
+/**
+ * Runs `--key-command`, and adds the keys that it prints to `--key-file`. They stay in memory.
+ *
+ * @throws CliError `keys.command-failed`
+ */
+export async function addKeysFromCommand(
+  resolved: ResolvedOptions<Options>,
+  environment: Environment,
+  signal: AbortSignal,
+): Promise<ResolvedOptions<Options>> {
+  const { values, sourceOf } = resolved;
+  const source = sourceOf('keyCommand');
+  // `recover --undo`, for example, needs neither a store nor a key.
+  const isUnneeded =
+    KEY_OPTIONS.some((name) => sourceOf(name) === 'command line') ||
+    ('store' in values && values['store'] === undefined);
+  if (source === 'environment' && isUnneeded) return resolved;
+  const keys = splitKeys(await runKeyCommand(values['keyCommand'] as string, environment, signal));
+  const files = keys.map((key, index) => {
+    const name = index === 0 ? OUTPUT_NAME : `${OUTPUT_NAME}#${index + 1}`;
+    provideSecretFile(name, key);
+    return name;
+  });
+  const givenFiles = sourceOf('keyFile') === source ? (values['keyFile'] as readonly string[]) : [];
+  return {
+    values: { ...values, keyFile: [...givenFiles, ...files] },
+    sourceOf: (name) => (name === 'keyFile' ? source : sourceOf(name)),
+  };
+}
+
+/** Each writer or maintenance key is one line. The remaining lines are an identity file, unless they are only comments. */
+function splitKeys(output: string): string[] {
+  const remainder = output.replace(WRITER_OR_MAINTENANCE_KEY, '');
+  const keys = [...(output.match(WRITER_OR_MAINTENANCE_KEY) ?? [])];
+  if (/^\s*[^#\s]/m.test(remainder)) keys.push(remainder);
+  if (keys.length === 0) throw commandFailedError('printed no key');
+  return keys;
+}
+
+async function runKeyCommand(
+  command: string,
+  environment: Environment,
+  signal: AbortSignal,
+): Promise<string> {
+  // Standard input may be the data of `import -`. A program that asks for a password uses the terminal itself.
+  const child = spawn('/bin/sh', ['-c', command], {
+    env: environment,
+    stdio: ['ignore', 'pipe', 'inherit'],
+    signal,
+  });
+  const [output] = await Promise.all([text(child.stdout), once(child, 'close')]);
+  if (child.exitCode === 0) return output;
+  throw commandFailedError(
+    child.exitCode === null ? `was ended by ${child.signalCode!}` : `exited with code ${child.exitCode}`,
+  );
+}
+
+function commandFailedError(outcome: string): CliError {
+  return new CliError('keys.command-failed', `the command of --key-command ${outcome}`, {
+    advice: 'It must print the content of a key file to standard output, and exit with code 0.',
+  });
+}
