@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { type OnLoadResult, type Plugin } from 'esbuild';
+import * as archiveFiles from './src/setup/archive-files.ts';
 
 /** The part of protobufjs that turns `.proto` files into JSON. */
 interface Protobuf {
@@ -9,12 +10,17 @@ interface Protobuf {
 }
 
 /**
- * Two packages read files beside their source when they are loaded. A bundle has no such files, so this plugin puts their
+ * Two packages and `archive-files.ts` read files beside their source when they are loaded. A bundle has no such files, so this plugin puts their
  * content into the code. The build fails if a new version of a package reads them differently.
  */
 export const inlinePackageFiles: Plugin = {
   name: 'inline-package-files',
   setup(bundle) {
+    bundle.onLoad({ filter: /cli[\\/]src[\\/]setup[\\/]archive-files\.ts$/ }, () => ({
+      contents: Object.entries(archiveFiles)
+        .map(([name, text]) => `export const ${name} = ${JSON.stringify(text)};`)
+        .join('\n'),
+    }));
     bundle.onLoad({ filter: /ssh2-sftp-client[\\/]src[\\/]index\.js$/ }, async ({ path: file }) => {
       const manifest = await readFile(path.join(file, '../../package.json'), 'utf8');
       const { version } = JSON.parse(manifest) as { version: string };

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline/promises';
 import { printable } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
 import { allCommands, failureExitCode } from './commands/all-commands.ts';
-import { type CommandDefinition } from './commands/command.ts';
+import { type CommandDefinition, type CommandOutcome } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
 import { type Options, variableName } from './options/option.ts';
 import {
@@ -29,6 +29,7 @@ export interface Host {
   readonly signal: AbortSignal;
   /** Receives a function that reports the interrupt, for a process that exits before the command has ended. */
   readonly beforeForcedExit?: (reportInterrupt: () => void) => void;
+  readonly onFailure?: (error: unknown) => void;
 }
 
 /**
@@ -73,6 +74,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
         input: host.stdin?.isTTY === true ? undefined : host.stdin,
         environment,
         signal,
+        runCommand: (inner, innerSignal) => runInnerCommand(inner, { stdout, stderr, environment, signal: innerSignal }),
       });
     } finally {
       report.end();
@@ -100,10 +102,17 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   function reportFailure(thrown: unknown): number {
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
+    host.onFailure?.(error);
     errors.write(formatFailure(error, json, adviseOnFailure?.()));
     const code = exitCodeForError(error);
     return code === 1 ? failureExitCode(words) : code;
   }
+}
+
+async function runInnerCommand(words: readonly string[], host: Host): Promise<CommandOutcome> {
+  let error: unknown;
+  const exitCode = await runCommandLine(words, { ...host, onFailure: (failure) => (error = failure) });
+  return { exitCode, error };
 }
 
 /** A command that needs a store and names none uses the configuration of this host. */

@@ -58,7 +58,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
 async function storeSegments(
   { pending, times, clock }: FollowerState,
   ended: AbortSignal,
-  { inStore, everyMs, note, warn, onPut }: FollowOptions,
+  { inStore, everyMs, firstIntervalMs = everyMs, note, warn, onPut }: FollowOptions,
 ): Promise<void> {
   const begun = new Date();
   let [checkedAt, notedAt] = [Date.now(), Date.now()];
@@ -95,8 +95,8 @@ async function storeSegments(
       pending.remove(next);
     }
   };
-  for (;;) {
-    await pending.waitUntilDue(everyMs, ended);
+  for (let intervalMs = firstIntervalMs; ; intervalMs = everyMs) {
+    await pending.waitUntilDue(intervalMs, ended);
     if (pending.oldestReadySegment() === undefined) break;
     try {
       await inStore(async (cluster) => {

@@ -21,6 +21,8 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   readonly backUp: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
   /** How often buffered changes are stored. */
   readonly everyMs: number;
+  /** When the first changes are stored. Default: `everyMs`. */
+  readonly firstIntervalMs?: number | undefined;
   /** How often the members are asked for a HashKV if no compaction provides one. Default: one hour. */
   readonly hashIntervalMs?: number | undefined;
   /** Stops the follower. It stores its buffered changes first. */

@@ -1,22 +1,25 @@
+type RecoveryCheckName = 'hosts' | 'etcd' | 'api-server' | 'service' | 'leaders' | 'nodes' | 'backups';
+
 /** The result of one check of a recovered cluster. Only `failed` is waited for, and only `failed` can be fatal. */
-export interface Check {
-  readonly name: 'hosts' | 'etcd' | 'api-server' | 'service' | 'leaders' | 'nodes' | 'backups';
+export interface Check<Name extends string = RecoveryCheckName> {
+  readonly name: Name;
   readonly status: 'passed' | 'warning' | 'failed' | 'skipped';
   readonly detail: string;
   /** What to do about a warning or a failure. */
   readonly remedy?: string;
 }
 
-export function hasFailed({ status }: Check): boolean {
+export function hasFailed({ status }: Check<string>): boolean {
   return status === 'failed';
 }
 
+const INDENT = ' '.repeat(23);
 const LABELS = { passed: 'ok', warning: 'warning', failed: 'FAILED', skipped: 'skipped' } as const;
 
-export function formatChecks(checks: readonly Check[]): string {
+export function formatChecks(checks: readonly Check<string>[]): string {
   const lines = checks.flatMap(({ name, status, detail, remedy }) => [
-    `  ${LABELS[status].padEnd(7)}  ${name.padEnd(10)}  ${detail}`,
-    ...(remedy === undefined ? [] : [`${' '.repeat(23)}${remedy}`]),
+    `  ${LABELS[status].padEnd(7)}  ${name.padEnd(10)}  ${detail.replaceAll('\n', `\n${INDENT}`)}`,
+    ...(remedy === undefined ? [] : [`${INDENT}${remedy}`]),
   ]);
   return ['Checks:', ...lines].join('\n');
 }

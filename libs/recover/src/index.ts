@@ -1,14 +1,20 @@
 /* Recovers control-plane hosts from a backup. The SSH transport and the host functions also work without the engine. */
 
+export { type Check, formatChecks, hasFailed } from './check-result.ts';
 export { recover } from './engine/recover.ts';
 export type { OwnerStore, RecoverOptions, RecoverReport, RecoverRequest } from './engine/session.ts';
 export { RecoverError } from './errors.ts';
 export type { HostContext } from './host-context.ts';
+export { PROGRAM_BYTES, RESERVED_BYTES } from './host-folders.ts';
 export { isConnectionSettingsError } from './host/check-member.ts';
 export { findRestoreToolOnHost } from './host/choose-tools.ts';
 export { disarmRestoredAlarms } from './host/disarm-restored-alarms.ts';
 export { compareMembers } from './host/etcd-check.ts';
 export { createHostOperations } from './host/host-operations.ts';
-export { withSshHosts } from './ssh/connect-to-hosts.ts';
+export { isSameMember } from './host/members.ts';
+export { type ProgramResult, runOnHost } from './host/run-on-host.ts';
+export { runOnAll } from './run-on-all.ts';
+export { unreachableError, withSshHosts } from './ssh/connect-to-hosts.ts';
+export { listOwnProgramFiles } from './ssh/program-archive.ts';
 export { serveAgent } from './ssh/serve-agent.ts';
 export { WaitNotices } from './wait-notices.ts';

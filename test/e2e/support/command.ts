@@ -25,8 +25,9 @@ export interface RunningCommand {
 }
 
 /** Starts the CLI in a child process that inherits only a minimal environment. */
-export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {}): RunningCommand {
+export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {}, cwd?: string): RunningCommand {
   const child = spawn(process.execPath, [PROGRAM, ...args], {
+    cwd,
     env: commandEnvironment(env),
     stdio: ['ignore', 'pipe', 'pipe'],
     // With the developer's terminal but no stream on it, the program would behave as under nohup.
@@ -49,9 +50,9 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
  * Runs the CLI to completion. Uses the test process if no other command is running in it, else a child
  * process.
  */
-export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEnv): Promise<CommandResult> {
-  const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env)) : undefined;
-  if (inProcess === undefined) return startCommand(args, env).result;
+export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEnv, cwd?: string): Promise<CommandResult> {
+  const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env), cwd) : undefined;
+  if (inProcess === undefined) return startCommand(args, env, cwd).result;
   const { code, ...output } = await inProcess;
   return requireValidSuggestions(args, { code: code ?? undefined, ...output });
 }

@@ -19,6 +19,9 @@ import {
  */
 const RETRY_TIMEOUT_MS = 30_000;
 
+/** An early first segment shows `status`, and the hosts that stand by, that the follower works. */
+const FIRST_INTERVAL_MS = 10_000;
+
 export const follow: Action<typeof followOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   collectLabels(options.label);
@@ -35,6 +38,7 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   await followCluster({
     connection,
     everyMs: options.interval,
+    firstIntervalMs: FIRST_INTERVAL_MS,
     hashIntervalMs: options.hashInterval,
     signal,
     note: report.note,

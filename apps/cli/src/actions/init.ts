@@ -6,6 +6,7 @@ import {
   createStore,
   KEY_FOLDER,
   KlosetStoreError,
+  type MasterBundle,
   openStore,
   requireHarmlessRules,
   type Store,
@@ -26,6 +27,7 @@ import {
   notPostQuantumWarning,
   type CreatedOwner,
   createOwner,
+  type NewOwner,
   ownerDocument,
   type OwnerOptions,
   planOwners,
@@ -40,7 +42,7 @@ import { warnOncePerRecoveredObject } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** An address is first used here, so an unreachable server is more likely a typing mistake than an outage. */
-const RETRY_TIMEOUT_MS = 5000;
+export const RETRY_TIMEOUT_MS = 5000;
 
 export const init: Action<typeof initOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
@@ -66,40 +68,45 @@ export const init: Action<typeof initOptions> = async (invocation) => {
       await prepareEmptyLocation(storage, report);
       (await requireHarmlessRules(storage, signal)).forEach(report.warn);
       const locks = await testObjectLocks(storage, { report, signal, isNew: true });
-      const identityFiles: string[] = [];
-      try {
-        const bundle = createMasterBundle();
-        const createdOwners: CreatedOwner[] = [];
-        for (const owner of owners) {
-          signal.throwIfAborted();
-          createdOwners.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
-        }
-        const store = await createStore(
-          storage,
-          bundle.store,
-          createdOwners.map(({ keyFile }) => keyFile),
-          undefined,
-          report.warn,
-        );
-        await rememberStore(store, invocation.environment);
-        const warning = notPostQuantumWarning(createdOwners);
-        if (warning !== undefined) report.warn(warning);
-        warnIfNoConditionalWrites(storage, report);
-        report.done({ ...newStoreDocument(store, createdOwners), locks }, () =>
-          formatNewStore(store, createdOwners, locks),
-        );
-        return 0;
-      } catch (error) {
-        if (identityFiles.length > 0) {
-          report.warn(
-            `creating the store failed, but ${identityFiles.join(', ')} was already written. Delete it unless the store turns out to exist`,
-          );
-        }
-        throw error;
-      }
+      const { store, createdOwners } = await createStoreForOwners(storage, owners, invocation);
+      report.done({ ...newStoreDocument(store, createdOwners), locks }, () =>
+        formatNewStore(store, createdOwners, locks),
+      );
+      return 0;
     },
   );
 };
+
+/** Creates a store with new master keys. Call {@link prepareEmptyLocation} first. */
+export async function createStoreForOwners(
+  storage: Storage,
+  owners: readonly NewOwner[],
+  { environment, report, signal }: Pick<Invocation<typeof initOptions>, 'environment' | 'report' | 'signal'>,
+): Promise<{ store: Store; bundle: MasterBundle; createdOwners: readonly CreatedOwner[] }> {
+  const identityFiles: string[] = [];
+  try {
+    const bundle = createMasterBundle();
+    const createdOwners: CreatedOwner[] = [];
+    for (const owner of owners) {
+      signal.throwIfAborted();
+      createdOwners.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
+    }
+    const keyFiles = createdOwners.map(({ keyFile }) => keyFile);
+    const store = await createStore(storage, bundle.store, keyFiles, undefined, report.warn);
+    await rememberStore(store, environment);
+    const warning = notPostQuantumWarning(createdOwners);
+    if (warning !== undefined) report.warn(warning);
+    warnIfNoConditionalWrites(storage, report);
+    return { store, bundle, createdOwners };
+  } catch (error) {
+    if (identityFiles.length > 0) {
+      report.warn(
+        `creating the store failed, but ${identityFiles.join(', ')} was already written. Delete it unless the store turns out to exist`,
+      );
+    }
+    throw error;
+  }
+}
 
 function resolveStoreUrl({
   arguments: [argument],

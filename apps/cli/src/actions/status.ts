@@ -13,7 +13,7 @@ import {
 import { isKlosetError } from '@etcd-kloset/errors';
 import { acknowledge, clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
-import { type Action } from '../commands/command.ts';
+import { type Action, type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
@@ -35,15 +35,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     );
   }
   const now = new Date();
-  const policy = {
-    cluster,
-    now,
-    rpoMs: maxAge,
-    warnAgeMs: warnAge,
-    maxLagMs: maxLag,
-    maxDrillAgeMs: requireDrill,
-    ignoreNamespaces: options.ignoreNamespace,
-  };
+  const policy = toStatusPolicy(options, now);
   const writeMetrics = async (result: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;
     if (!textfile.endsWith('.prom'))
@@ -98,6 +90,23 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   }
   return printResult({ clusters, list }) ? 0 : 1;
 };
+
+type PolicyOption = 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'ignoreNamespace';
+
+export function toStatusPolicy(
+  options: Pick<Invocation<typeof statusOptions>['options'], PolicyOption>,
+  now: Date,
+): StatusOptions {
+  return {
+    cluster: options.cluster,
+    now,
+    rpoMs: options.maxAge,
+    warnAgeMs: options.warnAge,
+    maxLagMs: options.maxLag,
+    maxDrillAgeMs: options.requireDrill,
+    ignoreNamespaces: options.ignoreNamespace,
+  };
+}
 
 async function acknowledgeProblems(
   store: Store,

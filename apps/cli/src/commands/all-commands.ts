@@ -25,6 +25,7 @@ import { recover, recoverAgent } from './recover.ts';
 import { repair } from './repair.ts';
 import { restore } from './restore.ts';
 import { restoreJob } from './restore-job.ts';
+import { runUnit, setup, setupAgent } from './setup.ts';
 import { show } from './show.ts';
 import { snapshots } from './snapshots.ts';
 import { stats } from './stats.ts';
@@ -33,7 +34,7 @@ import { writeBack } from './write-back.ts';
 
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
-  'Back up and restore': [init, backup, follow, importCommand, restore, recover, writeBack, drill],
+  'Back up and restore': [setup, init, backup, follow, importCommand, restore, recover, writeBack, drill],
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, moments],
   'Maintain the store': [
     ...[status, check, repair, copy, forget, prune, pin],
@@ -52,6 +53,8 @@ export const shownCommands: readonly CommandDefinition[] = [
 export const allCommands: readonly CommandDefinition[] = [
   ...shownCommands,
   recoverAgent,
+  setupAgent,
+  runUnit,
   restoreJob,
   unpin,
   stats,

@@ -167,5 +167,5 @@ export const recoverAgent = defineCommand({
   arguments: [],
   options: agentOptions,
   examples: [{ what: 'as `recover --ssh` starts it', line: 'recover-agent --host-root /' }],
-  load: async () => (await import('../actions/recover-agent.ts')).recoverAgent,
+  load: async () => (await import('../actions/agents.ts')).recoverAgent,
 });

@@ -12,7 +12,7 @@ export const CONFIG_FILES = {
   writerKey: 'writer.key',
   maintenanceKey: 'keeper.key',
   s3Credentials: 'aws',
-  channels: 'channels.json',
+  settings: 'setup.json',
 } as const;
 
 /** The variables that default to a file of the folder, unless that file is missing or empty. */

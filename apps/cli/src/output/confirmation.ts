@@ -14,7 +14,7 @@ interface ConfirmationContext {
 export async function requireYes(
   { options, report, ask }: ConfirmationContext,
   text: string,
-  code: 'recover.not-agreed' | 'write-back.not-agreed',
+  code: 'recover.not-agreed' | 'setup.not-agreed' | 'write-back.not-agreed',
 ): Promise<void> {
   report.explain(text);
   if (options.yes === true) return;

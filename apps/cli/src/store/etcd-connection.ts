@@ -28,7 +28,7 @@ export async function etcdConnection({
 }: {
   readonly options: EtcdOptions & PresetOptions;
   readonly sourceOf: (name: keyof typeof etcdOptions) => Source;
-  readonly report: Report;
+  readonly report: Pick<Report, 'warn'>;
   readonly environment: Environment;
 }): Promise<EtcdConnection> {
   checkEtcdctlVariables(environment, sourceOf, report);
@@ -91,7 +91,7 @@ const V2_VARIABLES: Readonly<Record<string, keyof typeof etcdOptions>> = {
 function checkEtcdctlVariables(
   environment: Environment,
   sourceOf: (name: keyof typeof etcdOptions) => Source,
-  { warn }: Report,
+  { warn }: Pick<Report, 'warn'>,
 ): void {
   const supported = Object.values(etcdOptions).flatMap(({ alsoEnv }) => alsoEnv);
   for (const [name, value = ''] of Object.entries(environment)) {
@@ -140,7 +140,7 @@ function resolveTls(options: EtcdOptions): EtcdTls | undefined {
 async function resolveAuth(
   options: EtcdOptions,
   sourceOf: (name: 'user' | 'password' | 'passwordFile') => Source,
-  report: Report,
+  report: Pick<Report, 'warn'>,
 ): Promise<EtcdAuth | undefined> {
   const { user: given, password, passwordFile } = options;
   if (given === undefined) {
@@ -172,7 +172,7 @@ async function resolveAuth(
   return { user, password: await way.read!(), rereadPassword: isInFile ? readFromFile : undefined };
 }
 
-export async function readPassword(file: string, report: Report): Promise<string> {
+export async function readPassword(file: string, report: Pick<Report, 'warn'>): Promise<string> {
   const { passphrase, warnings } = await readPassphraseFile(file, 'password file');
   warnings.forEach(report.warn);
   return passphrase;

@@ -7,6 +7,7 @@ type Values<Name extends string> = { readonly [Key in Name]?: string | number | 
 type Lists<Name extends string> = { readonly [Key in Name]?: string | readonly string[] | undefined };
 
 export interface CommandArguments {
+  setup: readonly [];
   init: readonly [string?];
   backup: readonly [];
   follow: readonly [];
@@ -50,101 +51,105 @@ export interface CommandArguments {
 
 // prettier-ignore
 export interface CommandOptions {
+  'setup':
+    & Flags<'allowDelete' | 'retentionOnly' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
+    & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
     & Flags<'classic' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'follow':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'import':
     & Flags<'skipHashCheck' | 'newCluster' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'recover':
     & Flags<'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'dropOtherMembers' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'write-back':
     & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'resume' | 'targetCluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'resume' | 'targetCluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
   'drill':
     & Flags<'record' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'snapshots':
     & Flags<'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'show':
     & Flags<'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'ls':
     & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'get':
     & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'find':
     & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'export':
     & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'diff':
     & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'log':
     & Flags<'includeNoise' | 'showSecrets' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'storeId'>
+    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore-points':
     & Flags<'prefix' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'at' | 'revision' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'repair':
     & Flags<'readAll' | 'yes' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'tempDir' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'copy':
     & Flags<'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'latest' | 'since' | 'until' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
+    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
     & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
   'forget':
     & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'prune':
     & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'pin':
     & Flags<'undo' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'keys generate':
     & Flags<'json' | 'quiet'>
@@ -155,31 +160,31 @@ export interface CommandOptions {
     & Lists<'credential'>;
   'keys add':
     & Flags<'classic' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'keyCommand' | 'storeId'>
     & Lists<'recipient' | 'newPassphraseFile' | 'generateIdentity' | 'keyFile' | 'passphraseFile'>;
   'keys remove':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'keys rotate':
     & Flags<'classic' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'overlap' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'overlap' | 'keyCommand' | 'storeId'>
     & Lists<'revoke' | 'recipient' | 'newPassphraseFile' | 'generateIdentity' | 'keyFile' | 'passphraseFile'>;
   'keys writer':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'keys keeper':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'output' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'locks list':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'locks extend':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'services check':
     & Flags<'connect' | 'json' | 'quiet'>
@@ -196,7 +201,7 @@ export interface CommandOptions {
     & Values<'output'>;
   'services sign':
     & Flags<'yes' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'signingKeyFile' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'signingKeyFile' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'completion': Record<string, never>;
 }

@@ -19,7 +19,7 @@ import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
 import { redisTlsOptions } from './create-boot.ts';
 
-export { loadConfiguration } from '../config/load-configuration.ts';
+export { configurationFrom, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
 export { findScheduleWarning } from '../config/schedule-warning.ts';
 export { PlatformError } from '../errors.ts';

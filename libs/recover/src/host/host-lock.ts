@@ -74,7 +74,7 @@ function askHolder(address: string): Promise<LockHolder | undefined> {
 }
 
 function describeHolder(holder: LockHolder | undefined): string {
-  return `another \`recover\`${holder === undefined ? '' : `, started by ${holder.operator} at ${holder.since},`}`;
+  return `another \`recover\` or \`setup\`${holder === undefined ? '' : `, started by ${holder.operator} at ${holder.since},`}`;
 }
 
 function lockedError(holder: LockHolder | undefined): RecoverError {

@@ -1,12 +1,9 @@
 import path from 'node:path';
 import { formatBytes, shellCommand } from '@etcd-kloset/errors';
 import { RecoverError } from '../errors.ts';
-import { PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
+import { PROGRAM_BYTES, PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
 import { MARKER } from './message-frames.ts';
 import { type ProgramArchive } from './program-archive.ts';
-
-/** An upper bound for the unpacked program. */
-const PROGRAM_BYTES = 200_000_000;
 
 /** A root shell on a host. The shell reads ahead, so nothing may be sent before it has answered the previous line. */
 export interface RootShell {

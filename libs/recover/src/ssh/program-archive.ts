@@ -52,8 +52,14 @@ async function readArchive(file: string): Promise<ProgramArchive> {
   return { digest: computeDigest([bytes]), read: () => Promise.resolve(bytes) };
 }
 
-/** All parts of the bundled program are in one folder, and this code is one of them. */
-async function describeOwnProgram(): Promise<ProgramArchive> {
+/**
+ * Lists what the `lib` folder of a copy of the running program needs, except package.json.
+ *
+ * @returns the path of each file or folder on this machine, by its name in `lib`
+ * @throws RecoverError `recover.no-tool`
+ */
+export async function listOwnProgramFiles(): Promise<Map<string, string>> {
+  // All parts of the bundled program are in one folder, and this code is one of them.
   const folder = import.meta.dirname;
   if (!existsSync(path.join(folder, 'etcd-kloset.js'))) {
     throw new RecoverError(
@@ -64,28 +70,33 @@ async function describeOwnProgram(): Promise<ProgramArchive> {
       },
     );
   }
-  const names = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
-  const scripts = await Promise.all(names.map((name) => readFile(path.join(folder, name))));
+  const scripts = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
+  const files = new Map(scripts.map((name) => [name, path.join(folder, name)])).set('node', process.execPath);
+  let from = import.meta.filename;
+  for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
+    from = createRequire(from).resolve(`${name}/package.json`);
+    files.set(`node_modules/${name}`, path.dirname(from));
+  }
+  return files;
+}
+
+async function describeOwnProgram(): Promise<ProgramArchive> {
+  const files = await listOwnProgramFiles();
+  const scripts = [...files].filter(([name]) => name.endsWith('.js')).map(([, file]) => readFile(file));
   let packed: Promise<Buffer> | undefined;
   return {
-    digest: computeDigest([process.version, ...scripts]),
-    read: () => (packed ??= packProgramArchive(folder, names)),
+    digest: computeDigest([process.version, ...(await Promise.all(scripts))]),
+    read: () => (packed ??= packProgramArchive(files)),
   };
 }
 
-async function packProgramArchive(folder: string, scripts: readonly string[]): Promise<Buffer> {
+async function packProgramArchive(files: ReadonlyMap<string, string>): Promise<Buffer> {
   const staging = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
   try {
     const lib = path.join(staging, 'program', 'lib');
     await mkdir(path.join(lib, 'node_modules', '@node-rs'), { recursive: true });
     await writeFile(path.join(lib, 'package.json'), '{ "type": "module" }\n');
-    await symlink(process.execPath, path.join(lib, 'node'));
-    for (const name of scripts) await symlink(path.join(folder, name), path.join(lib, name));
-    let from = import.meta.filename;
-    for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
-      from = createRequire(from).resolve(`${name}/package.json`);
-      await symlink(path.dirname(from), path.join(lib, 'node_modules', name));
-    }
+    for (const [name, file] of files) await symlink(file, path.join(lib, name));
     const options = { encoding: 'buffer', maxBuffer: MAX_ARCHIVE_BYTES } as const;
     const { stdout } = await promisify(execFile)('tar', ['-C', staging, '-chf', '-', 'program'], options);
     return await promisify(gzip)(stdout, { level: 1 });

@@ -146,7 +146,7 @@ function resolveRegion(
   };
 }
 
-function findCaFile({ caFile }: S3Address, profile: AwsProfile | undefined): CaFile | undefined {
+export function findCaFile({ caFile }: S3Address, profile: AwsProfile | undefined): CaFile | undefined {
   const settings = {
     'ca-file': caFile,
     AWS_CA_BUNDLE: process.env['AWS_CA_BUNDLE'],

@@ -1,0 +1,33 @@
+/* The commands that `recover --ssh` and `setup --ssh` start on each host. */
+import path from 'node:path';
+import { createHostOperations, serveAgent } from '@etcd-kloset/recover';
+import { type Action, type Invocation } from '../commands/command.ts';
+import { type agentOptions } from '../commands/recover.ts';
+import { errorDocument } from '../output/failure.ts';
+import { createSetupOperations } from '../setup/host-operations.ts';
+import { UsageError } from '../usage-error.ts';
+
+export const recoverAgent: Action<typeof agentOptions> = (invocation) =>
+  serve('recover', createHostOperations, invocation);
+
+export const setupAgent: Action<typeof agentOptions> = (invocation) =>
+  serve('setup', createSetupOperations, invocation);
+
+/** Serves the requests on standard input until the connection ends. */
+async function serve(
+  command: string,
+  createOperations: Parameters<typeof serveAgent>[0],
+  { options, signal }: Invocation<typeof agentOptions>,
+): Promise<never> {
+  if (process.stdin.isTTY)
+    throw new UsageError(`\`${command} --ssh\` starts this command on each host.`, `Run \`${command}\`.`);
+  await serveAgent(createOperations, {
+    files: { root: path.resolve(options.hostRoot ?? '/') },
+    input: process.stdin,
+    output: process.stdout,
+    describeFailure: errorDocument,
+    signal,
+  });
+  // A half-open connection would keep standard input, and with it this process and its lock, alive.
+  process.exit(0);
+}

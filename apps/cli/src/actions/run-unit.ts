@@ -1,0 +1,113 @@
+/* The work of the units that `setup` installs. Every host of a cluster has the same units, and the store shows what is left to do. */
+import { type Evidence } from '@etcd-kloset/catalog';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { findNewestSnapshot, newTimestampedId } from '@etcd-kloset/kloset';
+import { Channel } from '@etcd-kloset/notify';
+import { redactUrl } from '@etcd-kloset/storage';
+import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
+import { type runUnitOptions } from '../commands/setup.ts';
+import { type HostSettings, readHostSettings, toChannelSettings } from '../host/host-settings.ts';
+import { monitorCluster, reportUnitOutcome } from '../host/notifications.ts';
+import { followOrStandBy } from '../host/standby.ts';
+import { readEtcdClusterId, type UnitInvocation, withCluster } from '../host/unit-context.ts';
+import { errorDocument } from '../output/failure.ts';
+import { UsageError } from '../usage-error.ts';
+
+const HOUR_MS = 3_600_000;
+
+const TASKS = new Map<string, (invocation: UnitInvocation, settings: HostSettings) => Promise<ExitCode>>([
+  ['backup', backUpIfDue],
+  ['follow', (invocation, { name }) => followOrStandBy(invocation, name)],
+  ['status', monitorCluster],
+  ['maintenance', maintainStore],
+  ['test-notification', sendTestNotifications],
+]);
+
+export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
+  const task = TASKS.get(invocation.arguments[0]!);
+  if (task === undefined) throw new UsageError(`TASK is not one of: ${[...TASKS.keys()].join(', ')}.`);
+  return task(invocation, await readHostSettings(invocation.environment));
+};
+
+async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
+  const { options, report, signal, runCommand } = invocation;
+  const snapshot = await findSnapshotOfThisHour(invocation).catch((error: unknown) => {
+    // The backup reports the cause, and retries for longer.
+    if (isKlosetError(error) && !signal.aborted) return undefined;
+    throw error;
+  });
+  if (snapshot !== undefined) report.note(`no backup is due: the snapshot of this hour is ${snapshot}`);
+  const outcome: CommandOutcome =
+    snapshot === undefined ? await runCommand(['backup', '--require-proof'], signal) : { exitCode: 0 };
+  signal.throwIfAborted();
+  const store = redactUrl(options.store);
+  const lastFailure = { ...describeFailure('backup', outcome, settings), at: new Date().toISOString() };
+  const evidence: Evidence = {
+    clusters: [{ name: options.cluster ?? '', store, policy: {}, backups: undefined, lastFailure }],
+    stores: [],
+  };
+  // The status unit reports an unreachable store.
+  if (lastFailure.code !== 'storage.unreachable')
+    await reportUnitOutcome(invocation, settings, outcome.exitCode === 0 ? undefined : evidence);
+  return outcome.exitCode === 0 ? 0 : 1;
+}
+
+/** A recovered cluster has a new id, so the snapshots from before a recovery do not count. */
+async function findSnapshotOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
+  const clusterId = await readEtcdClusterId(invocation);
+  const startMs = Date.now() - (Date.now() % HOUR_MS);
+  const summary = await withCluster(invocation, (cluster) =>
+    findNewestSnapshot(cluster, ({ proof, etcd }) => proof === 'proven' && etcd.clusterId === clusterId, {
+      after: newTimestampedId(new Date(startMs - 1)),
+      before: newTimestampedId(new Date(startMs + HOUR_MS)),
+      limit: 1,
+    }),
+  );
+  return summary?.id;
+}
+
+/** A step that fails does not keep the others from running. */
+async function maintainStore(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
+  const { options, signal, runCommand } = invocation;
+  const steps = [
+    { task: 'lock extension', isEnabled: settings.extendsLocks, words: ['locks', 'extend'] },
+    { task: 'retention', isEnabled: settings.prunes, words: ['forget', ...settings.retention, '--prune'] },
+    { task: 'check', isEnabled: true, words: ['check', '--read-all-within', '30d'] },
+  ];
+  const failedTasks = [];
+  for (const { task, words } of steps.filter(({ isEnabled }) => isEnabled)) {
+    const outcome = await runCommand(words, signal);
+    signal.throwIfAborted();
+    if (outcome.exitCode !== 0) failedTasks.push({ task, ...describeFailure(words[0]!, outcome, settings) });
+  }
+  const evidence = { clusters: [], stores: [{ name: redactUrl(options.store), failedTasks }] };
+  await reportUnitOutcome(invocation, settings, failedTasks.length === 0 ? undefined : evidence);
+  return failedTasks.length === 0 ? 0 : 1;
+}
+
+function describeFailure(
+  command: string,
+  { exitCode, error }: CommandOutcome,
+  { name }: HostSettings,
+): { code: string; message: string; advice: string } {
+  const { code, message, advice } =
+    error === undefined
+      ? { code: 'exit-code', message: `${command} exited with code ${exitCode}`, advice: null }
+      : errorDocument(error);
+  return { code, message: `on ${name}, ${message}`, advice: advice ?? `Read the journal of ${name}.` };
+}
+
+async function sendTestNotifications(
+  { report, signal }: UnitInvocation,
+  { name, channels }: HostSettings,
+): Promise<ExitCode> {
+  const results = await Promise.allSettled(
+    channels.map((channel) => new Channel(toChannelSettings(channel)).sendTest(`setup on ${name}`, signal)),
+  );
+  for (const [index, result] of results.entries()) {
+    if (result.status === 'fulfilled') continue;
+    const { message, advice } = errorDocument(result.reason);
+    report.warn(`${channels[index]!.name}: ${message} ${advice ?? ''}`);
+  }
+  return results.every(({ status }) => status === 'fulfilled') ? 0 : 1;
+}

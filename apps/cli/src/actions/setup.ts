@@ -1,0 +1,142 @@
+import { formatNameList } from '@etcd-kloset/errors';
+import { clusterByName, ownerRing } from '@etcd-kloset/kloset';
+import { formatChecks, hasFailed, runOnAll, WaitNotices } from '@etcd-kloset/recover';
+import { toPortableAddress } from '@etcd-kloset/storage';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { CliError } from '../cli-error.ts';
+import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { retentionOptions, type setupOptions } from '../commands/setup.ts';
+import { flagName } from '../options/option.ts';
+import { requireYes } from '../output/confirmation.ts';
+import { checkInstallation, type SetupCheck } from '../setup/check-hosts.ts';
+import { confirmPlan, findHostPolicy, findRetentionCommand, formatPolicy } from '../setup/confirm-plan.ts';
+import { buildHostFiles } from '../setup/host-files.ts';
+import { type Host, requireNoForeignUnits, type Session, withHosts } from '../setup/hosts.ts';
+import { withOwnerStore } from '../setup/owner-store.ts';
+import { isConfigured, type Plan, planSetup } from '../setup/plan.ts';
+import { describeExposure, describeLock } from '../setup/protection.ts';
+import { writeRecoverySheet } from '../setup/recovery-sheet.ts';
+import { startAndTest } from '../setup/start-and-test.ts';
+import { UsageError } from '../usage-error.ts';
+
+export const setup: Action<typeof setupOptions> = async (invocation) => {
+  requireCompatibleSetupOptions(invocation);
+  const { options, report, ask } = invocation;
+  const waits = new WaitNotices(report.note);
+  const session: Session = {
+    ...invocation,
+    waits,
+    ask: ask && ((question) => waits.pauseFor(ask(question))),
+    report: {
+      ...report,
+      note(sentence) {
+        waits.noteOutput();
+        report.note(sentence);
+      },
+    },
+  };
+  try {
+    return await withHosts(session, async (hosts, unreachable) => {
+      if (options.remove === true) return removeInstallation(session, hosts);
+      if (options.check !== true) return install(session, await confirmPlan(session, await planSetup(session, hosts)));
+      const checks: SetupCheck[] = [
+        ...unreachable.map(({ name, reason }) => ({ name: 'hosts', status: 'failed', detail: `${name}: ${reason}` }) as const),
+        ...(await checkInstallation(session, hosts)),
+      ];
+      const ok = !checks.some(hasFailed);
+      // --json: with --check
+      report.answer({ ok, checks }, () => formatChecks(checks));
+      return ok ? 0 : 1;
+    });
+  } finally {
+    waits.stop();
+  }
+};
+
+function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof setupOptions>): void {
+  if (sourceOf('ssh') === 'command line' && options.ssh.length === 0) throw new UsageError('--ssh names no host.');
+  const repeated = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
+  if (repeated !== undefined) throw new UsageError(`${repeated} is named twice.`, 'Name each host once.');
+  const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
+  const changes = ['heartbeat', 'notify', 'hostCredentials', 'allowDelete', ...Object.keys(retentionOptions)];
+  const conflict = otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
+  if (mode !== undefined && conflict !== undefined)
+    throw new UsageError(`--${mode} and ${flagName(conflict)} cannot be combined.`);
+}
+
+function install(session: Session, plan: Plan): Promise<ExitCode> {
+  const { report } = session;
+  const { role, hosts, address, survey, cluster } = plan;
+  report.adviseOnFailure(() => 'The setup is not complete. Correct the cause, and run the same command again.');
+  return withOwnerStore<ExitCode>(session, address, survey, async (store, bundle) => {
+    const sheet = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
+    report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
+    await runOnAll(session, hosts, (host) => host.run.install(buildHostFiles(plan, host, bundle)));
+    const backups = role === 'member' ? clusterByName(store, ownerRing(bundle), cluster!) : undefined;
+    const checks = [...(await startAndTest(session, plan, backups)), checkProtection(plan)];
+    const ok = !checks.some(hasFailed);
+    report.answer(
+      {
+        ok,
+        store: toPortableAddress(store.storage.url),
+        storeId: store.id,
+        cluster: cluster ?? null,
+        hosts: hosts.map(({ name }) => name),
+        lock: plan.protection.lock ?? null,
+        policy: findHostPolicy(plan) ?? null,
+        retentionCommand: findRetentionCommand(plan) ?? null,
+        recoverySheet: sheet ?? null,
+        checks,
+      },
+      () => [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, ok)].join('\n\n'),
+    );
+    return ok ? 0 : 1;
+  });
+}
+
+function checkProtection({ protection, address }: Plan): SetupCheck {
+  return protection.lock === undefined
+    ? { name: 'protection', status: 'warning', detail: describeExposure(protection, detectStorageKind(address)!) }
+    : { name: 'protection', status: 'passed', detail: describeLock(protection.lock) };
+}
+
+function listNextSteps({ options }: Session, plan: Plan, sheet: string | undefined): string[] {
+  const [policy, retentionCommand] = [findHostPolicy(plan), findRetentionCommand(plan)];
+  const newKey = plan.survey.newOwners.find((owner) => owner.kind === 'identity')?.file;
+  const hasOperatorCredentials = plan.hosts.some(({ access }) => access.origin === 'this machine');
+  const policyAdvice = hasOperatorCredentials
+    ? "The hosts have this machine's access key. If it allows more than this policy, replace it with --host-credentials:"
+    : "The hosts' credentials need only this policy:";
+  return [
+    policy && `${policyAdvice}\n${formatPolicy(policy)}`,
+    retentionCommand &&
+      `The hosts delete nothing, so the store grows. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
+    sheet &&
+      `Keep the owner key${newKey === undefined ? '' : ` ${newKey}`} and the recovery sheet ${sheet} in two places outside the cluster. ` +
+        `Without the key, no backup can be restored.${options.ssh.length === 0 ? ' Then delete the key from this host.' : ''}`,
+  ].filter((step) => step !== undefined);
+}
+
+function formatVerdict({ role, cluster }: Plan, ok: boolean): string {
+  if (!ok) return 'The setup is not complete. Correct what has failed, and run the same command again.';
+  return role === 'member' ? `The cluster ${cluster!} is backed up.` : 'Retention is installed.';
+}
+
+async function removeInstallation(session: Session, hosts: readonly Host[]): Promise<ExitCode> {
+  requireNoForeignUnits(hosts);
+  // An interrupted removal may have left only the program.
+  const installed = hosts.filter((host) => isConfigured(host) || host.program.state !== 'missing');
+  const names = installed.map(({ name }) => name);
+  if (installed.length === 0) {
+    throw new CliError('setup.not-installed', `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`);
+  }
+  await requireYes(
+    session,
+    `Plan: stop all backups on ${formatNameList(names)}, and remove the units, keys, credentials and program there. The store stays.`,
+    'setup.not-agreed',
+  );
+  await runOnAll(session, installed, ({ run }) => run.remove());
+  // --json: with --remove
+  session.report.done({ removed: names }, () => `removed the installation from ${formatNameList(names)}; the store is unchanged`);
+  return 0;
+}

@@ -1,0 +1,112 @@
+import { confirmation, flag, value } from '../options/option.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  etcdOptions,
+  keyOptions,
+  optionalStoreOption,
+  outputOptions,
+  ownerKeyOptions,
+  storeOption,
+} from '../options/shared-options.ts';
+import { defineCommand } from './command.ts';
+import { forgetOptions } from './forget.ts';
+import { agentOptions, recoverOptions } from './recover.ts';
+import { statusOptions } from './status.ts';
+
+export const retentionOptions = {
+  keepHourly: forgetOptions.keepHourly,
+  keepDaily: forgetOptions.keepDaily,
+  keepWeekly: forgetOptions.keepWeekly,
+  keepMonthly: forgetOptions.keepMonthly,
+  keepYearly: forgetOptions.keepYearly,
+} as const;
+
+export const setupOptions = {
+  ...optionalStoreOption,
+  ...clusterOption,
+  ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
+  heartbeat: value('URL', 'ping this URL of healthchecks.io or a similar service while the backups are healthy'),
+  notify: value('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
+    completes: 'file',
+  }),
+  hostCredentials: value(
+    'FILE',
+    "the AWS credentials file for the hosts (default: keep theirs, or copy this machine's access key)",
+    undefined,
+    { completes: 'file' },
+  ),
+  allowDelete: confirmation('let the hosts delete backups that no Object Lock protects, and apply retention'),
+  retentionOnly: flag('install only retention and checks, on a machine outside the cluster', {
+    commandLineOnly: true,
+  }),
+  ...retentionOptions,
+  check: flag('only check the installation', { commandLineOnly: true }),
+  remove: flag('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
+  yes: recoverOptions.yes,
+  member: recoverOptions.member,
+  sshProgram: recoverOptions.sshProgram,
+  hostRoot: { ...recoverOptions.hostRoot, hidden: true },
+  ...ownerKeyOptions,
+  ...outputOptions,
+} as const;
+
+export const setup = defineCommand({
+  name: 'setup',
+  about: 'protect one cluster: create the store, and install backups and monitoring on its hosts',
+  details: `Shows a plan and asks first. It then installs hourly snapshots, continuous backup, retention, checks and
+notifications on every host, and tests them. The hosts share the work, and take over from each other.
+
+The owner key stays on this machine. Without a key option it is identity.txt, which is generated for a new store. The
+cluster is named after the last part of the store's address, unless you give --cluster. If the bucket has Object Lock, backups are
+locked for 30 days in compliance mode, unless the address or the bucket sets other terms. Retention keeps 48 hourly, 14
+daily, 8 weekly and 12 monthly snapshots, unless you give --keep options.
+
+Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are.`,
+  arguments: [],
+  options: setupOptions,
+  examples: [
+    {
+      what: 'three control-plane hosts, from your workstation',
+      line: "setup --ssh cp1,cp2,cp3 --store 's3://etcd-backups/prod?region=eu-central-1' --heartbeat https://hc-ping.com/UUID",
+    },
+    { what: "replace the hosts' credentials", line: 'setup --ssh cp1,cp2,cp3 --host-credentials aws' },
+    { what: 'check the installation', line: 'setup --ssh cp1,cp2,cp3 --check' },
+  ],
+  load: async () => (await import('../actions/setup.ts')).setup,
+});
+
+export const setupAgent = defineCommand({
+  name: 'setup-agent',
+  about: 'serve `setup --ssh`, which starts this command on each host',
+  arguments: [],
+  options: agentOptions,
+  examples: [{ what: 'as `setup --ssh` starts it', line: 'setup-agent --host-root /' }],
+  load: async () => (await import('../actions/agents.ts')).setupAgent,
+});
+
+export const healthOptions = {
+  maxAge: statusOptions.maxAge,
+  warnAge: statusOptions.warnAge,
+  maxLag: statusOptions.maxLag,
+  requireDrill: statusOptions.requireDrill,
+  ignoreNamespace: statusOptions.ignoreNamespace,
+} as const;
+
+export const runUnitOptions = {
+  ...storeOption,
+  ...clusterOption,
+  ...healthOptions,
+  ...etcdOptions,
+  ...cacheOptions,
+  ...keyOptions,
+} as const;
+
+export const runUnit = defineCommand({
+  name: 'run-unit',
+  about: 'do the work of a systemd unit that `setup` has installed',
+  arguments: [{ name: 'TASK', about: 'the work to do', completes: 'nothing' }],
+  options: runUnitOptions,
+  examples: [{ what: 'as etcd-backup.service starts it', line: 'run-unit backup' }],
+  load: async () => (await import('../actions/run-unit.ts')).runUnit,
+});

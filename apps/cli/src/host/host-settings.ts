@@ -1,0 +1,52 @@
+/* What `setup` has decided for a host, and what its units do. The file is a stored format, and only `setup` writes it. */
+import path from 'node:path';
+import { type ChannelSettings } from '@etcd-kloset/notify';
+import { CliError } from '../cli-error.ts';
+import { type Environment } from '../options/resolve-options.ts';
+import { CONFIG_FILES, findConfigFolder, readOptionalFile } from './host-configuration.ts';
+
+/** A `member` host runs etcd and backs it up. A `retention` machine only maintains the store. */
+export type HostRole = 'member' | 'retention';
+
+/** A notification channel, with the content of the files that its configuration names. */
+export interface HostChannel extends Omit<ChannelSettings, 'selects' | 'readSecrets'> {
+  readonly secrets: ReturnType<ChannelSettings['readSecrets']>;
+}
+
+export interface HostSettings {
+  readonly role: HostRole;
+  /** The name of the host's etcd member, which is unique in the cluster, or else the host name. */
+  readonly name: string;
+  /** The `--keep-…` arguments of `forget`. */
+  readonly retention: readonly string[];
+  /** Whether this host applies the retention rules. */
+  readonly prunes: boolean;
+  /** The id of the store from which the operator has allowed this host to delete. */
+  readonly mayDeleteFrom?: string | undefined;
+  readonly extendsLocks: boolean;
+  readonly channels: readonly HostChannel[];
+}
+
+/** @throws CliError `setup.not-installed` */
+export async function readHostSettings(environment: Environment): Promise<HostSettings> {
+  const file = path.join(findConfigFolder(environment), CONFIG_FILES.settings);
+  const settings = parseHostSettings(await readOptionalFile(file));
+  if (settings !== undefined) return settings;
+  throw new CliError('setup.not-installed', `${file} is missing or damaged`, {
+    advice: 'Run `etcd-kloset setup` again.',
+  });
+}
+
+/** @returns undefined for a missing or damaged file, which `setup` then replaces */
+export function parseHostSettings(text: string | undefined): HostSettings | undefined {
+  try {
+    const settings = JSON.parse(text ?? 'null') as HostSettings | null;
+    return Array.isArray(settings?.channels) && Array.isArray(settings.retention) ? settings : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function toChannelSettings({ secrets, ...channel }: HostChannel): ChannelSettings {
+  return { ...channel, readSecrets: () => secrets };
+}

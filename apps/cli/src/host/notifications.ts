@@ -1,0 +1,143 @@
+/*
+ * Notifies the channels without the services.
+ *
+ * The problems that the store shows are the same for all hosts, so the hosts take turns and share one state in the store. A failure of
+ * a unit concerns one host, and may be that it cannot reach the store, so each unit reports its failures with a state of its own.
+ */
+import { rename, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import {
+  type Evidence,
+  listProblems,
+  listProblemsOfUnavailableStore,
+  type ProblemList,
+  readStoreStatus,
+} from '@etcd-kloset/catalog';
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
+import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { toStatusPolicy } from '../actions/status.ts';
+import { type ExitCode } from '../commands/command.ts';
+import { UsageError } from '../usage-error.ts';
+import { readOptionalFile } from './host-configuration.ts';
+import { type HostChannel, type HostSettings, toChannelSettings } from './host-settings.ts';
+import { type UnitInvocation, withCluster } from './unit-context.ts';
+
+/** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
+export async function monitorCluster(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
+  const { options, report, signal } = invocation;
+  const policy = toStatusPolicy(options, new Date());
+  const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
+    const state = await openSharedState(invocation, cluster);
+    const previous = (await state.load())?.list;
+    const { list } = await readStoreStatus(cluster.store, cluster.ring, { ...policy, cluster: name, previous });
+    for (const { cause } of list.problems) report.warn(cause);
+    return notify(invocation, state, list, settings.channels);
+  };
+  let isUpToDate: boolean;
+  try {
+    isUpToDate = await withCluster(invocation, notifyOfProblems);
+  } catch (error) {
+    if (!isKlosetError(error) || signal.aborted) throw error;
+    const failure = {
+      code: error.code,
+      message: `${settings.name} cannot use it: ${error.message}`,
+      advice: error.advice,
+    };
+    const state = openLocalState(invocation, 'failure');
+    const previous = (await state.load())?.list;
+    const list = listProblemsOfUnavailableStore(redactUrl(options.store), failure, { ...policy, previous });
+    await notify(invocation, state, list, settings.channels);
+    throw error;
+  }
+  return (await reportUnitOutcome(invocation, settings, undefined)) && isUpToDate ? 0 : 1;
+}
+
+/**
+ * Notifies the channels that this unit has failed, or that it works again. Heartbeats report only the cluster's health.
+ *
+ * @param failure undefined after a success
+ * @returns whether every channel is up to date
+ */
+export async function reportUnitOutcome(
+  invocation: UnitInvocation,
+  { channels }: HostSettings,
+  failure: Evidence | undefined,
+): Promise<boolean> {
+  const state = openLocalState(invocation, 'failure');
+  const previous = failure && (await state.load())?.list;
+  const list = listProblems(failure ?? { clusters: [], stores: [] }, { now: new Date(), previous });
+  const others = channels.filter(({ format }) => format !== 'heartbeat');
+  return notify(invocation, state, list, others);
+}
+
+function notify(
+  { options, report, signal }: UnitInvocation,
+  state: NotifierStateStore,
+  list: ProblemList,
+  channels: readonly HostChannel[],
+): Promise<boolean> {
+  const notifier = new Notifier(state, {
+    onAttempt: (channel, failure) => {
+      if (failure !== undefined) report.warn(`${channel} was not notified: ${describeError(failure.error)}`);
+    },
+  });
+  const round = {
+    list,
+    labels: new Map(options.cluster === undefined ? [] : [[options.cluster, {}]]),
+    channels: channels.map(toChannelSettings),
+    findStoreAddress: () => toPortableAddress(options.store),
+  };
+  return notifier.notify(round, signal);
+}
+
+/** The local copy keeps a host from repeating itself while the store rejects writes. The higher revision applies. */
+async function openSharedState(invocation: UnitInvocation, cluster: Cluster): Promise<NotifierStateStore> {
+  const local = openLocalState(invocation, `cluster-${cluster.id}`);
+  const stored = toState(await readMonitoringRecord(cluster, 'notified'));
+  let storedRevision = stored?.revision ?? 0;
+  return {
+    async load() {
+      const copy = await local.load();
+      return copy !== undefined && copy.revision >= storedRevision ? copy : stored;
+    },
+    async save(state) {
+      await local.save(state);
+      if (state.revision <= storedRevision) return;
+      try {
+        await writeMonitoringRecord(cluster, 'notified', state);
+        storedRevision = state.revision;
+      } catch (error) {
+        if (!isKlosetError(error)) throw error;
+        invocation.report.warn(`other hosts may repeat a notification: ${error.message}`);
+        // Further attempts would only delay the notifications of this round.
+        storedRevision = Infinity;
+      }
+    },
+  };
+}
+
+/** A full disk or a damaged file may repeat a notification, but never prevents one. */
+function openLocalState({ environment, report }: UnitInvocation, name: string): NotifierStateStore {
+  const folder = environment['STATE_DIRECTORY'];
+  if (folder === undefined)
+    throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
+  const file = path.join(folder, `${name}.json`);
+  const warn = (error: unknown): undefined => void report.warn(`${file}: ${describeError(error)}`);
+  return {
+    load: () =>
+      readOptionalFile(file)
+        .then((text) => toState(JSON.parse(text ?? 'null')))
+        .catch(warn),
+    save: (state) =>
+      writeFile(`${file}.new`, JSON.stringify(state))
+        .then(() => rename(`${file}.new`, file))
+        .catch(warn),
+  };
+}
+
+function toState(value: unknown): NotifierState | undefined {
+  const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
+  return typeof revision === 'number' && typeof channels === 'object' ? (value as NotifierState) : undefined;
+}

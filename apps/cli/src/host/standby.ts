@@ -1,0 +1,116 @@
+/*
+ * Runs continuous backup on one host of a cluster, while the others stand by.
+ *
+ * The change log itself shows whether a follower is alive, because each segment names the time of the next. A host that takes over
+ * stores a claim, and the newest claim applies. Two followers at once are safe, so no decision depends on exact clocks.
+ */
+import { findFollowerLiveness } from '@etcd-kloset/catalog';
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { type Cluster, readMonitoringRecord, readNewestSegments, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { pollUntil } from '@etcd-kloset/timing';
+import { type ExitCode } from '../commands/command.ts';
+import { readEtcdClusterId, type UnitInvocation, withCluster } from './unit-context.ts';
+
+/** The time for a follower that has started or restarted to store its first segment. */
+const START_MS = 90_000;
+const STANDBY_POLL_MS = 10_000;
+const ACTIVE_POLL_MS = 60_000;
+/** Even an idle follower stores several segments in this time. */
+const RECENT_MS = 15 * 60_000;
+
+export interface FollowerEvidence {
+  readonly claim: { readonly host: string; readonly atMs: number } | undefined;
+  /** When the next segment is due. Undefined if there is no recent one. */
+  readonly segmentDueMs: number | undefined;
+}
+
+/** The time from which a standby host may take over. */
+export function findTakeoverTime({ claim, segmentDueMs = 0 }: FollowerEvidence, nowMs: number): number {
+  if (claim === undefined) return 0;
+  // A time far in the future comes from a wrong clock, and must not keep every host waiting.
+  const startedByMs = claim.atMs > nowMs + START_MS ? 0 : claim.atMs + START_MS;
+  return Math.max(startedByMs, segmentDueMs);
+}
+
+/** While no segment arrives, a follower continues despite a newer claim. Otherwise hosts could keep interrupting a slow base snapshot. */
+export function isReplaced({ claim, segmentDueMs = 0 }: FollowerEvidence, host: string, nowMs: number): boolean {
+  return claim !== undefined && claim.host !== host && nowMs <= segmentDueMs;
+}
+
+/** Alternates between standing by and following, until the signal is aborted or the follower fails. */
+export async function followOrStandBy(invocation: UnitInvocation, host: string): Promise<ExitCode> {
+  const { report, signal, runCommand } = invocation;
+  for (;;) {
+    try {
+      await waitForTakeover(invocation, host);
+    } catch (error) {
+      if (signal.aborted) return 0;
+      throw error;
+    }
+    report.note(`${host} runs continuous backup`);
+    const stop = new AbortController();
+    const stopSignal = AbortSignal.any([signal, stop.signal]);
+    const replacement = pollUntil(
+      tolerateOutages(invocation, async () =>
+        isReplaced(await withCluster({ ...invocation, signal: stopSignal }, readEvidence), host, Date.now()),
+      ),
+      { intervalMs: ACTIVE_POLL_MS, signal: stopSignal },
+    )
+      .catch(() => false)
+      .finally(() => stop.abort());
+    const { exitCode } = await runCommand(['follow'], stopSignal);
+    stop.abort();
+    if (!(await replacement)) return exitCode === 0 ? 0 : 1;
+    report.note('another host has taken over continuous backup');
+  }
+}
+
+async function waitForTakeover(invocation: UnitInvocation, host: string): Promise<void> {
+  const { report, signal } = invocation;
+  let takeoverMs = 0;
+  let activeHost: string | undefined;
+  const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
+    const evidence = await readEvidence(cluster);
+    if (evidence.claim?.host === host) return true;
+    if (evidence.claim?.host !== activeHost) report.note(`standing by for ${evidence.claim?.host ?? 'no host'}`);
+    activeHost = evidence.claim?.host;
+    takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_MS);
+    if (Date.now() < takeoverMs) return false;
+    // The claim of a host that cannot reach etcd would only delay the others.
+    await readEtcdClusterId(invocation);
+    await writeMonitoringRecord(cluster, 'follower', { host, atMs: Date.now() });
+    return (await readClaim(cluster))?.host === host;
+  };
+  await pollUntil(
+    tolerateOutages(invocation, async () => Date.now() >= takeoverMs && withCluster(invocation, takeOverIfDue)),
+    { intervalMs: STANDBY_POLL_MS, signal },
+  );
+}
+
+async function readEvidence(cluster: Cluster): Promise<FollowerEvidence> {
+  const claim = await readClaim(cluster);
+  const segments = await readNewestSegments(cluster, new Date(Date.now() - RECENT_MS), undefined);
+  const liveness = findFollowerLiveness(segments);
+  return {
+    claim,
+    // A follower that was stopped names no time. It is usually being restarted.
+    segmentDueMs: liveness && (liveness.nextRecordBy?.getTime() ?? +liveness.upToDateAt + START_MS),
+  };
+}
+
+async function readClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
+  const { host, atMs } = ((await readMonitoringRecord(cluster, 'follower')) ?? {}) as Record<string, unknown>;
+  return typeof host === 'string' && typeof atMs === 'number' ? { host, atMs } : undefined;
+}
+
+/** While etcd or the store is unavailable, a host keeps its role. Each cause is logged once. */
+function tolerateOutages({ report }: UnitInvocation, probe: () => Promise<boolean>): () => Promise<boolean> {
+  let lastCode: string | undefined;
+  return () =>
+    probe().catch((error: unknown) => {
+      if (!isKlosetError(error)) throw error;
+      if (error.code !== lastCode) report.warn(describeError(error));
+      lastCode = error.code;
+      return false;
+    });
+}

@@ -1,0 +1,31 @@
+import { connectEtcd } from '@etcd-kloset/etcd';
+import { type Cluster, clusterByName } from '@etcd-kloset/kloset';
+import { type Invocation } from '../commands/command.ts';
+import { type runUnitOptions } from '../commands/setup.ts';
+import { requireClusterName } from '../store/cluster-name.ts';
+import { etcdConnection } from '../store/etcd-connection.ts';
+import { withStore } from '../store/with-store.ts';
+
+export type UnitInvocation = Invocation<typeof runUnitOptions>;
+
+/** The next attempt is never far away, and a round of monitoring must end before that of the next host. */
+const RETRY_TIMEOUT_MS = 20_000;
+
+/** Opens the cluster's part of the store. */
+export function withCluster<Result>(
+  invocation: UnitInvocation,
+  work: (cluster: Cluster, name: string) => Promise<Result>,
+): Promise<Result> {
+  const options = { ...invocation.options, retryTimeout: RETRY_TIMEOUT_MS };
+  return withStore({ ...invocation, options }, 'read', async (store, ring) => {
+    const name = await requireClusterName(options.cluster, ring, store);
+    return work(clusterByName(store, ring, name), name);
+  });
+}
+
+/** @throws EtcdError if this host cannot reach etcd */
+export async function readEtcdClusterId(invocation: UnitInvocation): Promise<string> {
+  const client = await connectEtcd({ ...(await etcdConnection(invocation)), signal: invocation.signal });
+  client.close();
+  return client.clusterId;
+}

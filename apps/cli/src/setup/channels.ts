@@ -1,0 +1,57 @@
+import { configurationFrom, listChannelSettings, loadConfiguration } from '@etcd-kloset/platform/configuration';
+import { type HostChannel } from '../host/host-settings.ts';
+import { UsageError } from '../usage-error.ts';
+import { type Session } from './hosts.ts';
+
+const HEARTBEAT = 'heartbeat';
+
+/**
+ * Returns the channels for the hosts. `--heartbeat` replaces the channel of that name, and `--notify` all others.
+ *
+ * @param installed undefined if `setup` has not run before
+ */
+export async function planChannels(
+  { options, ask }: Pick<Session, 'options' | 'ask'>,
+  installed: readonly HostChannel[] | undefined,
+): Promise<HostChannel[]> {
+  const isMissing = installed === undefined && options.notify === undefined && options.yes !== true;
+  const url =
+    options.heartbeat ??
+    (isMissing ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim() : undefined);
+  const channels = [
+    ...(installed ?? []).filter(({ name }) => options.notify === undefined || name === HEARTBEAT),
+    ...(options.notify === undefined ? [] : readChannels(options.notify)),
+    ...(url ? createHeartbeat(url) : []),
+  ];
+  return [...new Map(channels.map((channel) => [channel.name, channel])).values()];
+}
+
+function readChannels(file: string): HostChannel[] {
+  const config = loadConfiguration(file, {});
+  if (config.webhooks.length > 0) return toHostChannels(config);
+  throw new UsageError(`${file} has no webhook.`, 'List the channels below `webhooks`.');
+}
+
+function createHeartbeat(url: string): HostChannel[] {
+  if (!/^https?:\/\//.test(url)) throw new UsageError('The heartbeat URL does not begin with https:// or http://.');
+  // The operator has typed the address, so it may be a private one.
+  return toHostChannels(
+    configurationFrom({ webhooks: [{ name: HEARTBEAT, format: 'heartbeat', url, allowPrivate: true }] }),
+  );
+}
+
+/** The hosts have one cluster, so labels select nothing. */
+function toHostChannels(config: Parameters<typeof listChannelSettings>[0]): HostChannel[] {
+  return listChannelSettings(config).map(
+    ({ name, format, events, allowPrivate, timeout, email, source, readSecrets }) => ({
+      name,
+      format,
+      events,
+      allowPrivate,
+      timeout,
+      email: email && { from: email.from, to: email.to, user: email.user, requireTls: email.requireTls },
+      source,
+      secrets: readSecrets(),
+    }),
+  );
+}

@@ -1,0 +1,75 @@
+/* Checks an installation without changing it. */
+import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { type Check, runOnAll } from '@etcd-kloset/recover';
+import { type HostRole } from '../host/host-settings.ts';
+import { type Host, type Session } from './hosts.ts';
+import { listOtherMembers } from './plan.ts';
+import { listTasks, listUnitNames, triggerName } from './units.ts';
+
+export type SetupCheck = Check<
+  'hosts' | 'program' | 'units' | 'health' | 'backup' | 'restore' | 'change log' | 'store' | 'notify' | 'protection'
+>;
+
+const RUN_SETUP = 'Run `etcd-kloset setup` for all hosts.';
+
+/** The checks of `setup --check`. */
+export async function checkInstallation(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
+  const checks = await runOnAll(session, hosts, async (host): Promise<SetupCheck[]> => {
+    const { name, settings, program } = host;
+    if (settings === undefined)
+      return [{ name: 'hosts', status: 'failed', detail: `${name} has not been set up`, remedy: RUN_SETUP }];
+    const warnings: (SetupCheck | false)[] = [
+      program.state !== 'current' && {
+        name: 'program',
+        status: program.state === 'missing' ? 'failed' : 'warning',
+        detail: `${name} has ${program.state === 'missing' ? 'no program' : 'another version than this machine'}`,
+        remedy: RUN_SETUP,
+      },
+      !settings.extendsLocks && { name: 'protection', status: 'warning', detail: `${name} uses no Object Lock` },
+      settings.channels.length === 0 && { name: 'notify', status: 'warning', detail: `${name} notifies nobody` },
+    ];
+    return [await checkUnits(host, settings.role), await checkHealth(host), ...warnings.filter((each) => each !== false)];
+  });
+  return [...(await checkMembers(session, hosts)), ...checks.flat()];
+}
+
+/** Each host must reach etcd, because any of them may have to take over. */
+async function checkMembers(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
+  const failures: SetupCheck[] = [];
+  const memberHosts = hosts.filter(({ settings }) => settings?.role === 'member');
+  const members = await runOnAll(session, memberHosts, ({ run }) =>
+    run.inspectMember({ selector: session.options.member }).catch((error: unknown) => {
+      failures.push(toFailedCheck('hosts', error));
+      return undefined;
+    }),
+  );
+  const others = listOtherMembers(members);
+  if (failures.length > 0 || others.length === 0) return failures;
+  return [{ name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(others)}` }];
+}
+
+export async function checkUnits({ name, run }: Host, role: HostRole): Promise<SetupCheck> {
+  const triggers = listTasks(role).map(triggerName);
+  const faults = (await run.readUnitStates(listUnitNames(role))).flatMap((unit) => {
+    if (unit.hasFailed) return `${unit.name} has failed`;
+    if (!triggers.includes(unit.name)) return [];
+    return !unit.isActive ? `${unit.name} is not active` : !unit.isEnabled ? `${unit.name} is not enabled` : [];
+  });
+  if (faults.length === 0) return { name: 'units', status: 'passed', detail: `${name}: all are enabled and active` };
+  const remedy = `Read the journal of each unit, and correct the cause. ${RUN_SETUP}`;
+  return { name: 'units', status: 'failed', detail: `${name}: ${faults.join(', ')}`, remedy };
+}
+
+/** Runs `status` on the host, which also shows that its key and its credentials work. */
+async function checkHealth({ name, run, program }: Host): Promise<SetupCheck> {
+  const { ok, stderr } = await run.runProgram({ program: program.path, words: ['status', '--quiet'] });
+  const problems = stderr.replace(/^warning: /gm, '');
+  if (ok && problems === '') return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };
+  return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problems}` };
+}
+
+/** @throws the error, unless it is one of ours */
+export function toFailedCheck(name: SetupCheck['name'], error: unknown): SetupCheck {
+  if (!isKlosetError(error)) throw error;
+  return { name, status: 'failed', detail: error.message, remedy: error.advice };
+}

@@ -1,0 +1,98 @@
+/* Shows the plan of `setup`, and gets the operator's consent. */
+import { formatFields, formatNameList, suggestCommand } from '@etcd-kloset/errors';
+import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
+import { CliError } from '../cli-error.ts';
+import { requireYes } from '../output/confirmation.ts';
+import { type Session } from './hosts.ts';
+import { isConfigured, listOtherMembers, type Plan, type PlannedHost } from './plan.ts';
+import { describeExposure, describeLock, mayHostsPrune, needsConsentToDelete } from './protection.ts';
+
+/**
+ * @returns the plan with the operator's answers
+ * @throws CliError `setup.not-agreed`
+ */
+export async function confirmPlan(session: Session, proposed: Plan): Promise<Plan> {
+  const plan = needsConsentToDelete(proposed.protection) ? await requireConsentToDelete(session, proposed) : proposed;
+  await requireYes(session, formatPlan(plan), 'setup.not-agreed');
+  return plan;
+}
+
+/** `--yes` does not give this consent, because it was typed before the risk was known. */
+async function requireConsentToDelete({ options, report, ask }: Session, plan: Plan): Promise<Plan> {
+  report.explain(describeExposure(plan.protection, detectStorageKind(plan.address)!));
+  const answer = options.yes === true ? undefined : await ask?.('Let the hosts delete backups? Type yes: ');
+  if (answer?.trim().toLowerCase() === 'yes')
+    return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
+  const policy = findHostPolicy(plan);
+  throw new CliError('setup.not-agreed', "the hosts' credentials could delete backups that no lock protects", {
+    advice: [
+      'No host was changed. To accept that, add --allow-delete.',
+      ...(policy === undefined
+        ? []
+        : ['Otherwise create an access key with this policy, and give its file to --host-credentials:', formatPolicy(policy)]),
+    ].join('\n'),
+  });
+}
+
+/** The least-privilege policy for the hosts' credentials. Only S3 has one. */
+export function findHostPolicy({ address, protection }: Plan): S3Policy | undefined {
+  if (detectStorageKind(address) !== 's3') return undefined;
+  return buildS3Policy(address, { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) });
+}
+
+/** One statement on each line. */
+export function formatPolicy({ Version, Statement }: S3Policy): string {
+  const statements = Statement.map((statement) => `  ${JSON.stringify(statement)}`).join(',\n');
+  return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;
+}
+
+/** The command that installs retention on another machine, if the hosts do not apply it. */
+export function findRetentionCommand({ address, cluster, protection, retention }: Plan): string | undefined {
+  if (mayHostsPrune(protection)) return undefined;
+  const options = { retentionOnly: true, ssh: 'MACHINE', store: toPortableAddress(address), cluster };
+  return `${suggestCommand('setup', [], options)} ${retention.join(' ')}`;
+}
+
+function formatPlan(plan: Plan): string {
+  const { role, hosts, address, survey, cluster, protection, retention, channels } = plan;
+  const generated = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
+  const otherMembers = listOtherMembers(hosts.map(({ member }) => member));
+  const clusterState = survey.clusters.includes(cluster ?? '') ? 'its backups continue' : 'new in the store';
+  const origins = {
+    kept: 'those that the hosts have',
+    given: 'those of --host-credentials',
+    'this machine': "a copy of this machine's",
+  };
+  return [
+    'Plan:',
+    formatFields([
+      ['store', `${toPortableAddress(address)} (${survey.bundle === undefined ? 'new' : 'exists'})`],
+      ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${clusterState})`],
+      ['owner key', generated.length === 0 ? undefined : `${formatNameList(generated)} (new)`],
+      ...hosts.map((host): [string, string] => [host.name, describeHost(host, plan)]),
+      ['left out', otherMembers.length === 0 ? undefined : `${formatNameList(otherMembers)}, which this run does not change`],
+      ['backups', role === 'retention' ? undefined : 'a snapshot every hour and continuous backup, by one host at a time'],
+      ['retention', mayHostsPrune(protection) ? `now and every day: forget ${retention.join(' ')} --prune` : 'not on these hosts'],
+      ['protection', protection.lock === undefined ? 'none: the store has no Object Lock' : describeLock(protection.lock)],
+      ['credentials', origins[hosts[0]!.access.origin]],
+      ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
+    ]),
+    '',
+  ].join('\n');
+}
+
+function describeHost(host: PlannedHost, { address, cluster }: Plan): string {
+  const { member, program, variables, settings } = host;
+  const [oldStore, oldCluster] = [variables['ETCD_KLOSET_STORE'], variables['ETCD_KLOSET_CLUSTER']];
+  return [
+    member && `${member.kind} member ${member.name}`,
+    { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
+    !isConfigured(host) ? 'install the units' : settings === undefined ? 'adopt its installation' : 'update the units',
+    oldStore && redactUrl(oldStore) !== redactUrl(host.access.address) && `LEAVE THE STORE ${redactUrl(oldStore)} for ${redactUrl(address)}`,
+    oldCluster && cluster && oldCluster !== cluster && `STOP USING THE NAME ${oldCluster}`,
+  ]
+    .filter((part) => typeof part === 'string' && part !== '')
+    .join('; ');
+}

@@ -1,0 +1,83 @@
+/* Turns the plan into the files of one host. It has no side effects. */
+import { isKlosetError } from '@etcd-kloset/errors';
+import {
+  type Credential,
+  encodeCredential,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+  type MasterBundle,
+  parseCredential,
+} from '@etcd-kloset/kloset';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { updateEnvironmentFile } from '../host/environment-file.ts';
+import { CONFIG_FILES } from '../host/host-configuration.ts';
+import { type HostSettings } from '../host/host-settings.ts';
+import { type HostFiles } from './host-operations.ts';
+import { type Plan, type PlannedHost } from './plan.ts';
+import { mayHostsPrune } from './protection.ts';
+import { formatUnits } from './units.ts';
+
+/** The administrator may change these in backup.env. */
+export const DEFAULT_VARIABLES = {
+  ETCD_KLOSET_MAX_AGE: '2h',
+  ETCD_KLOSET_MAX_LAG: '5m',
+  ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true',
+} as const;
+
+export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBundle): HostFiles {
+  const { role, cluster, protection, retention, channels } = plan;
+  const { member, access, program } = host;
+  const settings: HostSettings = {
+    role,
+    name: member?.name ?? host.hostname,
+    retention,
+    prunes: mayHostsPrune(protection),
+    mayDeleteFrom: protection.isDeleteAllowed ? bundle.store : undefined,
+    extendsLocks: protection.lock !== undefined,
+    channels,
+  };
+  const variables = {
+    ETCD_KLOSET_STORE: access.address,
+    ETCD_KLOSET_STORE_ID: bundle.store,
+    ETCD_KLOSET_CLUSTER: cluster,
+    ...access.variables,
+    ...member?.variables,
+    ...Object.fromEntries(Object.entries(DEFAULT_VARIABLES).filter(([name]) => !(name in host.variables))),
+  };
+  const credentials = {
+    ...(role === 'member' && { [CONFIG_FILES.writerKey]: issueWriterCredential(bundle, cluster) }),
+    ...(settings.prunes && { [CONFIG_FILES.maintenanceKey]: issueMaintenanceCredential(bundle) }),
+  };
+  // A host that gets its keys from a secret manager must not have them on its disk.
+  const keys = Object.entries(host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : credentials).map(
+    ([name, credential]): [string, string] => [name, keepOrEncodeKey(host.files[name], credential)],
+  );
+  return {
+    // The keys and credentials come first, because backup.env makes the units use them.
+    config: {
+      ...access.files,
+      ...Object.fromEntries(keys),
+      [CONFIG_FILES.settings]: `${JSON.stringify(settings, undefined, 2)}\n`,
+      [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
+    },
+    units: formatUnits({
+      role,
+      program: program.path,
+      position: Math.max(0, member?.memberNames.indexOf(member.name) ?? 0),
+      memberCount: member?.memberNames.length ?? 1,
+      storeFolder: detectStorageKind(access.address) === 'local' ? access.address : undefined,
+    }),
+  };
+}
+
+/** Keeps the installed key if it is what would be issued now. After a rotation, for example, it is not. */
+function keepOrEncodeKey(installed: string | undefined, credential: Credential): string {
+  if (installed === undefined) return encodeCredential(credential);
+  try {
+    const { issued } = parseCredential(installed, 'the installed key');
+    if (encodeCredential({ ...credential, issued }) === installed) return installed;
+  } catch (error) {
+    if (!isKlosetError(error)) throw error;
+  }
+  return encodeCredential(credential);
+}

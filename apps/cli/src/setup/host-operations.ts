@@ -1,0 +1,137 @@
+/* Everything that `setup` can ask of a host. The local host is called directly, and the others through their agents. */
+import { chmod, mkdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { existsOnHost, listHostFolder } from '@etcd-kloset/hosts';
+import { createHostOperations, type HostContext, type ProgramResult, runOnHost } from '@etcd-kloset/recover';
+import { CliError } from '../cli-error.ts';
+import { CONFIG_FOLDER } from '../host/host-configuration.ts';
+import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
+import { installProgram, removeProgram } from './installed-program.ts';
+import { listTasks, listUnitNames, serviceName, stateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
+
+/** systemd keeps the folders of a temporary user in `private`, and links to them. */
+const UNIT_DATA_FOLDERS = ['/var/cache', '/var/cache/private', '/var/lib', '/var/lib/private'];
+
+export type SetupOperations = ReturnType<typeof createSetupOperations>;
+
+export interface HostFiles {
+  /** The content of the configuration folder. Files of an earlier installation that it lacks are removed. */
+  readonly config: Readonly<Record<string, string>>;
+  readonly units: Readonly<Record<string, string>>;
+}
+
+export interface UnitState {
+  readonly name: string;
+  readonly isEnabled: boolean;
+  readonly isActive: boolean;
+  readonly hasFailed: boolean;
+}
+
+/** Each operation takes at most one argument. Arguments and results must be plain data. */
+export function createSetupOperations(context: HostContext) {
+  const recovery = createHostOperations(context);
+  return {
+    /** This is the lock of `recover`, so neither command changes a host under the other. */
+    lock: (operator: string) => recovery.lock(operator),
+    unlock: recovery.unlock,
+    inspectInstallation: () => inspectInstallation(context),
+    inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
+    install: (files: HostFiles) => install(context, files),
+    remove: () => remove(context),
+    /** For a service of a timer, this waits until it has finished. */
+    startUnit: (unit: string) => startUnit(context, unit),
+    async enableUnits(units: readonly string[]): Promise<void> {
+      await systemctl(context, ['enable', '--now', ...units]);
+    },
+    readUnitStates: (units: readonly string[]) => Promise.all(units.map((unit) => readUnitState(context, unit))),
+    runProgram: (request: { program: string; words: readonly string[] }) => runProgram(context, request),
+  };
+}
+
+async function install(context: HostContext, { config, units }: HostFiles): Promise<void> {
+  const folder = path.join(context.files.root, CONFIG_FOLDER);
+  await installProgram(context);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  for (const [name, text] of Object.entries(config)) await replaceFile(path.join(folder, name), text, 0o600);
+  for (const name of Object.keys(await readConfigFiles(context)))
+    if (!(name in config)) await rm(path.join(folder, name));
+  for (const [name, text] of Object.entries(units))
+    await replaceFile(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
+  await systemctl(context, ['daemon-reload']);
+  // A running follower loads code on demand, so it must not outlive the files of its version.
+  const followers = [`${UNITS.follow}@*.service`, serviceName('follow')];
+  if (serviceName('follow') in units) await systemctl(context, ['try-restart', ...followers]);
+}
+
+/** A unit that starts meanwhile, or a power cut, finds either the old or the new content. */
+async function replaceFile(file: string, text: string, mode: number): Promise<void> {
+  const draft = path.join(path.dirname(file), `.${path.basename(file)}.new`);
+  await writeFile(draft, text, { mode, flush: true });
+  await chmod(draft, mode);
+  await rename(draft, file);
+}
+
+async function remove(context: HostContext): Promise<void> {
+  const { files } = context;
+  const removePath = (...parts: string[]): Promise<void> =>
+    rm(path.join(files.root, ...parts), { recursive: true, force: true });
+  for (const unit of listUnitNames('member')) {
+    const { isEnabled, isActive, hasFailed } = await readUnitState(context, unit);
+    if (isEnabled) await systemctl(context, ['disable', unit]);
+    if (isActive) await systemctl(context, ['stop', unit]);
+    else if (hasFailed) await systemctl(context, ['reset-failed', unit]);
+    await removePath(UNIT_FOLDER, unit);
+  }
+  await systemctl(context, ['daemon-reload']);
+  for (const name of listTasks('member').map(stateFolderName))
+    for (const parent of UNIT_DATA_FOLDERS) await removePath(parent, name);
+  for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);
+  // Other files there belong to further clusters or to the services, which still need the program.
+  if ((await listHostFolder(files, CONFIG_FOLDER)).length > 0) return;
+  if (await existsOnHost(files, CONFIG_FOLDER)) await rmdir(path.join(files.root, CONFIG_FOLDER));
+  await removeProgram(context);
+}
+
+async function startUnit(context: HostContext, unit: string): Promise<void> {
+  const since = `@${Math.floor(Date.now() / 1000)}`;
+  context.report.waitingFor(unit);
+  const { ok, stderr } = await runOnHost('systemctl', ['start', unit], context.signal);
+  if (ok) return;
+  const words = ['--unit', unit, '--since', since, '--lines', '12', '--output', 'cat', '--quiet'];
+  const { stdout } = await runOnHost('journalctl', words, context.signal);
+  throw new CliError('setup.host-failed', `${unit} failed:\n${stdout.trim() || stderr}`, {
+    advice: `See \`journalctl -u ${unit}\`.`,
+  });
+}
+
+async function readUnitState(context: HostContext, name: string): Promise<UnitState> {
+  const output = await systemctl(context, ['show', '--property=UnitFileState,ActiveState,SubState', name]);
+  // A follower that keeps failing spends its time waiting for the next restart.
+  const isRestarting = /^SubState=auto-restart/m.test(output);
+  return {
+    name,
+    isEnabled: /^UnitFileState=enabled$/m.test(output),
+    isActive: /^ActiveState=activ(e|ating)$/m.test(output),
+    hasFailed: isRestarting || /^ActiveState=failed$/m.test(output),
+  };
+}
+
+/** Runs the installed program with the host's configuration, and with none of the operator's variables. */
+function runProgram(
+  { files: { root }, signal }: HostContext,
+  { program, words }: { program: string; words: readonly string[] },
+): Promise<ProgramResult> {
+  const variables = [
+    `PATH=${process.env['PATH'] ?? ''}`,
+    `HOME=${path.join(root, 'root')}`,
+    `ETCD_KLOSET_HOST_CONFIG=${path.join(root, CONFIG_FOLDER)}`,
+    ...(root === '/' ? [] : [`ETCD_KLOSET_ATTACH_ROOT=${root}`]),
+  ];
+  return runOnHost('env', ['-i', ...variables, path.join(root, program), ...words], signal);
+}
+
+async function systemctl({ signal }: HostContext, words: readonly string[]): Promise<string> {
+  const { ok, stdout, stderr } = await runOnHost('systemctl', words, signal);
+  if (ok) return stdout;
+  throw new CliError('setup.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`);
+}

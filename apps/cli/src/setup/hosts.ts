@@ -1,0 +1,85 @@
+/* Gives `setup` its hosts: this machine, or those of `--ssh`. The rest of the command treats both alike. */
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { runOnAll, unreachableError, type WaitNotices, withSshHosts } from '@etcd-kloset/recover';
+import { CliError } from '../cli-error.ts';
+import { type Invocation } from '../commands/command.ts';
+import { type setupOptions } from '../commands/setup.ts';
+import { parseEnvironmentFile, type Variables } from '../host/environment-file.ts';
+import { CONFIG_FILES } from '../host/host-configuration.ts';
+import { type HostSettings, parseHostSettings } from '../host/host-settings.ts';
+import { createSetupOperations, type SetupOperations } from './host-operations.ts';
+import { type Installation } from './inspect-host.ts';
+
+export interface Session extends Invocation<typeof setupOptions> {
+  readonly waits: WaitNotices;
+}
+
+export interface Host extends Installation {
+  /** The ssh destination, or the name of this machine. */
+  readonly name: string;
+  readonly run: SetupOperations;
+  /** The variables of an earlier installation, by `setup` or by hand. */
+  readonly variables: Variables;
+  /** Undefined unless `setup` has run on the host. */
+  readonly settings: HostSettings | undefined;
+}
+
+type UnreachableHosts = Parameters<typeof unreachableError>[0];
+
+/** Connects to the hosts, inspects them and runs `work`. Unless they are only checked, all must be reachable, and are locked. */
+export async function withHosts<Result>(
+  session: Session,
+  work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,
+): Promise<Result> {
+  const { options, environment, report, signal, waits, ask } = session;
+  const inspect = async ({ name, run }: Pick<Host, 'name' | 'run'>): Promise<Host> => {
+    if (options.check !== true)
+      await run.lock(`${environment['SUDO_USER'] ?? environment['USER'] ?? 'a user'}@${hostname()}`);
+    const installation = await run.inspectInstallation();
+    const { files } = installation;
+    return {
+      ...installation,
+      name,
+      run,
+      variables: parseEnvironmentFile(files[CONFIG_FILES.variables] ?? ''),
+      settings: parseHostSettings(files[CONFIG_FILES.settings]),
+    };
+  };
+  const hostRoot = options.hostRoot ?? '/';
+  if (options.ssh.length > 0) {
+    const mayPrompt = ask !== undefined;
+    return withSshHosts<SetupOperations, Result>(
+      options.ssh,
+      { agentCommand: 'setup-agent', programArchive: options.sshProgram, hostRoot, mayPrompt, report, signal, waits },
+      async ({ hosts, unreachable }) => {
+        if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
+        return work(await runOnAll(session, hosts, inspect), unreachable);
+      },
+    );
+  }
+  if (hostRoot === '/' && process.geteuid?.() !== 0) {
+    throw new CliError('setup.unsupported-host', 'only root can set up this host', {
+      advice: 'Name the etcd hosts with --ssh, or run the command as root.',
+    });
+  }
+  const run = createSetupOperations({
+    files: { root: path.resolve(hostRoot) },
+    report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
+    signal,
+  });
+  try {
+    return await work([await inspect({ name: hostname(), run })], []);
+  } finally {
+    await run.unlock();
+  }
+}
+
+/** @throws CliError `setup.conflict` if `setup` would replace or remove the unit of another program */
+export function requireNoForeignUnits(hosts: readonly Host[]): void {
+  const host = hosts.find(({ foreignUnits }) => foreignUnits.length > 0);
+  if (host === undefined) return;
+  throw new CliError('setup.conflict', `${host.name} has a unit ${host.foreignUnits[0]!} of another program`, {
+    advice: 'Nothing was changed. Rename that unit and its timer in /etc/systemd/system, or remove them.',
+  });
+}

@@ -1,0 +1,125 @@
+/* Finds out what a host has: its etcd member, and an earlier installation. It runs on the host, and changes nothing. */
+import { hostname } from 'node:os';
+import path from 'node:path';
+import { connectEtcd } from '@etcd-kloset/etcd';
+import { existsOnHost, type HostMember, listHostFolder } from '@etcd-kloset/hosts';
+import { createHostOperations, type HostContext, isSameMember } from '@etcd-kloset/recover';
+import { CliError } from '../cli-error.ts';
+import { parseEnvironmentFile, type Variables } from '../host/environment-file.ts';
+import { CONFIG_FILES, CONFIG_FOLDER, readOptionalFile } from '../host/host-configuration.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import { etcdOptions } from '../options/shared-options.ts';
+import { etcdConnection } from '../store/etcd-connection.ts';
+import { findProgramPath, inspectProgram, type ProgramState } from './installed-program.ts';
+import { listUnitNames, UNIT_FOLDER } from './units.ts';
+
+/** The names of the files that the store's address refers to begin with this. */
+export const STORE_FILE_PREFIX = 'store-';
+
+export interface Installation {
+  readonly hostname: string;
+  readonly program: { readonly path: string; readonly state: ProgramState };
+  /** The content of the files in the configuration folder that `setup` manages, by their names. */
+  readonly files: Readonly<Record<string, string>>;
+  /** Units that have one of our names, but belong to another program. */
+  readonly foreignUnits: readonly string[];
+}
+
+export interface ClusterMember {
+  readonly name: string;
+  readonly kind: HostMember['kind'];
+  readonly clusterId: string;
+  /** The names of all members, sorted. */
+  readonly memberNames: readonly string[];
+  /** The detected settings that the host's configuration lacks. */
+  readonly variables: Variables;
+}
+
+/** @throws CliError `setup.unsupported-host` */
+export async function inspectInstallation(context: HostContext): Promise<Installation> {
+  const { files } = context;
+  if (!(await existsOnHost(files, '/run/systemd/system'))) {
+    throw new CliError('setup.unsupported-host', 'systemd is not running', {
+      advice: 'Name the etcd hosts with --ssh. For hosts without systemd, see the guide for your distribution.',
+    });
+  }
+  const foreignUnits = [];
+  for (const name of listUnitNames('member').filter((each) => each.endsWith('.service'))) {
+    const text = await readOptionalFile(path.join(files.root, UNIT_FOLDER, name));
+    if (text?.includes('etcd-kloset') === false) foreignUnits.push(name);
+  }
+  return {
+    hostname: hostname(),
+    program: { path: findProgramPath(), state: await inspectProgram(context) },
+    files: await readConfigFiles(context),
+    foreignUnits,
+  };
+}
+
+export async function readConfigFiles({ files }: HostContext): Promise<Record<string, string>> {
+  const content: Record<string, string> = {};
+  for (const name of await listHostFolder(files, CONFIG_FOLDER)) {
+    if (!Object.values<string>(CONFIG_FILES).includes(name) && !name.startsWith(STORE_FILE_PREFIX)) continue;
+    content[name] = (await readOptionalFile(path.join(files.root, CONFIG_FOLDER, name))) ?? '';
+  }
+  return content;
+}
+
+/**
+ * Detects the host's member, and connects to it as the units will.
+ *
+ * @throws CliError `setup.unsupported-host`; HostError; EtcdError
+ */
+export async function inspectMember(context: HostContext, selector: string | undefined): Promise<ClusterMember> {
+  const { report, signal } = context;
+  const { member, journal, joinState } = await createHostOperations(context).inspectHost({
+    member: selector,
+    isUndo: false,
+  });
+  if (member === undefined || member.kind === 'openshift') {
+    throw new CliError('setup.unsupported-host', 'no etcd of kubeadm, k3s, RKE2 or a systemd unit was found', {
+      advice: 'Name the hosts that run etcd with --ssh. OpenShift and Talos have their own guides.',
+    });
+  }
+  if (joinState !== undefined || journal?.state === 'under way' || journal?.state === 'undoing')
+    throw new CliError('setup.unsupported-host', 'a recovery is under way', { advice: 'Finish or undo it first.' });
+  const configured = parseEnvironmentFile((await readConfigFiles(context))[CONFIG_FILES.variables] ?? '');
+  const variables = await listMissingVariables(context, member, configured);
+  const environment = { ...configured, ...variables };
+  const { values: options, sourceOf } = resolveOptions(etcdOptions, { getOptionValue: () => undefined }, environment);
+  const client = await connectEtcd({ ...(await etcdConnection({ options, sourceOf, report, environment })), signal });
+  try {
+    const members = (await client.members()).filter(({ name }) => name !== '');
+    const own = members.find((each) => isSameMember(each, member));
+    return {
+      name: own?.name ?? member.name,
+      kind: member.kind,
+      clusterId: client.clusterId,
+      memberNames: members.map(({ name }) => name).sort(),
+      variables,
+    };
+  } finally {
+    client.close();
+  }
+}
+
+/** The administrator's own connection settings and preset stay. */
+async function listMissingVariables(
+  { files }: HostContext,
+  { kind, clientUrls, tls, apiServer }: HostMember,
+  configured: Variables,
+): Promise<Variables> {
+  const isSet = (option: string): boolean =>
+    Boolean(configured[`ETCDCTL_${option}`] ?? configured[`ETCD_KLOSET_${option}`]);
+  const [endpoint] = clientUrls;
+  const hasKubeadmFiles =
+    (kind === 'kubeadm' || apiServer !== undefined) && (await existsOnHost(files, '/etc/kubernetes/pki'));
+  const preset = kind === 'k3s' || kind === 'rke2' ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
+  const needsTls = endpoint?.startsWith('https:') === true && !isSet('CACERT') && !isSet('CERT');
+  return {
+    ...(preset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: preset }),
+    ...(endpoint !== undefined && !isSet('ENDPOINTS') && { ETCDCTL_ENDPOINTS: endpoint }),
+    ...(needsTls &&
+      tls !== undefined && { ETCDCTL_CACERT: tls.caFile, ETCDCTL_CERT: tls.certFile, ETCDCTL_KEY: tls.keyFile }),
+  };
+}

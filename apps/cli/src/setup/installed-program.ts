@@ -1,0 +1,93 @@
+/* Installs the running program on its own host, laid out like the release archive. */
+import { chmod, cp, lstat, mkdir, readdir, readFile, readlink, rename, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { describeError, formatBytes } from '@etcd-kloset/errors';
+import { existsOnHost } from '@etcd-kloset/hosts';
+import { type HostContext, listOwnProgramFiles, PROGRAM_BYTES, RESERVED_BYTES } from '@etcd-kloset/recover';
+import { CliError } from '../cli-error.ts';
+import { LAUNCHER } from './archive-files.ts';
+
+const FOLDER = '/opt/etcd-kloset';
+const PROGRAM = `${FOLDER}/etcd-kloset`;
+const LINK = '/usr/local/bin/etcd-kloset';
+const PACKAGE = { folder: '/usr/lib/etcd-kloset/lib', program: '/usr/bin/etcd-kloset' };
+
+export type ProgramState = 'missing' | 'different' | 'current';
+
+/** A program from a package is used where it is, so that the package manager upgrades it. */
+export function findProgramPath(): string {
+  return import.meta.dirname === PACKAGE.folder ? PACKAGE.program : PROGRAM;
+}
+
+/** Compares the installed program with the running one. */
+export async function inspectProgram({ files }: HostContext): Promise<ProgramState> {
+  if (findProgramPath() !== PROGRAM) return 'current';
+  if (!(await existsOnHost(files, PROGRAM))) return 'missing';
+  for (const [name, source] of await listOwnProgramFiles()) {
+    const [own, installed] = await Promise.all(
+      [source, path.join(files.root, FOLDER, 'lib', name)].map((file) => identifyFile(file).catch(() => '')),
+    );
+    if (own !== installed) return 'different';
+  }
+  return 'current';
+}
+
+/** Scripts are compared by their content, and Node by its size. */
+async function identifyFile(file: string): Promise<string> {
+  if (file.endsWith('.js')) return readFile(file, 'utf8');
+  const stats = await stat(file);
+  return stats.isDirectory() ? 'folder' : String(stats.size);
+}
+
+/** @throws CliError `setup.host-failed` */
+export async function installProgram(context: HostContext): Promise<void> {
+  const { files, report } = context;
+  if (findProgramPath() !== PROGRAM) return removeLink(context);
+  if ((await inspectProgram(context)) !== 'current') await copyProgram(path.join(files.root, FOLDER));
+  await symlink(PROGRAM, path.join(files.root, LINK)).catch(async (error: unknown) => {
+    if (!(await hasOwnLink(context))) report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
+  });
+}
+
+async function copyProgram(folder: string): Promise<void> {
+  await mkdir(path.dirname(folder), { recursive: true });
+  const { bavail, bsize } = await statfs(path.dirname(folder));
+  if (bavail * bsize < PROGRAM_BYTES + RESERVED_BYTES) {
+    throw new CliError('setup.host-failed', `${FOLDER} has only ${formatBytes(bavail * bsize)} free`, {
+      advice: `The program needs ${formatBytes(PROGRAM_BYTES + RESERVED_BYTES)} there, including a reserve for etcd.`,
+    });
+  }
+  // The target of a link is not ours to change.
+  if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
+  const [lib, draft, old] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [string, string, string];
+  for (const leftover of [draft, old]) await rm(leftover, { recursive: true, force: true });
+  await mkdir(draft, { recursive: true });
+  await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
+  for (const [name, source] of await listOwnProgramFiles())
+    await cp(source, path.join(draft, name), { recursive: true, dereference: true });
+  // The units run as temporary users, and the agent's own copy is private.
+  for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
+    await chmod(path.join(entry.parentPath, entry.name), entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644);
+  if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, old);
+  await rename(draft, lib);
+  const launcher = path.join(folder, path.basename(PROGRAM));
+  await writeFile(launcher, LAUNCHER);
+  for (const each of [folder, lib, launcher]) await chmod(each, 0o755);
+  await rm(old, { recursive: true, force: true });
+}
+
+/** An archive that the administrator has unpacked stays. */
+export async function removeProgram(context: HostContext): Promise<void> {
+  const { files } = context;
+  if (await existsOnHost(files, `${FOLDER}/README.md`)) return;
+  await removeLink(context);
+  await rm(path.join(files.root, FOLDER), { recursive: true, force: true });
+}
+
+async function removeLink(context: HostContext): Promise<void> {
+  if (await hasOwnLink(context)) await rm(path.join(context.files.root, LINK));
+}
+
+async function hasOwnLink({ files }: HostContext): Promise<boolean> {
+  return (await readlink(path.join(files.root, LINK)).catch(() => undefined)) === PROGRAM;
+}

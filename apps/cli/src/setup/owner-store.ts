@@ -1,0 +1,134 @@
+/* Opens or creates the store with the owner key, which never leaves the operator's machine. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
+import { isKlosetError } from '@etcd-kloset/errors';
+import {
+  deriveRecipient,
+  listClusters,
+  type MasterBundle,
+  openStore,
+  ownerRing,
+  readIdentityFile,
+  requireHarmlessRules,
+  requireNewestEpoch,
+  requireRequestedLocksEnforced,
+  type Store,
+  testLockEnforcement,
+} from '@etcd-kloset/kloset';
+import { type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
+import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../actions/init.ts';
+import { CliError } from '../cli-error.ts';
+import { isKeyCommandOutput } from '../store/key-command.ts';
+import { labelFromFileName, type NewOwner, planOwners } from '../store/new-owners.ts';
+import { type GivenOwnerKeys, openOwnerBundle } from '../store/open-keys-from-options.ts';
+import { buildStoreOpeningOptions } from '../store/store-identity.ts';
+import { withStorage } from '../store/with-storage.ts';
+import { UsageError } from '../usage-error.ts';
+import { type Session } from './hosts.ts';
+
+const DEFAULT_KEY_FILE = 'identity.txt';
+
+export interface StoreSurvey {
+  /** Undefined if the store is yet to be created. */
+  readonly bundle: MasterBundle | undefined;
+  /** The owners of a store that is yet to be created. */
+  readonly newOwners: readonly NewOwner[];
+  readonly clusters: readonly string[];
+  readonly locks: LockReport | undefined;
+  /** The terms in the address. */
+  readonly requestedLock: LockTerms | undefined;
+}
+
+/** Finds out what is at an address. It writes only the hidden object of the lock test. */
+export async function surveyStore(session: Session, address: string): Promise<StoreSurvey> {
+  const { options, report, signal } = session;
+  const survey = async (storage: Storage): Promise<StoreSurvey> => {
+    const store = await openStoreIfAny(session, storage);
+    const bundle = store && (await openOwnerKey(session, store));
+    const newOwners = store === undefined ? await planNewOwners(session) : [];
+    (await requireHarmlessRules(storage, signal)).forEach(report.warn);
+    const locks = await testLockEnforcement(storage, signal);
+    requireRequestedLocksEnforced(storage, locks);
+    const clusters = store && bundle ? await listClusters(store, ownerRing(bundle)) : [];
+    return { bundle, newOwners, clusters: clusters.map(({ name }) => name), locks, requestedLock: storage.lock?.wanted };
+  };
+  try {
+    return await withStorage(address, { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS }, survey);
+  } catch (error) {
+    // A folder is created together with the store, but a bucket is not.
+    if (!isKlosetError(error) || error.code !== 'storage.missing' || /^(s3|azblob):/i.test(address)) throw error;
+    const newOwners = await planNewOwners(session);
+    return { bundle: undefined, newOwners, clusters: [], locks: undefined, requestedLock: undefined };
+  }
+}
+
+/** Runs `work` with the surveyed store, and creates it first if it is new. */
+export function withOwnerStore<Result>(
+  session: Session,
+  address: string,
+  { bundle, newOwners }: StoreSurvey,
+  work: (store: Store, bundle: MasterBundle) => Promise<Result>,
+): Promise<Result> {
+  const { options, report, signal } = session;
+  const use = { report, signal, create: bundle === undefined, retryTimeoutMs: options.retryTimeout };
+  return withStorage(address, use, async (storage) => {
+    if (bundle !== undefined) return work(await openWithOptions(session, storage), bundle);
+    await prepareEmptyLocation(storage, report);
+    const created = await createStoreForOwners(storage, newOwners, session);
+    return work(created.store, created.bundle);
+  });
+}
+
+/** The files of the owner key. Without a key option, that is `identity.txt` in the current folder. */
+export function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
+  const isGiven = options.identityFile.length + options.passphraseFile.length > 0;
+  return { ...options, identityFile: isGiven ? options.identityFile : [DEFAULT_KEY_FILE] };
+}
+
+function openWithOptions({ options, environment, report }: Session, storage: Storage): Promise<Store> {
+  return openStore(storage, buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }));
+}
+
+async function openStoreIfAny(session: Session, storage: Storage): Promise<Store | undefined> {
+  try {
+    return await openWithOptions(session, storage);
+  } catch (error) {
+    const isEmpty = isKlosetError(error) && error.code === 'store.not-a-store' && error.context['object'] === undefined;
+    if (!isEmpty) throw error;
+    return undefined;
+  }
+}
+
+async function openOwnerKey(session: Session, store: Store): Promise<MasterBundle> {
+  const given = listOwnerKeyFiles(session);
+  const isDefault = given.identityFile !== session.options.identityFile;
+  if (isDefault && !existsSync(DEFAULT_KEY_FILE)) {
+    throw new UsageError(
+      `${store.storage.url} is a store already, and its owner key is not in ${path.resolve(DEFAULT_KEY_FILE)}.`,
+      'Give the owner key with --key-file, --key-command or --passphrase-file.',
+    );
+  }
+  const sourceOf = isDefault ? () => 'command line' as const : session.sourceOf;
+  const bundle = await openOwnerBundle(store, { ...session, given, sourceOf });
+  await requireNewestEpoch(store, bundle);
+  return bundle;
+}
+
+async function planNewOwners(session: Session): Promise<NewOwner[]> {
+  const { options, report } = session;
+  // A second, empty store would hide that the backups are gone, or that the address is wrong.
+  if (options.store === undefined || options.storeId !== undefined || options.retentionOnly === true) {
+    throw new CliError('setup.no-store', 'there is no store at this address', {
+      advice: 'Check the address. To create a new store, give --store without --store-id and --retention-only.',
+    });
+  }
+  const { identityFile, passphraseFile } = listOwnerKeyFiles(session);
+  const existing = identityFile.filter((file) => isKeyCommandOutput(file) || existsSync(file));
+  const recipient = [];
+  for (const file of existing) {
+    for (const identity of (await readIdentityFile(file)).identities)
+      recipient.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
+  }
+  const generateIdentity = identityFile.filter((file) => !existing.includes(file));
+  return planOwners({ recipient, passphraseFiles: passphraseFile, generateIdentity, classic: false }, report);
+}

@@ -1,0 +1,169 @@
+/* Decides what `setup` installs. An option that is left out keeps the value that the hosts have. */
+import { formatNameList } from '@etcd-kloset/errors';
+import { runOnAll } from '@etcd-kloset/recover';
+import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { CliError } from '../cli-error.ts';
+import { retentionOptions } from '../commands/setup.ts';
+import { CONFIG_FILES } from '../host/host-configuration.ts';
+import { type HostChannel, type HostRole } from '../host/host-settings.ts';
+import { flagName } from '../options/option.ts';
+import { UsageError } from '../usage-error.ts';
+import { planChannels } from './channels.ts';
+import { type Host, requireNoForeignUnits, type Session } from './hosts.ts';
+import { type ClusterMember } from './inspect-host.ts';
+import { type StoreSurvey, surveyStore } from './owner-store.ts';
+import { chooseLock, type Protection } from './protection.ts';
+import { planStoreAccess, type StoreAccess, testHostCredentials } from './store-access.ts';
+import { findLastSegment, findParameter, withLock } from './store-address.ts';
+
+const DEFAULT_RETENTION = '--keep-hourly 48 --keep-daily 14 --keep-weekly 8 --keep-monthly 12'.split(' ');
+
+export interface PlannedHost extends Host {
+  /** Undefined with `--retention-only`. */
+  readonly member: ClusterMember | undefined;
+  readonly access: StoreAccess;
+}
+
+export interface Plan {
+  readonly role: HostRole;
+  readonly hosts: readonly PlannedHost[];
+  /** This machine's address of the store, with the terms of the lock. */
+  readonly address: string;
+  readonly survey: StoreSurvey;
+  /** Undefined if `--retention-only` applies to all clusters of the store. */
+  readonly cluster: string | undefined;
+  readonly protection: Protection;
+  readonly retention: readonly string[];
+  readonly channels: readonly HostChannel[];
+}
+
+export async function planSetup(session: Session, hosts: readonly Host[]): Promise<Plan> {
+  const { options } = session;
+  const role = chooseRole(session, hosts);
+  const members = role === 'member' ? await inspectMembers(session, hosts) : [];
+  const installed = hosts.find(({ settings }) => settings !== undefined)?.settings;
+  const retention = listRetentionArguments(session) ?? installed?.retention ?? DEFAULT_RETENTION;
+  const store = options.store ?? (hosts.some(isConfigured) ? undefined : await askForStore(session));
+  const withStore = { ...session, options: { ...options, store } };
+  const channels = await planChannels(session, installed?.channels);
+
+  const givenAddress = chooseAddress(withStore, hosts);
+  const survey = await surveyStore(withStore, givenAddress);
+  const lock = chooseLock(survey.locks, survey.requestedLock);
+  const address = lock?.isInAddress === true ? withLock(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`) : givenAddress;
+  const cluster = chooseCluster(session, role, hosts, address, survey);
+  const accesses = await planStoreAccess(withStore, address, hosts);
+  const canDelete = await testHostCredentials(session, address, accesses);
+  if (role === 'retention' && canDelete === false) {
+    throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
+      advice: 'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
+    });
+  }
+  const wasAllowed = survey.bundle !== undefined && installed?.mayDeleteFrom === survey.bundle.store;
+  return {
+    role,
+    hosts: hosts.map((host, index) => ({ ...host, member: members[index], access: accesses[index]! })),
+    address,
+    survey,
+    cluster,
+    protection: {
+      lock: lock?.terms,
+      isVersioned: survey.locks?.versioned === true,
+      canDelete,
+      isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasAllowed),
+      hasOtherClusters: survey.clusters.some((name) => name !== cluster),
+    },
+    retention,
+    channels,
+  };
+}
+
+export function isConfigured({ variables }: Host): boolean {
+  return Boolean(variables['ETCD_KLOSET_STORE']);
+}
+
+function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
+  const isRetention = options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
+  const backsUp = hosts.find(({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey]);
+  if (isRetention && backsUp !== undefined) {
+    throw new CliError('setup.conflict', `${backsUp.name} takes backups, so it cannot be the machine for retention`, {
+      advice: 'Run the command on a machine outside the cluster, or name one with --ssh.',
+    });
+  }
+  return isRetention ? 'retention' : 'member';
+}
+
+async function inspectMembers(session: Session, hosts: readonly Host[]): Promise<ClusterMember[]> {
+  requireNoForeignUnits(hosts);
+  const members = await runOnAll(session, hosts, ({ run }) => run.inspectMember({ selector: session.options.member }));
+  const strangers = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
+  if (strangers.length > 0) {
+    throw new CliError('setup.conflict', `${hosts[0]!.name} and ${strangers[0]!.name} belong to different etcd clusters`, {
+      advice: 'Nothing was changed. Run the command once for each cluster.',
+    });
+  }
+  return members;
+}
+
+function listRetentionArguments({ options }: Session): string[] | undefined {
+  const names = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
+  const words = names.flatMap((name) =>
+    options[name] === undefined ? [] : [flagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
+  );
+  if (words.length === 0) return undefined;
+  if (names.every((name) => !options[name]))
+    throw new UsageError('These --keep options keep no snapshot.', 'Give a rule such as --keep-daily 14.');
+  return words;
+}
+
+async function askForStore({ ask }: Session): Promise<string> {
+  const answer = (await ask?.('Store, such as s3://etcd-backups/prod?region=eu-central-1: '))?.trim();
+  if (answer) return answer;
+  throw new UsageError('--store is missing.', 'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.');
+}
+
+/** The hosts' terms of the lock stay, unless the given address sets others. */
+function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
+  const address = options.store ?? toPortableAddress(findSharedVariable(hosts, 'ETCD_KLOSET_STORE', '--store')!);
+  if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
+    throw new UsageError(
+      'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
+      'Give an s3://, azblob:// or sftp:// address.',
+    );
+  }
+  const locks = hosts
+    .flatMap(({ variables }) => variables['ETCD_KLOSET_STORE'] ?? [])
+    .filter((each) => redactUrl(each) === redactUrl(address))
+    .flatMap((each) => findParameter(each, 'lock') ?? []);
+  return findParameter(address, 'lock') === undefined && locks.length > 0 ? withLock(address, locks[0]) : address;
+}
+
+function chooseCluster(
+  { options }: Session,
+  role: HostRole,
+  hosts: readonly Host[],
+  address: string,
+  { clusters }: StoreSurvey,
+): string | undefined {
+  const name = options.cluster ?? findSharedVariable(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
+  if (role === 'retention' && name !== undefined && !clusters.includes(name))
+    throw new UsageError(`The store has no cluster ${name}.`, 'Check --cluster, or leave it out for all clusters.');
+  if (name !== undefined || role === 'retention') return name;
+  if (clusters.length === 0) return findLastSegment(address);
+  throw new UsageError(
+    `The store has backups of ${formatNameList(clusters)} already.`,
+    'Give --cluster NAME, with that name to continue its backups, or with a new one.',
+  );
+}
+
+function findSharedVariable(hosts: readonly Host[], variable: string, flag: string): string | undefined {
+  const values = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
+  if (values.size <= 1) return [...values][0];
+  throw new UsageError(`The hosts differ in ${variable}: ${formatNameList([...values])}.`, `Choose one with ${flag}.`);
+}
+
+/** The members of the cluster that are not among the hosts. */
+export function listOtherMembers(members: readonly (ClusterMember | undefined)[]): string[] {
+  return members[0]?.memberNames.filter((name) => !members.some((member) => member?.name === name)) ?? [];
+}

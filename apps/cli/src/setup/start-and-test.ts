@@ -1,0 +1,161 @@
+/* Starts the installed units, and shows that each part works. The tests run in the units' own sandbox wherever they can. */
+import path from 'node:path';
+import { isFailure, readStoreStatus, type StoreStatus } from '@etcd-kloset/catalog';
+import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
+import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { runOnAll } from '@etcd-kloset/recover';
+import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
+import { pollUntil } from '@etcd-kloset/timing';
+import { toStatusPolicy } from '../actions/status.ts';
+import { CliError } from '../cli-error.ts';
+import { healthOptions } from '../commands/setup.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
+import { DEFAULT_VARIABLES } from './host-files.ts';
+import { type Session } from './hosts.ts';
+import { type Plan } from './plan.ts';
+import { mayHostsPrune } from './protection.ts';
+import { listTasks, serviceName, triggerName } from './units.ts';
+
+/** Long enough for a host to take over from one that is lost. */
+const FOLLOWER_TIMEOUT_MS = 300_000;
+const POLL_MS = 2000;
+
+/** A check without its name. */
+type Outcome = Omit<SetupCheck, 'name'>;
+
+/**
+ * The units are enabled even if a test fails, so that they begin to work, and to notify, once the cause is corrected.
+ *
+ * @param cluster undefined with `--retention-only`
+ */
+export async function startAndTest(session: Session, plan: Plan, cluster: Cluster | undefined): Promise<SetupCheck[]> {
+  const { hosts, role } = plan;
+  const checks: SetupCheck[] = [];
+  const test = async (name: SetupCheck['name'], activity: string, work: () => Promise<Outcome>): Promise<boolean> => {
+    session.report.note(activity);
+    const check = await work().then(
+      (outcome) => ({ name, ...outcome }),
+      (error: unknown) => toFailedCheck(name, error),
+    );
+    session.signal.throwIfAborted();
+    checks.push(check);
+    return check.status !== 'failed';
+  };
+  const isBackedUp = cluster !== undefined && (await test('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
+  // The first host starts alone, so that the others find its claim.
+  const triggers = listTasks(role).filter((task) => task !== 'status').map(triggerName);
+  await hosts[0]!.run.enableUnits(triggers);
+  if (isBackedUp) await test('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
+  await test('notify', 'sending a test notification', () => testNotifications(session, plan));
+  await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(triggers));
+  if (isBackedUp || role === 'retention') await test('store', 'checking the store', () => testMaintenance(plan));
+  if (isBackedUp) {
+    await test('change log', 'waiting for continuous backup', () => testChangeLog(session, plan, cluster));
+    await test('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
+  }
+  // Earlier, monitoring would have reported that continuous backup has not begun.
+  if (role === 'member') await runOnAll(session, hosts, ({ run }) => run.enableUnits([triggerName('status')]));
+  return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
+}
+
+function findVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary | undefined> {
+  return findNewestSnapshot(cluster, ({ proof }) => proof === 'proven');
+}
+
+async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): Promise<Outcome> {
+  const { name, run, program } = hosts[0]!;
+  const before = await findVerifiedSnapshot(cluster);
+  await run.startUnit(serviceName('backup'));
+  // The unit skips a backup if this hour has one, but new keys and credentials must be tested.
+  if ((await findVerifiedSnapshot(cluster))?.id === before?.id) {
+    const { ok, stderr } = await run.runProgram({ program: program.path, words: ['backup', '--require-proof', '--quiet'] });
+    if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
+  }
+  const snapshot = await findVerifiedSnapshot(cluster);
+  if (snapshot === undefined || snapshot.id === before?.id) {
+    throw new CliError('setup.host-failed', `the backup of ${name} is not in this store`, {
+      advice: `Look for another address in the drop-in files of \`systemctl cat ${serviceName('backup')}\`.`,
+    });
+  }
+  // The other hosts reach etcd and the store, and find that no backup is due.
+  await runOnAll(session, hosts.slice(1), (host) => host.run.startUnit(serviceName('backup')));
+  return { status: 'passed', detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified` };
+}
+
+/** Runs a drill if this machine has a suitable etcd. Otherwise it restores a snapshot file, which also verifies every row. */
+async function testRestore({ report, signal }: Session, cluster: Cluster): Promise<Outcome> {
+  const { id, cluster: name } = (await findVerifiedSnapshot(cluster))!;
+  const observer = { progress: report.progress, warn: report.warn, signal };
+  try {
+    const tools = await findDrillTools({}, signal);
+    const { failure, keys } = await drillSnapshot(cluster, id, { ...observer, tools });
+    if (failure !== undefined) return toFailedCheck('restore', failure);
+    return { status: 'passed', detail: `etcd ${tools.etcd.version} started on the backup, with ${formatCount(keys!)} keys` };
+  } catch (error) {
+    if (!isKlosetError(error) || !['drill.no-etcd', 'drill.unfit-etcd', 'restore.no-etcdutl'].includes(error.code)) throw error;
+  }
+  const snapshot = await openSnapshot(cluster.store, cluster.ring, id, name);
+  await withPlaintextFolder((folder) => restoreToFile(snapshot, path.join(folder, 'snapshot.db'), observer));
+  return { status: 'passed', detail: 'the restored file has the hash of the backup; this machine has no etcd to start on it' };
+}
+
+async function testNotifications(session: Session, { hosts, channels }: Plan): Promise<Outcome> {
+  if (channels.length === 0) {
+    const remedy = 'Run the command again with --heartbeat URL or --notify FILE.';
+    return { status: 'warning', detail: 'nobody is notified if backups stop', remedy };
+  }
+  const failures = await runOnAll(session, hosts, async ({ name, run, program }) => {
+    const { ok, stderr } = await run.runProgram({ program: program.path, words: ['run-unit', 'test-notification'] });
+    return ok ? [] : [`${name}: ${stderr.replace(/^warning: /gm, '')}`];
+  });
+  if (failures.flat().length > 0) return { status: 'failed', detail: failures.flat().join('\n') };
+  return { status: 'passed', detail: `every host sent a test to ${formatNameList(channels.map(({ name }) => name))}` };
+}
+
+async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
+  await hosts[0]!.run.startUnit(serviceName('maintenance'));
+  const steps = [
+    ...(protection.lock === undefined ? [] : ['lock extension']),
+    ...(mayHostsPrune(protection) ? ['retention'] : []),
+    'the check of the store',
+  ];
+  return { status: 'passed', detail: `${formatNameList(steps)} succeeded` };
+}
+
+/** Reads the status with the limits that the first host has. */
+function readStatus({ cluster, hosts }: Plan, { store, ring }: Cluster): Promise<StoreStatus> {
+  const variables = { ...DEFAULT_VARIABLES, ...hosts[0]!.variables };
+  const { values } = resolveOptions(healthOptions, { getOptionValue: () => undefined }, variables);
+  return readStoreStatus(store, ring, toStatusPolicy({ ...values, cluster }, new Date()));
+}
+
+function testChangeLog({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
+  const probe = async (): Promise<Outcome | undefined> => {
+    const { clusters, list } = await readStatus(plan, cluster);
+    const { follower, revision } = clusters[0]?.changeLog ?? {};
+    // A follower that was stopped names no time for its next segment.
+    const isAlive = follower?.nextRecordBy !== undefined && follower.nextRecordBy > new Date();
+    if (!isAlive || list.problems.some(({ code }) => code === 'change-log.lagging')) return undefined;
+    return { status: 'passed', detail: `all changes up to revision ${formatCount(revision!)} are stored` };
+  };
+  const onTimeout = (): Outcome => ({
+    status: 'failed',
+    detail: 'continuous backup has stored nothing new',
+    remedy: `See \`journalctl -u ${serviceName('follow')}\` on the hosts.`,
+  });
+  return pollUntil(probe, { intervalMs: POLL_MS, timeoutMs: FOLLOWER_TIMEOUT_MS, onTimeout, signal });
+}
+
+async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {
+  // Rounds of monitoring must not overlap.
+  for (const { run } of plan.hosts) await run.startUnit(serviceName('status'));
+  const { problems } = (await readStatus(plan, cluster)).list;
+  if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
+  return {
+    status: problems.some(isFailure) ? 'failed' : 'warning',
+    detail: problems.map(({ cause }) => cause).join('\n'),
+    remedy: problems[0]!.remedy,
+  };
+}

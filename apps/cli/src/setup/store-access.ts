@@ -1,0 +1,184 @@
+/* Gives the hosts their own access to the store, and finds out what that access allows. */
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { readSecretFile } from '@etcd-kloset/kloset';
+import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
+import { detectStorageKind, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { formatCredentialsFile, parseCredentialsFile, resolveS3Access } from '@etcd-kloset/storage/s3-access';
+import { RETRY_TIMEOUT_MS } from '../actions/init.ts';
+import { CliError } from '../cli-error.ts';
+import { CONFIG_FILES, CONFIG_FOLDER } from '../host/host-configuration.ts';
+import { UsageError } from '../usage-error.ts';
+import { type Host, type Session } from './hosts.ts';
+import { STORE_FILE_PREFIX } from './inspect-host.ts';
+import { type AddressParameter, findParameter, listParameters, withLock, withParameters } from './store-address.ts';
+
+const FILE_PARAMETER = /-file$|^identity$|^known-hosts$/;
+const AZURE_VARIABLE = /^AZURE_STORAGE_(ACCOUNT|KEY|SAS_TOKEN|CONNECTION_STRING)$/;
+const AWS_KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_PROFILE'];
+
+export interface StoreAccess {
+  /** The address on the host. */
+  readonly address: string;
+  /** The files in the configuration folder that the address or the AWS SDK needs. */
+  readonly files: Readonly<Record<string, string>>;
+  /** An undefined variable is removed. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  readonly origin: 'kept' | 'given' | 'this machine';
+}
+
+/**
+ * A configured host keeps its credentials unless `--host-credentials` replaces them, so that a later run never puts the operator's own
+ * in the place of restricted ones. A new host gets those of a configured one.
+ *
+ * @param address this machine's address of the store
+ * @returns the access of each host
+ */
+export async function planStoreAccess(
+  { options, environment, report }: Session,
+  address: string,
+  hosts: readonly Host[],
+): Promise<StoreAccess[]> {
+  const kind = detectStorageKind(address);
+  if (options.hostCredentials !== undefined && kind !== 's3') {
+    throw new UsageError(
+      '--host-credentials is for S3 stores.',
+      "For other stores, name the file with the credentials in the store's address.",
+    );
+  }
+  const configured = hosts.filter(({ variables }) => {
+    const store = variables['ETCD_KLOSET_STORE'];
+    return store !== undefined && detectStorageKind(store) === kind;
+  });
+  const own = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
+  const given = options.store === undefined ? undefined : await copyAddressFiles(own.address);
+  const credentials = options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
+  if (credentials) credentials.warnings.forEach(report.warn);
+
+  return hosts.map((host): StoreAccess => {
+    const model = configured.includes(host) ? host : configured[0];
+    const pickFromModel = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
+      pickEntries(model?.[part] ?? {}, pattern);
+    const place = given ?? {
+      address: model!.variables['ETCD_KLOSET_STORE']!,
+      files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}`)),
+    };
+    const hostAddress = withLock(place.address, findParameter(address, 'lock'));
+    if (kind !== 's3') {
+      const ownVariables = given !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
+      const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
+      return { address: hostAddress, files: place.files, variables, origin: given ? 'this machine' : 'kept' };
+    }
+    const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
+      address: hostAddress,
+      files: { ...place.files, [CONFIG_FILES.s3Credentials]: text },
+    });
+    if (credentials) {
+      requireLastingCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
+      // These variables would take precedence over the file.
+      const variables = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
+      return { ...withCredentials(credentials.text), variables, origin: 'given' };
+    }
+    if (model !== undefined) {
+      const text = model.files[CONFIG_FILES.s3Credentials] ?? '';
+      return { ...withCredentials(text), variables: pickFromModel('variables', /^AWS_/), origin: 'kept' };
+    }
+    requireLastingCredentials(own.credentials !== undefined);
+    return { ...withCredentials(formatCredentialsFile(own.credentials!)), variables: {}, origin: 'this machine' };
+  });
+}
+
+function pickEntries(record: Readonly<Record<string, string | undefined>>, pattern: RegExp): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(record).flatMap(([name, value]) => (pattern.test(name) && value !== undefined ? [[name, value]] : [])),
+  );
+}
+
+function requireLastingCredentials(isLasting: boolean): void {
+  if (isLasting) return;
+  throw new CliError('setup.no-credentials', 'the S3 credentials are temporary, so the hosts cannot use them', {
+    advice:
+      'Give an AWS credentials file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
+  });
+}
+
+/** Reads the files that an address names, and points the address at their copies on a host. */
+async function copyAddressFiles(address: string): Promise<Pick<StoreAccess, 'address' | 'files'>> {
+  const kind = detectStorageKind(address);
+  if (kind === 'local')
+    return { address: address.startsWith('file:') ? fileURLToPath(address) : path.resolve(address), files: {} };
+  const hasOneOf = (...names: string[]): boolean => names.some((name) => findParameter(address, name) !== undefined);
+  if (kind === 'sftp' && !(hasOneOf('identity', 'password-file') && hasOneOf('fingerprint', 'known-hosts'))) {
+    throw new UsageError(
+      'The hosts cannot use your SSH agent, your SSH configuration or your known hosts for the store.',
+      'Give an address such as sftp://USER@HOST/PATH?identity=FILE&known-hosts=FILE. Both files are copied to the hosts.',
+    );
+  }
+  const files: Record<string, string> = {};
+  const parameters: AddressParameter[] = [];
+  for (const [name, value] of listParameters(address)) {
+    const copy = `${STORE_FILE_PREFIX}${name}-${Object.keys(files).length + 1}`;
+    if (FILE_PARAMETER.test(name)) files[copy] = await readFile(value, 'utf8');
+    parameters.push([name, copy in files ? `${CONFIG_FOLDER}/${copy}` : value]);
+  }
+  return { address: withParameters(address, parameters), files };
+}
+
+/**
+ * Writes and deletes a small object with the hosts' credentials, in a hidden folder that listings skip.
+ *
+ * @returns whether any host can delete, or undefined if this machine cannot find out
+ * @throws CliError `setup.no-credentials` if a host could not store a backup
+ */
+export async function testHostCredentials(
+  session: Session,
+  address: string,
+  accesses: readonly StoreAccess[],
+): Promise<boolean | undefined> {
+  const kind = detectStorageKind(address)!;
+  if (!STORAGE_BACKENDS[kind].isBucket) return true;
+  if (kind !== 's3')
+    return accesses.every(({ origin }) => origin === 'this machine') ? probeDeletion(session, address, {}) : undefined;
+  const results = [];
+  for (const text of new Set(accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!))) {
+    const credentials = parseCredentialsFile(text);
+    results.push(
+      credentials && (await probeDeletion(session, address, { s3Credentials: () => Promise.resolve(credentials) })),
+    );
+  }
+  return results.includes(true) ? true : results.includes(undefined) ? undefined : false;
+}
+
+async function probeDeletion({ signal }: Session, address: string, credentials: OpenOptions): Promise<boolean | undefined> {
+  const folder = address.replace(/\/*(?=\?|$)/, '/.setup-probe');
+  const content = Buffer.from('probe\n');
+  const withProbeFolder = async (url: string, open: OpenOptions, work: (storage: Storage) => Promise<unknown>): Promise<void> => {
+    const storage = await openStorageWithRetry(url, open, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
+    await work(storage).finally(() => storage.close());
+  };
+  const unlocked = withLock(folder, undefined);
+  try {
+    // This object cannot be deleted, so every run uses the same name.
+    if (findParameter(folder, 'lock') !== undefined)
+      await withProbeFolder(folder, credentials, (storage) => storage.put('locked', content));
+    await withProbeFolder(unlocked, credentials, (storage) => storage.put('unlocked', content));
+  } catch (error) {
+    if (!isKlosetError(error)) throw error;
+    throw new CliError('setup.no-credentials', `the hosts' credentials cannot store backups: ${error.message}`, {
+      advice: `No host was changed. ${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
+    });
+  }
+  try {
+    await withProbeFolder(unlocked, credentials, (storage) => storage.delete('unlocked'));
+    return true;
+  } catch (error) {
+    // A bucket's default retention hides whether the credentials could delete.
+    if (isStorageError(error) && error.code === 'storage.locked') return undefined;
+    if (!isStorageError(error) || error.code !== 'storage.denied') throw error;
+    // This machine may not be allowed to delete either, and the object does no harm.
+    await withProbeFolder(unlocked, {}, (storage) => storage.delete('unlocked')).catch(() => undefined);
+    return false;
+  }
+}

@@ -1,0 +1,134 @@
+/* The systemd units that `setup` installs. They have the sandbox of the archive's backup unit. */
+import { type HostRole } from '../host/host-settings.ts';
+import { BACKUP_UNIT } from './archive-files.ts';
+
+export const UNIT_FOLDER = '/etc/systemd/system';
+
+/** `recover` looks for the first two names, and an installation by hand uses them too. */
+export const UNITS = {
+  backup: 'etcd-backup',
+  follow: 'etcd-follow',
+  status: 'etcd-kloset-status',
+  maintenance: 'etcd-kloset-maintenance',
+} as const;
+
+export type Task = keyof typeof UNITS;
+
+const TASKS: Readonly<Record<HostRole, readonly Task[]>> = {
+  member: ['backup', 'follow', 'status', 'maintenance'],
+  retention: ['maintenance'],
+};
+
+const DESCRIPTIONS: Readonly<Record<Task, string>> = {
+  backup: 'Back up etcd, unless another host has done so in this hour',
+  follow: 'Back up etcd continuously, or stand by',
+  status: 'Monitor the backups of etcd',
+  maintenance: 'Apply retention to the backups of etcd, check them and extend their locks',
+};
+
+const HEADER = '# Written by `etcd-kloset setup`, which replaces this file. Make changes with `systemctl edit`.';
+
+export interface UnitOptions {
+  readonly role: HostRole;
+  /** The path of the installed program. */
+  readonly program: string;
+  /** The position of the host among the cluster's members, from 0, and their number. The hosts take turns in this order. */
+  readonly position: number;
+  readonly memberCount: number;
+  /** Set if the store is a folder. */
+  readonly storeFolder: string | undefined;
+}
+
+export function serviceName(task: Task): string {
+  return `${UNITS[task]}.service`;
+}
+
+/** systemd would take over /var/lib/etcd-backup, where many administrators keep their own snapshots. */
+export function stateFolderName(task: Task): string {
+  return `etcd-kloset-${task}`;
+}
+
+/** The unit that is enabled for a task. */
+export function triggerName(task: Task): string {
+  return task === 'follow' ? serviceName(task) : `${UNITS[task]}.timer`;
+}
+
+export function listTasks(role: HostRole): readonly Task[] {
+  return TASKS[role];
+}
+
+export function listUnitNames(role: HostRole): string[] {
+  return [...new Set(TASKS[role].flatMap((task) => [triggerName(task), serviceName(task)]))];
+}
+
+/** @returns the content of each unit file, by its name */
+export function formatUnits(options: UnitOptions): Record<string, string> {
+  const units: Record<string, string> = {};
+  for (const task of TASKS[options.role]) {
+    units[serviceName(task)] = formatService(task, options);
+    if (task !== 'follow') units[triggerName(task)] = formatTimer(task, options);
+  }
+  return units;
+}
+
+function formatService(task: Task, { program, storeFolder }: UnitOptions): string {
+  const folder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+  const sandbox = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
+    .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
+    .replaceAll('%N', stateFolderName(task))
+    .trimEnd();
+  return [
+    HEADER,
+    '[Unit]',
+    `Description=${DESCRIPTIONS[task]}`,
+    'Wants=network-online.target',
+    'After=network-online.target',
+    ...(folder === undefined ? [] : [`RequiresMountsFor=${folder}`]),
+    '',
+    '[Service]',
+    ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
+    ...(task === 'status' ? ['TimeoutStartSec=5min'] : []),
+    sandbox,
+    ...(folder === undefined ? [] : formatFolderAccess(folder)),
+    ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),
+    '',
+  ].join('\n');
+}
+
+function formatFolderAccess(folder: string): string[] {
+  return [
+    '# A temporary user cannot own the files of a store, so root writes to that folder, and to no other.',
+    'DynamicUser=no',
+    'CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_CHOWN CAP_FOWNER',
+    'NoNewPrivileges=yes',
+    'PrivateTmp=yes',
+    'ProtectSystem=strict',
+    'ProtectHome=read-only',
+    `ReadWritePaths=${folder}`,
+  ];
+}
+
+function formatTimer(task: Exclude<Task, 'follow'>, { position, memberCount }: UnitOptions): string {
+  const pad = (value: number): string => String(value).padStart(2, '0');
+  const calendars = {
+    // The first host normally takes the snapshot, and the others find it in the store.
+    backup: `*:${pad(Math.floor((position * 30) / memberCount))}:10`,
+    // One host runs in each minute, so no two of them notify at once.
+    status: `*:${pad(position)}/${memberCount}:30`,
+    maintenance: `${pad(2 + position)}:40:00`,
+  };
+  return [
+    HEADER,
+    '[Unit]',
+    `Description=${DESCRIPTIONS[task]}`,
+    '',
+    '[Timer]',
+    `OnCalendar=*-*-* ${calendars[task]} UTC`,
+    'AccuracySec=1s',
+    ...(task === 'status' ? [] : ['Persistent=yes']),
+    '',
+    '[Install]',
+    'WantedBy=timers.target',
+    '',
+  ].join('\n');
+}

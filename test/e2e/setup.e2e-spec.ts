@@ -1,0 +1,171 @@
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { buildS3Policy, formatCredentialsFile } from '@etcd-kloset/storage/s3-access';
+import {
+  describeWith,
+  freePorts,
+  MinioServer,
+  type Reaper,
+  requireEtcd,
+  requireMinio,
+  run,
+  startReaper,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
+import { clockAheadEnvironment } from './support/clock-ahead.ts';
+import { type CommandResult, runCommand, runJson, startCommand } from './support/command.ts';
+import { eventually } from './support/eventually.ts';
+import { installFakeSsh } from './support/hosts/fake-ssh.ts';
+import { installFakeSystemd } from './support/hosts/fake-systemd.ts';
+import { SimulatedHost } from './support/hosts/simulated-host.ts';
+import { WebhookReceiver } from './support/services/webhook-receiver.ts';
+
+const folder = temporaryFolder();
+const ALL = ['--ssh', 'cp1,cp2,cp3', '--host-root', '.'];
+
+await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', ([tools, minioProgram]) => {
+  let reaper: Reaper;
+  let minio: MinioServer;
+  let receiver: WebhookReceiver;
+  let hosts: [SimulatedHost, SimulatedHost, SimulatedHost];
+  let writes: NodeJS.Timeout;
+  const ssh = installFakeSsh(folder);
+  const setup = (...words: string[]): Promise<CommandResult> =>
+    runCommand(['setup', ...ALL, ...words], { ...ssh, ...minio.credentials }, folder);
+  const readFile = ({ root }: SimulatedHost, file: string): string => readFileSync(path.join(root, file), 'utf8');
+  const onHost = ({ root }: SimulatedHost): Record<string, string> => ({
+    ETCD_KLOSET_HOST_CONFIG: path.join(root, 'etc/etcd-kloset'),
+    ETCD_KLOSET_ATTACH_ROOT: root,
+  });
+  const systemctl = ({ root }: SimulatedHost, ...words: string[]): Promise<unknown> =>
+    run(path.join(root, 'bin/systemctl'), words);
+  const listBodies = (route: string): string[] => receiver.receivedAt(route).map(({ body }) => body.toString());
+  const countSnapshots = async (): Promise<number> => (await runJson<unknown[]>(['snapshots'], onHost(hosts[1]))).length;
+
+  /** Creates a user with the policy that `setup` prints. @returns its credentials file */
+  async function addHostUser(name: string, deletes: boolean): Promise<string> {
+    const keys = await minio.addUser(name, buildS3Policy(minio.url('locked', 'prod'), { locks: true, deletes }));
+    const text = formatCredentialsFile({ accessKeyId: name, secretAccessKey: keys.AWS_SECRET_ACCESS_KEY });
+    writeFileSync(path.join(folder, name), text, { mode: 0o600 });
+    return name;
+  }
+
+  function watchFollowers(): void {
+    for (const file of globSync(`${folder}/cp*/run/*.pid`)) reaper.watch(Number(readFileSync(file, 'utf8')));
+  }
+
+  beforeAll(async () => {
+    reaper = startReaper(folder);
+    [minio, receiver] = await Promise.all([MinioServer.start(minioProgram), WebhookReceiver.start(() => ({ status: 200 }))]);
+    await Promise.all([minio.makeBucket('plain'), minio.makeBucket('locked', { objectLock: true })]);
+    const ports = await freePorts(6);
+    const members = [0, 1, 2].map((at) => ({ name: `cp${at + 1}`, clientPort: ports[2 * at]!, peerPort: ports[2 * at + 1]! }));
+    const peers = members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`).join(',');
+    hosts = members.map(
+      (member) => new SimulatedHost('kubeadm', path.join(folder, member.name), member, peers, { tools, reaper }),
+    ) as typeof hosts;
+    for (const { root } of hosts) installFakeSystemd(root);
+    await hosts[1].put('/marker', 'first');
+    // Like Kubernetes, the cluster is never idle.
+    writes = setInterval(() => void hosts[1].put('/tick', '').catch(() => undefined), 1000);
+  });
+  afterEach(watchFollowers);
+  afterAll(async () => {
+    clearInterval(writes);
+    for (const host of hosts) await systemctl(host, 'stop', 'etcd-follow.service');
+    await Promise.all([minio.stop(), receiver.stop(), ...hosts.map((host) => host.remove())]);
+    reaper.dismiss();
+  });
+
+  it('gives the hosts no credentials that can delete unlocked backups, and prints the policy that they need', async () => {
+    const { code, stderr } = await setup('--store', minio.url('plain', 'prod'), '--yes');
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/not immutable[^]*--allow-delete[^]*arn:aws:s3:::plain\/prod/)]);
+    expect(globSync(['identity.txt', 'cp*/etc/etcd-kloset'], { cwd: folder })).toEqual([]);
+  });
+
+  it('protects three hosts with one snapshot and one follower, and adopts the installation of one', async () => {
+    const store = minio.url('locked', 'prod');
+    const slack = { name: 'slack', format: 'slack', url: `http://127.0.0.1:${receiver.port}/slack`, allowPrivate: true };
+    writeFileSync(path.join(folder, 'notify.yaml'), JSON.stringify({ webhooks: [slack] }));
+    const ownLines = '# By hand\nETCD_KLOSET_LABEL=site=a\n';
+    mkdirSync(path.join(hosts[2].root, 'etc/etcd-kloset'));
+    writeFileSync(path.join(hosts[2].root, 'etc/etcd-kloset/backup.env'), `${ownLines}ETCD_KLOSET_STORE=${store}\n`);
+    const { code, stdout, stderr } = await setup(
+      ...['--store', store, '--host-credentials', await addHostUser('hosts', true), '--notify', 'notify.yaml'],
+      ...['--heartbeat', `http://127.0.0.1:${receiver.port}/ping`, '--yes'],
+    );
+    expect({ code, stdout, stderr }).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/ok +restore[^]*ok +protection +Object Lock in compliance mode/) as string,
+      stderr: expect.stringMatching(/cp3 .*adopt its installation/) as string,
+    });
+    expect(await countSnapshots()).toBe(1);
+    expect(hosts.map((host) => readFile(host, 'run/etcd-follow.service.log').split('\n')[0])).toEqual([
+      'cp1 runs continuous backup',
+      'standing by for cp1',
+      'standing by for cp1',
+    ]);
+    expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 3]);
+    expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
+    expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain('recover --ssh cp1,cp2,cp3');
+    const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
+    for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`)) expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
+  });
+
+  it('replaces the credentials, and takes retention from hosts that can no longer delete', async () => {
+    const writerKey = readFile(hosts[0], 'etc/etcd-kloset/writer.key');
+    const { code, stdout, stderr } = await setup('--host-credentials', await addHostUser('appenders', false), '--yes');
+    expect({ code, stdout, stderr }).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/sent a test to slack and heartbeat[^]*setup --retention-only/) as string,
+    });
+    expect(readFile(hosts[0], 'etc/etcd-kloset/aws')).toContain('appenders');
+    expect(readFile(hosts[0], 'etc/etcd-kloset/writer.key')).toBe(writerKey);
+    expect(globSync(`${folder}/cp*/etc/etcd-kloset/keeper.key`)).toEqual([]);
+    expect(await setup('--check')).toMatchObject({ code: 0 });
+  });
+
+  it('continues on another host after one is lost', async () => {
+    process.kill(Number(readFile(hosts[0], 'run/etcd-follow.service.pid')), 'SIGKILL');
+    await hosts[0].switchOff();
+    for (const host of hosts) await systemctl(host, 'stop', 'etcd-follow.service');
+    await hosts[1].put('/marker', 'after the loss');
+    // For this standby host, the next segment of cp1 is overdue.
+    const follower = startCommand(['run-unit', 'follow'], { ...onHost(hosts[1]), ...clockAheadEnvironment(180_000) });
+    const words = ['get', 'latest', '/marker', '--time', 'now', '--key-command', `cat ${folder}/identity.txt`];
+    await eventually('the marker in the change log', 120_000, async () => {
+      const { stdout, stderr } = await runCommand(words, onHost(hosts[2]));
+      return stdout.startsWith('after the loss') ? undefined : stderr;
+    }).finally(() => follower.process.kill());
+    expect((await follower.result).stderr).toMatch(/cp2 runs continuous backup\nresuming/);
+    expect(await runJson(['backup'], onHost(hosts[2]))).toMatchObject({ cluster: 'prod', proof: 'proven' });
+  });
+
+  it('sends one notification from all hosts when the backups have stopped, and fails the check', async () => {
+    const before = listBodies('/slack').length;
+    for (const host of hosts.slice(1)) {
+      const environment = { ...onHost(host), STATE_DIRECTORY: host.root, ETCD_KLOSET_MAX_AGE: '1ms' };
+      expect(await runCommand(['run-unit', 'status'], environment)).toMatchObject({ code: 0 });
+    }
+    expect(listBodies('/slack').slice(before)).toEqual([expect.stringContaining('RPO missed')]);
+    expect(listBodies('/ping/fail')).toHaveLength(2);
+    expect(await setup('--check')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/FAILED +hosts +cp1[^]*cp2: etcd-follow.service is not active/) as string,
+    });
+  });
+
+  it('removes the installation and keeps the store, which survives the deletion of every object', async () => {
+    expect(await setup('--remove', '--yes')).toMatchObject({ code: 0 });
+    expect(globSync('cp*/{etc/etcd-kloset,etc/systemd/system/etcd-*,opt/etcd-kloset,run/*.enabled}', { cwd: folder })).toEqual([]);
+
+    const listing = await minio.request('GET', '/locked?list-type=2&prefix=prod/');
+    for (const [, key] of listing.matchAll(/<Key>(.*?)<\/Key>/g)) await minio.request('DELETE', `/locked/${key!}`);
+    const owner = ['--store', minio.url('locked', 'prod'), '--cluster', 'prod', '--key-file', `${folder}/identity.txt`];
+    await runCommand(['check', '--undelete', ...owner], minio.credentials);
+    expect(await runCommand(['get', 'latest', '/marker', ...owner], minio.credentials)).toMatchObject({
+      code: 0,
+      stdout: 'after the loss',
+    });
+  });
+});
