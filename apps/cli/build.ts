@@ -80,7 +80,7 @@ async function runEsbuild(entryPoints: Record<string, string>, folder: string): 
     platform: 'node',
     target: 'node24',
     external: [NATIVE_PACKAGE, ...OPTIONAL_NATIVE, ...NEST_OPTIONAL],
-    plugins: [httpWithoutFetch, importByFile, inlinePackageFiles],
+    plugins: [httpWithoutFetch, inlinePackageFiles, importByFile],
     // Drop imports that contain only types.
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: false } },
     ...WITH_COMMONJS,
