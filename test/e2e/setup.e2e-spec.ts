@@ -1,5 +1,6 @@
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { findCommands } from '@etcd-kloset/cli/testing';
 import { buildS3Policy, formatCredentialsFile } from '@etcd-kloset/storage/s3-access';
 import {
   describeWith,
@@ -123,6 +124,16 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(readFile(hosts[0], 'etc/etcd-kloset/writer.key')).toBe(writerKey);
     expect(globSync(`${folder}/cp*/etc/etcd-kloset/keeper.key`)).toEqual([]);
     expect(await setup('--check')).toMatchObject({ code: 0 });
+
+    const machine = path.join(folder, 'machine');
+    for (const name of ['bin', 'etc/systemd/system', 'usr/local/bin']) mkdirSync(path.join(machine, name), { recursive: true });
+    installFakeSystemd(machine);
+    const command = findCommands(stdout).find(({ words }) => words.includes('--retention-only'))!;
+    const words = [...command.words.map((word) => word.replace('MACHINE', 'machine')), '--host-root', '.', '--yes'];
+    expect(await runCommand(words, { ...ssh, ...minio.credentials }, folder)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/lock extension, retention and the check of the store succeeded/) as string,
+    });
   });
 
   it('continues on another host after one is lost', async () => {
@@ -166,6 +177,14 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(await runCommand(['get', 'latest', '/marker', ...owner], minio.credentials)).toMatchObject({
       code: 0,
       stdout: 'after the loss',
+    });
+  });
+
+  it('sets up the local host with a folder store, if the operator lets it delete', async () => {
+    const words = ['setup', '--host-root', hosts[1].root, '--store', `${folder}/local`, '--allow-delete', '--yes'];
+    expect(await runCommand(words, hosts[1].environment, folder)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/nobody is notified[^]*not immutable[^]*The cluster local is backed up/) as string,
     });
   });
 });

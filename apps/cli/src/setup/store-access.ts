@@ -63,7 +63,7 @@ export async function planStoreAccess(
       pickEntries(model?.[part] ?? {}, pattern);
     const place = given ?? {
       address: model!.variables['ETCD_KLOSET_STORE']!,
-      files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}`)),
+      files: pickFromModel('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
     const hostAddress = withLock(place.address, findParameter(address, 'lock'));
     if (kind !== 's3') {

@@ -1,0 +1,28 @@
+import { execFileSync } from 'node:child_process';
+import { parseEnvironmentFile, updateEnvironmentFile } from './environment-file.ts';
+
+describe('an environment file', () => {
+  it.each([
+    ['A=s3://b/p?region=r&endpoint=http://h:9000', 's3://b/p?region=r&endpoint=http://h:9000'],
+    ['  A = two words  ', 'two words'],
+    ["A='$literal \\n'", '$literal \\n'],
+    ['A="say \\"hi\\" \\n"', 'say "hi" \\n'],
+    ['A=one\\\ntwo', 'onetwo'],
+    ['\ufeffA=saved on Windows\r\n', 'saved on Windows'],
+    ['A=first\n#A=comment\n;A=comment\nA=last # not a comment', 'last # not a comment'],
+  ])('reads %j as systemd does', (text, value) => {
+    expect(parseEnvironmentFile(text)).toEqual({ A: value });
+  });
+
+  it('keeps comments and other variables when it is updated', () => {
+    const text = '# Ours\nKEPT=a&b\nCHANGED=1\nREMOVED=1\nOTHER=1';
+    const changes = { KEPT: 'a&b', CHANGED: '2', REMOVED: undefined, ADDED: '3', ABSENT: undefined };
+    expect(updateEnvironmentFile(text, changes)).toBe('# Ours\nKEPT=a&b\nCHANGED=2\nOTHER=1\nADDED=3\n');
+  });
+
+  it.each(['a&b c', 'it\'s "$HOME" `id` \\', 'one\nB=two'])('writes %j so that a shell reads it too', (value) => {
+    const text = updateEnvironmentFile('', { A: value });
+    expect(parseEnvironmentFile(text)).toEqual({ A: value });
+    expect(execFileSync('sh', ['-c', `${text}printf %s "$A"`], { encoding: 'utf8' })).toBe(value);
+  });
+});

@@ -1,0 +1,104 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { addEpoch, createMasterBundle } from '@etcd-kloset/kloset';
+import { temporaryFolder } from '@etcd-kloset/testing';
+import { planChannels } from './channels.ts';
+import { confirmPlan } from './confirm-plan.ts';
+import { buildHostFiles } from './host-files.ts';
+import { type Session } from './hosts.ts';
+import { type Plan, type PlannedHost } from './plan.ts';
+import { chooseLock, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
+import { planStoreAccess } from './store-access.ts';
+
+const folder = temporaryFolder();
+const LOCK = { mode: 'compliance', days: 30 } as const;
+const EXPOSED: Protection = { lock: undefined, isVersioned: false, canDelete: true, isDeleteAllowed: false, hasOtherClusters: false };
+const HOST = {
+  name: 'cp1',
+  hostname: 'cp1',
+  files: {},
+  variables: {},
+  program: { path: '/usr/bin/etcd-kloset', state: 'current' },
+  access: { address: 's3://backups/prod', files: {}, variables: {}, origin: 'given' },
+} as PlannedHost;
+const PLAN: Plan = {
+  role: 'member',
+  hosts: [HOST],
+  address: 's3://backups/prod',
+  survey: { bundle: undefined, newOwners: [], clusters: [], locks: undefined, requestedLock: undefined },
+  cluster: 'prod',
+  protection: EXPOSED,
+  retention: ['--keep-daily', '7'],
+  channels: [],
+};
+
+/** @param answers what the operator types, in order */
+function createSession(options: Partial<Session['options']>, ...answers: string[]): Session {
+  const report = { explain: () => undefined, warn: () => undefined };
+  const ask = (): Promise<string | undefined> => Promise.resolve(answers.shift());
+  return { options, environment: {}, report, ask } as unknown as Session;
+}
+
+describe('the protection of the backups', () => {
+  it.each([
+    [{}, true, false],
+    [{ isDeleteAllowed: true }, false, true],
+    [{ canDelete: false }, false, false],
+    [{ canDelete: undefined }, false, false],
+    [{ lock: LOCK }, false, true],
+    [{ lock: LOCK, canDelete: false }, false, false],
+    [{ lock: LOCK, hasOtherClusters: true }, false, false],
+  ])('with %j needs consent: %s, and lets the hosts prune: %s', (change, needsConsent, prunes) => {
+    const protection = { ...EXPOSED, ...change };
+    expect([needsConsentToDelete(protection), mayHostsPrune(protection)]).toEqual([needsConsent, prunes]);
+  });
+
+  it("uses the bucket's own terms, and no lock that the server does not enforce", () => {
+    const report = { enabled: true, versioned: true, enforced: true, byDefault: undefined, reason: undefined };
+    const byDefault = { mode: 'governance', days: 7 } as const;
+    expect(chooseLock(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
+    expect(chooseLock({ ...report, byDefault }, undefined)).toEqual({ terms: byDefault, isInAddress: false });
+    expect(chooseLock({ ...report, enforced: false }, undefined)).toBeUndefined();
+  });
+
+  it('is given up only by an answer of its own, and not by --yes', async () => {
+    expect((await confirmPlan(createSession({}, 'yes', 'yes'), PLAN)).protection.isDeleteAllowed).toBe(true);
+    for (const session of [createSession({}, 'no', 'yes'), createSession({ yes: true }, 'yes')])
+      await expect(confirmPlan(session, PLAN)).rejects.toMatchObject({ code: 'setup.not-agreed' });
+  });
+});
+
+describe('the files of a host', () => {
+  const bundle = createMasterBundle();
+
+  it('keep a current key, and replace it after a rotation', () => {
+    const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, bundle).config };
+    expect(buildHostFiles(PLAN, installed, bundle).config).toEqual(installed.files);
+    expect(buildHostFiles(PLAN, installed, addEpoch(bundle)).config['writer.key']).toContain('key epoch 2');
+  });
+
+  it('include no key if the host has a key command', () => {
+    const host = { ...HOST, variables: { ETCD_KLOSET_KEY_COMMAND: 'vault kv get' } };
+    expect(Object.keys(buildHostFiles(PLAN, host, bundle).config)).toEqual(['setup.json', 'backup.env']);
+  });
+
+  it('include the files that an SFTP address names', async () => {
+    const file = path.join(folder, 'id');
+    writeFileSync(file, 'the key');
+    const store = `sftp://backup@nas/etcd?identity=${file}&fingerprint=SHA256:a+b`;
+    expect(await planStoreAccess(createSession({ store }), store, [HOST])).toMatchObject([
+      {
+        address: 'sftp://backup@nas/etcd?identity=/etc/etcd-kloset/store-identity-1&fingerprint=SHA256:a%2Bb',
+        files: { 'store-identity-1': 'the key' },
+      },
+    ]);
+    const withAgent = 'sftp://nas/etcd';
+    await expect(planStoreAccess(createSession({ store: withAgent }), withAgent, [HOST])).rejects.toThrow(/SSH agent/);
+  });
+});
+
+it('the first run asks for a heartbeat URL, and later runs keep it', async () => {
+  const channels = await planChannels(createSession({}, 'https://ping.example.net/a'), undefined);
+  expect(channels).toMatchObject([{ format: 'heartbeat', secrets: { url: 'https://ping.example.net/a' } }]);
+  expect(await planChannels(createSession({}, 'https://ping.example.net/b'), channels)).toEqual(channels);
+});
