@@ -16,7 +16,7 @@ import { readEnvironmentFile, unitEnvironment, parseUnit, type Unit } from './su
 const folder = temporaryFolder();
 
 const service = parseUnit(text('apps/cli/archive/systemd/etcd-backup.service'));
-const page = text('docs/backup.md');
+const page = text('docs/reference/manual-setup.md');
 
 await describeWith(
   Promise.all([requireEtcd(), requireMinio()]),
@@ -68,7 +68,7 @@ await describeWith(
       const { cert, key: clientKey } = cluster.clientCertificate!;
       const variables = {
         ...unitEnvironment(service, credentials!, cache!),
-        ...readEnvironmentFile('kubeadm'),
+        ...readEnvironmentFile(),
         ETCD_KLOSET_STORE: store,
         ETCD_KLOSET_ATTACH_ROOT: host!,
         ETCDCTL_ENDPOINTS: cluster.endpoints[0]!,
@@ -94,7 +94,7 @@ await describeWith(
     });
 
     needs('root').it(
-      'writes to a folder store only as the user that docs/backup.md assigns to it',
+      'writes to a folder store only as the user that the manual assigns to it',
       async () => {
         const [, lines] = /folder\.conf <<'END'\n([\s\S]*?)END\n/.exec(page)!;
         const { Unit: order, Service: given } = parseUnit(lines!);
@@ -145,7 +145,7 @@ function setprivOptions(unit: Unit, user: number): string[] {
 
 describe('the cron entry in docs/backup.md', () => {
   it('finds the program of the package or the archive, and sends errors to the journal', () => {
-    const [, folders, command] = /^PATH=(.*)\n(?:\S+ ){5}root (.*)$/m.exec(page)!;
+    const [, folders, command] = /^PATH=(.*)\n(?:\S+ ){5}root (.*)$/m.exec(text('docs/backup.md'))!;
     expect(folders!.split(':')).toEqual(expect.arrayContaining(['/usr/bin', '/opt/etcd-kloset']));
     expect(command).toMatch(/^etcd-kloset .* 2>&1 >\/dev\/null \| logger /);
   });

@@ -40,17 +40,17 @@ describe('the page of a distribution', () => {
   });
 
   it.each(pages)('keeps the store and the identity away from the control plane: %s', (page) => {
-    // Each page leads to the same first step.
-    expect(text(page)).toContain('](../backup.md#1-create-the-store)');
-    const [, step] = /## 1\. Create the store\n([\s\S]*?)\n## /.exec(text('docs/backup.md'))!;
-    const commands = findCommands(step! + text(page));
+    const [link, first] = ON_HOSTS.includes(path.basename(page, '.md'))
+      ? ['getting-started.md#protect-a-cluster', 'docs/getting-started.md']
+      : ['reference/manual-setup.md#1-create-the-store', 'docs/reference/manual-setup.md'];
+    expect(text(page)).toContain(`](../${link})`);
+    const step = text(first).split('\n## ')[1]!;
+    const commands = findCommands(step + text(page));
     const stores = commands.flatMap((line) => [...line.matchAll(/(?:--store|^init) '?([^\s']+)/g)]);
     expect(stores.length).toBeGreaterThan(2);
     for (const [, store] of stores) expect(store).toMatch(/^s3:/);
-    expect(step).toMatch(/sftp:\/\//);
-    expect(step).toMatch(
-      /`identity\.txt` is the owner key, which decrypts every backup\. \*\*Keep it in two places, neither of them in this cluster/,
-    );
+    expect(step).toContain('`identity.txt` is the owner key');
+    expect(step).toMatch(/\*\*Keep (it|them) in two places, neither of them in this cluster/);
   });
 
   it.each(withHosted)('has commands that a shell can parse: %s', async (page) => {
@@ -59,10 +59,20 @@ describe('the page of a distribution', () => {
     for (const input of blocks) await run('bash', ['-n'], { input });
   });
 
-  it.each(ON_HOSTS)('sets only variables that `backup` accepts: %s', (name) => {
-    const variables = readEnvironmentFile(name);
-    expect(variables['ETCD_KLOSET_ATTACH_PRESET']).toBe(name);
+});
+
+describe('the setup by hand', () => {
+  it('sets only variables that `backup` accepts', () => {
+    const variables = readEnvironmentFile();
+    expect(variables['ETCD_KLOSET_ATTACH_PRESET']).toBe('kubeadm');
     for (const variable of Object.keys(variables)) expect(known).toContain(`backup ${variable}=`);
+  });
+
+  it('copies every unit of the archive that it enables', () => {
+    const page = text('docs/reference/manual-setup.md');
+    const pattern = /cp \/opt\/etcd-kloset\/systemd\/(\S+) /.exec(page)![1]!;
+    const enabled = /enable --now ([^#]+)/.exec(page)![1]!.trim().split(' ');
+    expect(enabled.filter((unit) => path.matchesGlob(unit, pattern))).toEqual(['etcd-backup.timer', 'etcd-follow.service']);
   });
 });
 

@@ -11,6 +11,7 @@ import { type TestCluster } from './test-cluster.ts';
 const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ['?region=eu-central-1', '?region=us-east-1&endpoint=http://10.77.0.1:7070'],
   ['https://hooks.slack.com/services/YOUR/WEBHOOK/URL', 'http://10.77.0.1:8099/slack'],
+  ['https://hc-ping.com/UUID', 'http://10.77.0.1:8099/ping'],
   ['format: slack,', 'format: slack, allowPrivate: true,'],
 ];
 

@@ -32,10 +32,10 @@ export function unitEnvironment(unit: Unit, credentials: string, cache: string):
   );
 }
 
-/** Reads the variables of the backup.env that a distribution's page creates. */
-export function readEnvironmentFile(name: string): Record<string, string> {
+/** Reads the variables of the backup.env that the manual creates. */
+export function readEnvironmentFile(): Record<string, string> {
   const lines = /> \/etc\/etcd-kloset\/backup\.env <<'END'\n([\s\S]*?)\nEND/.exec(
-    text(`docs/kubernetes/${name}.md`),
+    text('docs/reference/manual-setup.md'),
   )![1]!;
   return Object.fromEntries(
     lines.split('\n').map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),

@@ -1,0 +1,52 @@
+/* The surroundings of the manual's pages for one cluster: a downloaded release, an empty bucket and a heartbeat service. */
+import { hash } from 'node:crypto';
+import path from 'node:path';
+import { run } from '@etcd-kloset/testing';
+import { inRepository } from '../../shipping/support/repository.ts';
+import { runInTerminal } from './chart-installation.ts';
+import { type Host } from './hosts.ts';
+import { S3_CREDENTIALS, startMinio } from './minio.ts';
+import { type TestCluster } from './test-cluster.ts';
+import { readCommands, startWorkstationServers } from './workstation.ts';
+
+export type ReleaseFile = 'archive' | 'Debian package';
+
+export const BUCKET = 'http://10.77.0.1:7070/etcd-backups';
+const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes' };
+const SIGN_IN = `export PATH=$PATH:/opt/etcd-kloset ${Object.entries(S3_CREDENTIALS)
+  .map((pair) => pair.join('='))
+  .join(' ')}`;
+
+/** Defines the shell function `s3`, which sends a request without a body. curl signs at most one parameter correctly. */
+export function defineS3Function(user: string): string {
+  return `s3() { curl -sS --aws-sigv4 aws:amz:us-east-1:s3 --user "${user}" -H 'x-amz-content-sha256: ${hash('sha256', '')}' "$@"; }`;
+}
+
+/** Builds the release into /share, and starts the servers. The heartbeat service appends each ping to /root/slack.jsonl. */
+export async function prepareRelease({ hosts, desk }: TestCluster): Promise<void> {
+  await run(process.execPath, ['apps/cli/bundle.ts', '--output', hosts.share, process.arch], { cwd: inRepository() });
+  await run('install', ['-D', process.execPath, path.join(hosts.share, 'bin/node')]);
+  await startMinio(hosts, 'unused');
+  await startWorkstationServers(hosts);
+  await desk.sh(`${defineS3Function(Object.values(S3_CREDENTIALS).join(':'))}
+    s3 -f -X PUT -H 'x-amz-bucket-object-lock-enabled: true' ${BUCKET}`);
+}
+
+export async function installRelease(host: Host, file: ReleaseFile): Promise<void> {
+  const [packages, archive] = readCommands('docs/install.md', 'Package or archive');
+  await host.sh(`cd /share\n${file === 'archive' ? archive! : packages!.split('\n')[0]!}`);
+}
+
+/** Runs a script that must succeed in a terminal, with the bucket's credentials. @returns its transcript */
+export async function runAsOperator(host: Host, script: string): Promise<string> {
+  const filled = script.replace(/(AWS_\w+)=…/g, (_, name: keyof typeof S3_CREDENTIALS) => `${name}=${S3_CREDENTIALS[name]}`);
+  const { code, stdout } = await runInTerminal(host, `${SIGN_IN}\n${filled}`, ANSWERS);
+  process.stderr.write(`$ ${script}\n${stdout}\n`);
+  expect({ code, stdout }).toMatchObject({ code: 0 });
+  return stdout;
+}
+
+/** Runs a script on the workstation without a terminal, with the bucket's credentials. */
+export function tryOnWorkstation({ desk }: TestCluster, script: string): ReturnType<Host['trySh']> {
+  return desk.trySh(`${SIGN_IN}\n${script}`);
+}
