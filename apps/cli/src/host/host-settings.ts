@@ -17,6 +17,8 @@ export interface HostSettings {
   readonly role: HostRole;
   /** The name of the host's etcd member, which is unique in the cluster, or else the host name. */
   readonly name: string;
+  /** The path of the program that the units run. */
+  readonly program: string;
   /** The `--keep-…` arguments of `forget`. */
   readonly retention: readonly string[];
   /** Whether this host applies the retention rules. */

@@ -56,7 +56,10 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
       ),
       { intervalMs: ACTIVE_POLL_MS, signal: stopSignal },
     )
-      .catch(() => false)
+      .catch((error: unknown) => {
+        if (!stopSignal.aborted) report.warn(describeError(error));
+        return false;
+      })
       .finally(() => stop.abort());
     const { exitCode } = await runCommand(['follow'], stopSignal);
     stop.abort();

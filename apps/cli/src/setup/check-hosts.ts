@@ -19,7 +19,8 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
     if (settings === undefined)
       return [{ name: 'hosts', status: 'failed', detail: `${name} has not been set up`, remedy: RUN_SETUP }];
     const warnings: (SetupCheck | false)[] = [
-      program.state !== 'current' && {
+      // A package manager upgrades the program of a package.
+      program.path === settings.program && program.state !== 'current' && {
         name: 'program',
         status: program.state === 'missing' ? 'failed' : 'warning',
         detail: `${name} has ${program.state === 'missing' ? 'no program' : 'another version than this machine'}`,
@@ -28,7 +29,7 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
       !settings.extendsLocks && { name: 'protection', status: 'warning', detail: `${name} uses no Object Lock` },
       settings.channels.length === 0 && { name: 'notify', status: 'warning', detail: `${name} notifies nobody` },
     ];
-    return [await checkUnits(host, settings.role), await checkHealth(host), ...warnings.filter((each) => each !== false)];
+    return [await checkUnits(host, settings.role), await checkHealth(host, settings.program), ...warnings.filter((each) => each !== false)];
   });
   return [...(await checkMembers(session, hosts)), ...checks.flat()];
 }
@@ -61,8 +62,8 @@ export async function checkUnits({ name, run }: Host, role: HostRole): Promise<S
 }
 
 /** Runs `status` on the host, which also shows that its key and its credentials work. */
-async function checkHealth({ name, run, program }: Host): Promise<SetupCheck> {
-  const { ok, stderr } = await run.runProgram({ program: program.path, words: ['status', '--quiet'] });
+async function checkHealth({ name, run }: Host, program: string): Promise<SetupCheck> {
+  const { ok, stderr } = await run.runProgram({ program, words: ['status', '--quiet'] });
   const problems = stderr.replace(/^warning: /gm, '');
   if (ok && problems === '') return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };
   return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problems}` };

@@ -30,6 +30,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
   const settings: HostSettings = {
     role,
     name: member?.name ?? host.hostname,
+    program: program.path,
     retention,
     prunes: mayHostsPrune(protection),
     mayDeleteFrom: protection.isDeleteAllowed ? bundle.store : undefined,

@@ -58,6 +58,9 @@ async function install(context: HostContext, { config, units }: HostFiles): Prom
   for (const [name, text] of Object.entries(units))
     await replaceFile(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
   await systemctl(context, ['daemon-reload']);
+  // A failure with the previous configuration says nothing about this one.
+  for (const unit of Object.keys(units))
+    if ((await readUnitState(context, unit)).hasFailed) await systemctl(context, ['reset-failed', unit]);
   // A running follower loads code on demand, so it must not outlive the files of its version.
   const followers = [`${UNITS.follow}@*.service`, serviceName('follow')];
   if (serviceName('follow') in units) await systemctl(context, ['try-restart', ...followers]);
