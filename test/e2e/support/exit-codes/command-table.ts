@@ -41,7 +41,7 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   completion: 'It has no store and no selector.',
   recover: 'It needs a host, so recover-guards.e2e-spec.ts tests it. It reads the store as restore does.',
   'recover-agent': 'Only `recover` starts it.',
-  setup: 'It needs hosts, so setup.e2e-spec.ts tests it.',
+  setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
   'setup-agent': 'Only `setup` starts it.',
   'run-unit': 'Only the units of `setup` start it, and it runs backup, follow, forget, check and locks extend.',
   'restore-job': 'Only the controller starts it, and it calls the code of restore, recover and write-back.',

@@ -13,13 +13,13 @@ import {
   startReaper,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { clockAheadEnvironment } from './support/clock-ahead.ts';
-import { type CommandResult, runCommand, runJson, startCommand } from './support/command.ts';
-import { eventually } from './support/eventually.ts';
-import { installFakeSsh } from './support/hosts/fake-ssh.ts';
-import { installFakeSystemd } from './support/hosts/fake-systemd.ts';
-import { SimulatedHost } from './support/hosts/simulated-host.ts';
-import { WebhookReceiver } from './support/services/webhook-receiver.ts';
+import { clockAheadEnvironment } from '../e2e/support/clock-ahead.ts';
+import { type CommandResult, runCommand, runJson, startCommand } from '../e2e/support/command.ts';
+import { eventually } from '../e2e/support/eventually.ts';
+import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
+import { installFakeSystemd } from '../e2e/support/hosts/fake-systemd.ts';
+import { SimulatedHost } from '../e2e/support/hosts/simulated-host.ts';
+import { WebhookReceiver } from '../e2e/support/services/webhook-receiver.ts';
 
 const folder = temporaryFolder();
 const ALL = ['--ssh', 'cp1,cp2,cp3', '--host-root', '.'];
