@@ -4,7 +4,8 @@ import path from 'node:path';
 import { LICENCES } from './build.ts';
 import { type Contents, DESCRIPTION, SUMMARY, writeSystemFiles } from './system-files.ts';
 
-const TIMERS = "etcd-backup.timer 'etcd-backup@*.timer' etcd-kloset-status.timer etcd-kloset-maintenance.timer";
+const TIMERS =
+  "etcd-backup.timer 'etcd-backup@*.timer' etcd-kloset-status.timer etcd-kloset-maintenance.timer";
 const FOLLOWERS = "etcd-follow.service 'etcd-follow@*.service'";
 
 /**

@@ -19,13 +19,19 @@ describe.each(['archive', 'Debian package'] as const)('the pages for one cluster
     await prepareRelease(cluster);
     await Promise.all([desk, cp1].map((host) => installRelease(host, file)));
 
-    await runAsOperator(desk, `${readCommands(BY_HAND, '1. Create the store').join('')}scp writer.key aws cp1:`);
+    await runAsOperator(
+      desk,
+      `${readCommands(BY_HAND, '1. Create the store').join('')}scp writer.key aws cp1:`,
+    );
     if (file === 'archive') await cp1.sh(/`(cp \/opt\/.*?)`/.exec(text(BY_HAND))![1]!);
     await cp1.sh(readCommands(BY_HAND, '2. Install the timer').join(''));
     expect(await cp1.sh('systemctl is-active etcd-backup.timer etcd-follow.service')).toBe('active\nactive');
 
     expect(await runAsOperator(desk, GETTING_STARTED)).toMatch(/cp1 .*adopt its installation/);
-    await runAsOperator(desk, `${readCommands('docs/kubernetes/kubeadm.md', 'Set up backups').join('')}scp identity.txt cp1:`);
+    await runAsOperator(
+      desk,
+      `${readCommands('docs/kubernetes/kubeadm.md', 'Set up backups').join('')}scp identity.txt cp1:`,
+    );
 
     await runAsOperator(cp1, `${file === 'archive' ? '/opt/etcd-kloset' : '/usr/bin'}/etcd-kloset setup`);
     expect(await cp1.sh('systemctl cat etcd-follow.service')).toContain(
@@ -34,6 +40,8 @@ describe.each(['archive', 'Debian package'] as const)('the pages for one cluster
 
     await runAsOperator(desk, 'etcd-kloset setup --ssh cp1,cp2,cp3 --remove');
     for (const host of cluster.controlPlanes)
-      expect(await host.sh("systemctl list-units --plain --no-legend --state=active 'etcd-*'; ls /etc")).not.toMatch(/etcd-/);
+      expect(
+        await host.sh("systemctl list-units --plain --no-legend --state=active 'etcd-*'; ls /etc"),
+      ).not.toMatch(/etcd-/);
   });
 });

@@ -24,7 +24,8 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
 
   /** The options of the sheet that name the store, the cluster and the key. */
   const readStoreOptions = (): string => /etcd-kloset snapshots (.*)/.exec(sheet)![1]!;
-  const readPings = async (): Promise<string[]> => (await getCluster().desk.sh('cat slack.jsonl')).split('\n');
+  const readPings = async (): Promise<string[]> =>
+    (await getCluster().desk.sh('cat slack.jsonl')).split('\n');
   const onAllHosts = (script: string): Promise<string[]> =>
     Promise.all(getCluster().controlPlanes.map((host) => host.sh(script)));
 
@@ -32,7 +33,8 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
   async function writeMarkerToChangeLog(value: string): Promise<void> {
     await writeMarker(getCluster(), value);
     const command = `etcd-kloset get latest /registry/configmaps/default/marker --time now ${readStoreOptions()}`;
-    const hasMarker = async (): Promise<boolean> => (await tryOnWorkstation(getCluster(), command)).stdout.includes(value);
+    const hasMarker = async (): Promise<boolean> =>
+      (await tryOnWorkstation(getCluster(), command)).stdout.includes(value);
     await waitFor('the marker in the change log', hasMarker, 5000);
   }
 
@@ -44,7 +46,9 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
 
     const began = performance.now();
     const output = await runAsOperator(desk, SETUP!);
-    process.stderr.write(`setup took ${Math.round((performance.now() - began) / 1000)} s; the goal is 120 s\n`);
+    process.stderr.write(
+      `setup took ${Math.round((performance.now() - began) / 1000)} s; the goal is 120 s\n`,
+    );
     expect(output).toMatch(/ok +protection +Object Lock in compliance mode[^]*The cluster prod is backed up/);
     sheet = await desk.sh('cat recovery-sheet-prod.txt');
 
@@ -52,7 +56,11 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     const hours = (JSON.parse(stdout) as { time: string }[]).map(({ time }) => time.slice(0, 13));
     expect(hours).toEqual([...new Set(hours)]);
     const journals = await onAllHosts('journalctl -u etcd-follow -o cat');
-    expect(journals.map((journal) => journal.includes('runs continuous backup'))).toEqual([true, false, false]);
+    expect(journals.map((journal) => journal.includes('runs continuous backup'))).toEqual([
+      true,
+      false,
+      false,
+    ]);
     expect(await onAllHosts('grep -rl AGE-SECRET-KEY /etc/etcd-kloset || true')).toEqual(['', '', '']);
     await runAsOperator(desk, `${USE}${CHECK!}`);
   });
@@ -69,7 +77,9 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     );
 
     await cp1.powerOn();
-    await waitFor('cp1 to stand by', () => cp1.sh('journalctl -u etcd-follow -o cat | grep "standing by for cp[23]"'));
+    await waitFor('cp1 to stand by', () =>
+      cp1.sh('journalctl -u etcd-follow -o cat | grep "standing by for cp[23]"'),
+    );
     await waitFor('the API server on cp1', () => cp1.sh('curl -fsSk -m 10 https://localhost:6443/readyz'));
   });
 
@@ -95,13 +105,18 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     const listVersions = async (): Promise<string[]> => {
       const listing = await host.sh(`${s3}\ns3 -f '${BUCKET}?versions='`);
       expect(listing).toContain('<IsTruncated>false</IsTruncated>');
-      const versions = listing.matchAll(/<Version><Key>(prod\/[^.].*?)<\/Key>.*?<VersionId>(.*?)<\/VersionId>/g);
+      const versions = listing.matchAll(
+        /<Version><Key>(prod\/[^.].*?)<\/Key>.*?<VersionId>(.*?)<\/VersionId>/g,
+      );
       return Array.from(versions, ([, key, id]) => `${key!}?versionId=${id!}`);
     };
     const versions = await listVersions();
     expect(versions).toContainEqual(expect.stringContaining('prod/kloset.json'));
     const targets = [...versions, ...versions.map((version) => version.split('?')[0]!)];
-    await host.sh(`${s3}\nwhile read -r target; do s3 -X DELETE "${BUCKET}/$target" >/dev/null; done`, `${targets.join('\n')}\n`);
+    await host.sh(
+      `${s3}\nwhile read -r target; do s3 -X DELETE "${BUCKET}/$target" >/dev/null; done`,
+      `${targets.join('\n')}\n`,
+    );
     expect(await listVersions()).toEqual(expect.arrayContaining(versions));
 
     expect(sheet).toContain('`check --undelete`');
@@ -113,7 +128,9 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     const cluster = getCluster();
     const { desk, controlPlanes } = cluster;
     await onAllHosts('systemctl start etcd-backup.timer');
-    await onAllHosts('pid=$(ps -o pid= -C etcd); kill -STOP $pid; rm -r /var/lib/etcd/member; kill -KILL $pid');
+    await onAllHosts(
+      'pid=$(ps -o pid= -C etcd); kill -STOP $pid; rm -r /var/lib/etcd/member; kill -KILL $pid',
+    );
     await desk.sh(`mkdir drawer; mv identity.txt drawer; cp /share/etcd-kloset-*.tar.gz drawer
       rm -rf .cache .local /opt/etcd-kloset`);
 
@@ -122,6 +139,9 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     expect(await readMarker(cluster)).toBe('before the disaster');
     await expectOneWorkingCluster(cluster, controlPlanes);
 
-    await runAsOperator(desk, `cd drawer; PATH=$PWD/program:$PATH\netcd-kloset setup --ssh cp1,cp2,cp3\n${CHECK!}`);
+    await runAsOperator(
+      desk,
+      `cd drawer; PATH=$PWD/program:$PATH\netcd-kloset setup --ssh cp1,cp2,cp3\n${CHECK!}`,
+    );
   });
 });

@@ -33,19 +33,25 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   const ssh = installFakeSsh(folder);
   const setup = (...words: string[]): Promise<CommandResult> =>
     runCommand(['setup', ...ALL, ...words], { ...ssh, ...minio.credentials }, folder);
-  const readFile = ({ root }: SimulatedHost, file: string): string => readFileSync(path.join(root, file), 'utf8');
+  const readFile = ({ root }: SimulatedHost, file: string): string =>
+    readFileSync(path.join(root, file), 'utf8');
   const onHost = ({ root }: SimulatedHost): Record<string, string> => ({
     ETCD_KLOSET_HOST_CONFIG: path.join(root, 'etc/etcd-kloset'),
     ETCD_KLOSET_ATTACH_ROOT: root,
   });
   const systemctl = ({ root }: SimulatedHost, ...words: string[]): Promise<unknown> =>
     run(path.join(root, 'bin/systemctl'), words);
-  const listBodies = (route: string): string[] => receiver.receivedAt(route).map(({ body }) => body.toString());
-  const countSnapshots = async (): Promise<number> => (await runJson<unknown[]>(['snapshots'], onHost(hosts[1]))).length;
+  const listBodies = (route: string): string[] =>
+    receiver.receivedAt(route).map(({ body }) => body.toString());
+  const countSnapshots = async (): Promise<number> =>
+    (await runJson<unknown[]>(['snapshots'], onHost(hosts[1]))).length;
 
   /** Creates a user with the policy that `setup` prints. @returns its credentials file */
   async function addHostUser(name: string, deletes: boolean): Promise<string> {
-    const keys = await minio.addUser(name, buildS3Policy(minio.url('locked', 'prod'), { locks: true, deletes }));
+    const keys = await minio.addUser(
+      name,
+      buildS3Policy(minio.url('locked', 'prod'), { locks: true, deletes }),
+    );
     const text = formatCredentialsFile({ accessKeyId: name, secretAccessKey: keys.AWS_SECRET_ACCESS_KEY });
     writeFileSync(path.join(folder, name), text, { mode: 0o600 });
     return name;
@@ -57,13 +63,21 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
 
   beforeAll(async () => {
     reaper = startReaper(folder);
-    [minio, receiver] = await Promise.all([MinioServer.start(minioProgram), WebhookReceiver.start(() => ({ status: 200 }))]);
+    [minio, receiver] = await Promise.all([
+      MinioServer.start(minioProgram),
+      WebhookReceiver.start(() => ({ status: 200 })),
+    ]);
     await Promise.all([minio.makeBucket('plain'), minio.makeBucket('locked', { objectLock: true })]);
     const ports = await freePorts(6);
-    const members = [0, 1, 2].map((at) => ({ name: `cp${at + 1}`, clientPort: ports[2 * at]!, peerPort: ports[2 * at + 1]! }));
+    const members = [0, 1, 2].map((at) => ({
+      name: `cp${at + 1}`,
+      clientPort: ports[2 * at]!,
+      peerPort: ports[2 * at + 1]!,
+    }));
     const peers = members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`).join(',');
     hosts = members.map(
-      (member) => new SimulatedHost('kubeadm', path.join(folder, member.name), member, peers, { tools, reaper }),
+      (member) =>
+        new SimulatedHost('kubeadm', path.join(folder, member.name), member, peers, { tools, reaper }),
     ) as typeof hosts;
     for (const { root } of hosts) installFakeSystemd(root);
     await hosts[1].put('/marker', 'first');
@@ -80,24 +94,44 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
 
   it('gives the hosts no credentials that can delete unlocked backups, and prints the policy that they need', async () => {
     const { code, stderr } = await setup('--store', minio.url('plain', 'prod'), '--yes');
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/not immutable[^]*--allow-delete[^]*arn:aws:s3:::plain\/prod/)]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/not immutable[^]*--allow-delete[^]*arn:aws:s3:::plain\/prod/),
+    ]);
     expect(globSync(['identity.txt', 'cp*/etc/etcd-kloset'], { cwd: folder })).toEqual([]);
   });
 
   it('protects three hosts with one snapshot and one follower, and adopts the installation of one', async () => {
     const store = minio.url('locked', 'prod');
-    const slack = { name: 'slack', format: 'slack', url: `http://127.0.0.1:${receiver.port}/slack`, allowPrivate: true };
+    const slack = {
+      name: 'slack',
+      format: 'slack',
+      url: `http://127.0.0.1:${receiver.port}/slack`,
+      allowPrivate: true,
+    };
     writeFileSync(path.join(folder, 'notify.yaml'), JSON.stringify({ webhooks: [slack] }));
     const ownLines = '# By hand\nETCD_KLOSET_LABEL=site=a\n';
     mkdirSync(path.join(hosts[2].root, 'etc/etcd-kloset'));
-    writeFileSync(path.join(hosts[2].root, 'etc/etcd-kloset/backup.env'), `${ownLines}ETCD_KLOSET_STORE=${store}\n`);
+    writeFileSync(
+      path.join(hosts[2].root, 'etc/etcd-kloset/backup.env'),
+      `${ownLines}ETCD_KLOSET_STORE=${store}\n`,
+    );
     const { code, stdout, stderr } = await setup(
-      ...['--store', store, '--host-credentials', await addHostUser('hosts', true), '--notify', 'notify.yaml'],
+      ...[
+        '--store',
+        store,
+        '--host-credentials',
+        await addHostUser('hosts', true),
+        '--notify',
+        'notify.yaml',
+      ],
       ...['--heartbeat', `http://127.0.0.1:${receiver.port}/ping`, '--yes'],
     );
     expect({ code, stdout, stderr }).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/ok +restore[^]*ok +protection +Object Lock in compliance mode/) as string,
+      stdout: expect.stringMatching(
+        /ok +restore[^]*ok +protection +Object Lock in compliance mode/,
+      ) as string,
       stderr: expect.stringMatching(/cp3 .*adopt its installation/) as string,
     });
     expect(await countSnapshots()).toBe(1);
@@ -108,14 +142,21 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     ]);
     expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 3]);
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
-    expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain('recover --ssh cp1,cp2,cp3');
+    expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain(
+      'recover --ssh cp1,cp2,cp3',
+    );
     const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
-    for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`)) expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
+    for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`))
+      expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
   });
 
   it('replaces the credentials, and takes retention from hosts that can no longer delete', async () => {
     const writerKey = readFile(hosts[0], 'etc/etcd-kloset/writer.key');
-    const { code, stdout, stderr } = await setup('--host-credentials', await addHostUser('appenders', false), '--yes');
+    const { code, stdout, stderr } = await setup(
+      '--host-credentials',
+      await addHostUser('appenders', false),
+      '--yes',
+    );
     expect({ code, stdout, stderr }).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/sent a test to slack and heartbeat[^]*setup --retention-only/) as string,
@@ -126,13 +167,21 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(await setup('--check')).toMatchObject({ code: 0 });
 
     const machine = path.join(folder, 'machine');
-    for (const name of ['bin', 'etc/systemd/system', 'usr/local/bin']) mkdirSync(path.join(machine, name), { recursive: true });
+    for (const name of ['bin', 'etc/systemd/system', 'usr/local/bin'])
+      mkdirSync(path.join(machine, name), { recursive: true });
     installFakeSystemd(machine);
     const command = findCommands(stdout).find(({ words }) => words.includes('--retention-only'))!;
-    const words = [...command.words.map((word) => word.replace('MACHINE', 'machine')), '--host-root', '.', '--yes'];
+    const words = [
+      ...command.words.map((word) => word.replace('MACHINE', 'machine')),
+      '--host-root',
+      '.',
+      '--yes',
+    ];
     expect(await runCommand(words, { ...ssh, ...minio.credentials }, folder)).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/lock extension, retention and the check of the store succeeded/) as string,
+      stdout: expect.stringMatching(
+        /lock extension, retention and the check of the store succeeded/,
+      ) as string,
     });
   });
 
@@ -142,8 +191,19 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     for (const host of hosts) await systemctl(host, 'stop', 'etcd-follow.service');
     await hosts[1].put('/marker', 'after the loss');
     // For this standby host, the next segment of cp1 is overdue.
-    const follower = startCommand(['run-unit', 'follow'], { ...onHost(hosts[1]), ...clockAheadEnvironment(180_000) });
-    const words = ['get', 'latest', '/marker', '--time', 'now', '--key-command', `cat ${folder}/identity.txt`];
+    const follower = startCommand(['run-unit', 'follow'], {
+      ...onHost(hosts[1]),
+      ...clockAheadEnvironment(180_000),
+    });
+    const words = [
+      'get',
+      'latest',
+      '/marker',
+      '--time',
+      'now',
+      '--key-command',
+      `cat ${folder}/identity.txt`,
+    ];
     await eventually('the marker in the change log', 120_000, async () => {
       const { stdout, stderr } = await runCommand(words, onHost(hosts[2]));
       return stdout.startsWith('after the loss') ? undefined : stderr;
@@ -168,11 +228,23 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
 
   it('removes the installation and keeps the store, which survives the deletion of every object', async () => {
     expect(await setup('--remove', '--yes')).toMatchObject({ code: 0 });
-    expect(globSync('cp*/{etc/etcd-kloset,etc/systemd/system/etcd-*,opt/etcd-kloset,run/*.enabled}', { cwd: folder })).toEqual([]);
+    expect(
+      globSync('cp*/{etc/etcd-kloset,etc/systemd/system/etcd-*,opt/etcd-kloset,run/*.enabled}', {
+        cwd: folder,
+      }),
+    ).toEqual([]);
 
     const listing = await minio.request('GET', '/locked?list-type=2&prefix=prod/');
-    for (const [, key] of listing.matchAll(/<Key>(.*?)<\/Key>/g)) await minio.request('DELETE', `/locked/${key!}`);
-    const owner = ['--store', minio.url('locked', 'prod'), '--cluster', 'prod', '--key-file', `${folder}/identity.txt`];
+    for (const [, key] of listing.matchAll(/<Key>(.*?)<\/Key>/g))
+      await minio.request('DELETE', `/locked/${key!}`);
+    const owner = [
+      '--store',
+      minio.url('locked', 'prod'),
+      '--cluster',
+      'prod',
+      '--key-file',
+      `${folder}/identity.txt`,
+    ];
     await runCommand(['check', '--undelete', ...owner], minio.credentials);
     expect(await runCommand(['get', 'latest', '/marker', ...owner], minio.credentials)).toMatchObject({
       code: 0,
@@ -181,10 +253,20 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   });
 
   it('sets up the local host with a folder store, if the operator lets it delete', async () => {
-    const words = ['setup', '--host-root', hosts[1].root, '--store', `${folder}/local`, '--allow-delete', '--yes'];
+    const words = [
+      'setup',
+      '--host-root',
+      hosts[1].root,
+      '--store',
+      `${folder}/local`,
+      '--allow-delete',
+      '--yes',
+    ];
     expect(await runCommand(words, hosts[1].environment, folder)).toMatchObject({
       code: 0,
-      stdout: expect.stringMatching(/nobody is notified[^]*not immutable[^]*The cluster local is backed up/) as string,
+      stdout: expect.stringMatching(
+        /nobody is notified[^]*not immutable[^]*The cluster local is backed up/,
+      ) as string,
     });
   });
 });

@@ -93,41 +93,38 @@ await describeWith(
       });
     });
 
-    needs('root').it(
-      'writes to a folder store only as the user that the manual assigns to it',
-      async () => {
-        const [, lines] = /folder\.conf <<'END'\n([\s\S]*?)END\n/.exec(page)!;
-        const { Unit: order, Service: given } = parseUnit(lines!);
-        const [place] = given!['ReadWritePaths']!;
-        expect(order!['RequiresMountsFor']).toEqual([place]);
-        for (const said of [`chown -R ${given!['User']![0]!}: ${place!} `, `ETCD_KLOSET_STORE=${place!}\``])
-          expect(page).toContain(said);
+    needs('root').it('writes to a folder store only as the user that the manual assigns to it', async () => {
+      const [, lines] = /folder\.conf <<'END'\n([\s\S]*?)END\n/.exec(page)!;
+      const { Unit: order, Service: given } = parseUnit(lines!);
+      const [place] = given!['ReadWritePaths']!;
+      expect(order!['RequiresMountsFor']).toEqual([place]);
+      for (const said of [`chown -R ${given!['User']![0]!}: ${place!} `, `ETCD_KLOSET_STORE=${place!}\``])
+        expect(page).toContain(said);
 
-        const program = inRepository('apps/cli/dist/etcd-kloset.js');
-        const at = (name: string): string => path.join(folder, `local-${name}`);
-        const owner = ['--store', at('store'), '--identity-file', at('identity')];
-        for (const words of [
-          ['init', at('store'), '--generate-identity', at('identity')],
-          ['keys', 'writer', ...owner, '--output', at('writer.key')],
-        ])
-          await run(process.execPath, [program, ...words]);
-        mkdirSync(at('cache'));
-        const { cert, key } = cluster.clientCertificate!;
-        const env = {
-          ...unitEnvironment(service, folder, at('cache')),
-          ETCD_KLOSET_WRITER_KEY_FILE: at('writer.key'),
-          ...{ ETCD_KLOSET_STORE: at('store'), ETCD_KLOSET_CLUSTER: 'prod' },
-          ...{ ETCDCTL_ENDPOINTS: cluster.endpoints[0]!, ETCDCTL_CACERT: cluster.certificates!.ca },
-          ...{ ETCDCTL_CERT: cert, ETCDCTL_KEY: key, PATH: process.env['PATH']! },
-        };
-        const words = [process.execPath, program, 'backup', '--require-proof', '--json'];
-        const backUpAs = async (user: number): Promise<string> =>
-          (await run('setpriv', [...setprivOptions(service, user), ...words], { env, cwd: '/' })).stdout;
-        await run('chown', ['-R', '65533', at('store'), at('cache')]);
-        await expect(backUpAs(65534)).rejects.toThrow(/storage\.denied/);
-        expect(JSON.parse(await backUpAs(65533))).toMatchObject({ cluster: 'prod', proof: 'proven' });
-      },
-    );
+      const program = inRepository('apps/cli/dist/etcd-kloset.js');
+      const at = (name: string): string => path.join(folder, `local-${name}`);
+      const owner = ['--store', at('store'), '--identity-file', at('identity')];
+      for (const words of [
+        ['init', at('store'), '--generate-identity', at('identity')],
+        ['keys', 'writer', ...owner, '--output', at('writer.key')],
+      ])
+        await run(process.execPath, [program, ...words]);
+      mkdirSync(at('cache'));
+      const { cert, key } = cluster.clientCertificate!;
+      const env = {
+        ...unitEnvironment(service, folder, at('cache')),
+        ETCD_KLOSET_WRITER_KEY_FILE: at('writer.key'),
+        ...{ ETCD_KLOSET_STORE: at('store'), ETCD_KLOSET_CLUSTER: 'prod' },
+        ...{ ETCDCTL_ENDPOINTS: cluster.endpoints[0]!, ETCDCTL_CACERT: cluster.certificates!.ca },
+        ...{ ETCDCTL_CERT: cert, ETCDCTL_KEY: key, PATH: process.env['PATH']! },
+      };
+      const words = [process.execPath, program, 'backup', '--require-proof', '--json'];
+      const backUpAs = async (user: number): Promise<string> =>
+        (await run('setpriv', [...setprivOptions(service, user), ...words], { env, cwd: '/' })).stdout;
+      await run('chown', ['-R', '65533', at('store'), at('cache')]);
+      await expect(backUpAs(65534)).rejects.toThrow(/storage\.denied/);
+      expect(JSON.parse(await backUpAs(65533))).toMatchObject({ cluster: 'prod', proof: 'proven' });
+    });
   },
 );
 

@@ -58,7 +58,6 @@ describe('the page of a distribution', () => {
     expect(blocks.length).toBeGreaterThan(2);
     for (const input of blocks) await run('bash', ['-n'], { input });
   });
-
 });
 
 describe('the setup by hand', () => {
@@ -72,7 +71,10 @@ describe('the setup by hand', () => {
     const page = text('docs/reference/manual-setup.md');
     const pattern = /cp \/opt\/etcd-kloset\/systemd\/(\S+) /.exec(page)![1]!;
     const enabled = /enable --now ([^#]+)/.exec(page)![1]!.trim().split(' ');
-    expect(enabled.filter((unit) => path.matchesGlob(unit, pattern))).toEqual(['etcd-backup.timer', 'etcd-follow.service']);
+    expect(enabled.filter((unit) => path.matchesGlob(unit, pattern))).toEqual([
+      'etcd-backup.timer',
+      'etcd-follow.service',
+    ]);
   });
 });
 

@@ -17,7 +17,11 @@ await describeWith(requireEtcd(), 'a configured host', () => {
     for (const name of ['config', 'host/etc/kubernetes/manifests', 'host/etc/kubernetes/pki/etcd'])
       mkdirSync(at(name), { recursive: true });
     const { cert, key } = cluster.clientCertificate!;
-    for (const [name, file] of Object.entries({ 'ca.crt': cluster.certificates!.ca, 'server.crt': cert, 'server.key': key }))
+    for (const [name, file] of Object.entries({
+      'ca.crt': cluster.certificates!.ca,
+      'server.crt': cert,
+      'server.key': key,
+    }))
       copyFileSync(file, at(`host/etc/kubernetes/pki/etcd/${name}`));
     const pki = '/etc/kubernetes/pki/etcd';
     const command = [
@@ -28,7 +32,9 @@ await describeWith(requireEtcd(), 'a configured host', () => {
       `--key-file=${pki}/server.key`,
     ];
     const spec = {
-      containers: [{ name: 'etcd', image: 'etcd:3.5.16', command, volumeMounts: [{ name: 'pki', mountPath: pki }] }],
+      containers: [
+        { name: 'etcd', image: 'etcd:3.5.16', command, volumeMounts: [{ name: 'pki', mountPath: pki }] },
+      ],
       volumes: [{ name: 'pki', hostPath: { path: pki } }],
     };
     writeFileSync(
@@ -36,7 +42,15 @@ await describeWith(requireEtcd(), 'a configured host', () => {
       JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'etcd' }, spec }),
     );
     await program.json(['init', at('a&b'), '--generate-identity', at('identity.txt')]);
-    await program.json(['keys', 'writer', ...owner, '--cluster', 'prod', '--output', at('config/writer.key')]);
+    await program.json([
+      'keys',
+      'writer',
+      ...owner,
+      '--cluster',
+      'prod',
+      '--output',
+      at('config/writer.key'),
+    ]);
     writeFileSync(
       at('config/backup.env'),
       `ETCD_KLOSET_STORE=${at('a&b')}\nETCD_KLOSET_ATTACH_PRESET=kubeadm\nETCD_KLOSET_ATTACH_ROOT=${at('host')}\nETCD_KLOSET_MAX_AGE=2h\n`,
@@ -71,7 +85,12 @@ await describeWith(requireEtcd(), 'a configured host', () => {
     ['true', 'printed no key'],
   ])('fails if the key command is `%s`, unless the command line has a key', async (command, message) => {
     const options = { env: { ...env, ETCD_KLOSET_KEY_COMMAND: command } };
-    expect(await program.run(['status'], options)).toMatchObject({ code: 1, stderr: expect.stringContaining(message) as string });
-    expect(await program.run(['status', '--key-file', at('identity.txt')], options)).toMatchObject({ code: 0 });
+    expect(await program.run(['status'], options)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(message) as string,
+    });
+    expect(await program.run(['status', '--key-file', at('identity.txt')], options)).toMatchObject({
+      code: 0,
+    });
   });
 });

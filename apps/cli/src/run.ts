@@ -74,7 +74,8 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
         input: host.stdin?.isTTY === true ? undefined : host.stdin,
         environment,
         signal,
-        runCommand: (inner, innerSignal) => runInnerCommand(inner, { stdout, stderr, environment, signal: innerSignal }),
+        runCommand: (inner, innerSignal) =>
+          runInnerCommand(inner, { stdout, stderr, environment, signal: innerSignal }),
       });
     } finally {
       report.end();
@@ -121,7 +122,8 @@ async function addHostConfiguration(
   given: Command,
   environment: Environment,
 ): Promise<Environment> {
-  const namesStore = given.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
+  const namesStore =
+    given.getOptionValue('store') !== undefined || Boolean(environment[variableName('store')]);
   if (options['store']?.required !== true || namesStore) return environment;
   const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // The storage and HTTP libraries read their credentials and proxies from the process.

@@ -8,7 +8,12 @@ export {
 export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
 export { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
 export { type ChangeLogDamage } from './change-log-damage.ts';
-export { findFollowerLiveness, findNewestWriteAfterSnapshot, type FollowerLiveness, type NewestWrite } from './change-log-state.ts';
+export {
+  findFollowerLiveness,
+  findNewestWriteAfterSnapshot,
+  type FollowerLiveness,
+  type NewestWrite,
+} from './change-log-state.ts';
 export {
   type ClusterState,
   listProblemsOfUnavailableStore,

@@ -24,7 +24,9 @@ export function defineS3Function(user: string): string {
 
 /** Builds the release into /share, and starts the servers. The heartbeat service appends each ping to /root/slack.jsonl. */
 export async function prepareRelease({ hosts, desk }: TestCluster): Promise<void> {
-  await run(process.execPath, ['apps/cli/bundle.ts', '--output', hosts.share, process.arch], { cwd: inRepository() });
+  await run(process.execPath, ['apps/cli/bundle.ts', '--output', hosts.share, process.arch], {
+    cwd: inRepository(),
+  });
   await run('install', ['-D', process.execPath, path.join(hosts.share, 'bin/node')]);
   await startMinio(hosts, 'unused');
   await startWorkstationServers(hosts);
@@ -39,7 +41,10 @@ export async function installRelease(host: Host, file: ReleaseFile): Promise<voi
 
 /** Runs a script that must succeed in a terminal, with the bucket's credentials. @returns its transcript */
 export async function runAsOperator(host: Host, script: string): Promise<string> {
-  const filled = script.replace(/(AWS_\w+)=…/g, (_, name: keyof typeof S3_CREDENTIALS) => `${name}=${S3_CREDENTIALS[name]}`);
+  const filled = script.replace(
+    /(AWS_\w+)=…/g,
+    (_, name: keyof typeof S3_CREDENTIALS) => `${name}=${S3_CREDENTIALS[name]}`,
+  );
   const { code, stdout } = await runInTerminal(host, `${SIGN_IN}\n${filled}`, ANSWERS);
   process.stderr.write(`$ ${script}\n${stdout}\n`);
   expect({ code, stdout }).toMatchObject({ code: 0 });

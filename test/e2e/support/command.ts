@@ -25,7 +25,11 @@ export interface RunningCommand {
 }
 
 /** Starts the CLI in a child process that inherits only a minimal environment. */
-export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {}, cwd?: string): RunningCommand {
+export function startCommand(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+  cwd?: string,
+): RunningCommand {
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     cwd,
     env: commandEnvironment(env),
@@ -50,7 +54,11 @@ export function startCommand(args: readonly string[], env: NodeJS.ProcessEnv = {
  * Runs the CLI to completion. Uses the test process if no other command is running in it, else a child
  * process.
  */
-export async function runCommand(args: readonly string[], env?: NodeJS.ProcessEnv, cwd?: string): Promise<CommandResult> {
+export async function runCommand(
+  args: readonly string[],
+  env?: NodeJS.ProcessEnv,
+  cwd?: string,
+): Promise<CommandResult> {
   const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env), cwd) : undefined;
   if (inProcess === undefined) return startCommand(args, env, cwd).result;
   const { code, ...output } = await inProcess;

@@ -64,7 +64,10 @@ function listRepeatedOptions({ options, sourceOf }: RecoverInvocation): CommandO
   return {
     ssh: options.ssh.join(',') || undefined,
     ...Object.fromEntries(names.map((name) => [name, options[name]])),
-    keyFile: sourceOf('identityFile') === 'command line' ? options.identityFile.filter((file) => !isKeyCommandOutput(file)) : undefined,
+    keyFile:
+      sourceOf('identityFile') === 'command line'
+        ? options.identityFile.filter((file) => !isKeyCommandOutput(file))
+        : undefined,
   };
 }
 

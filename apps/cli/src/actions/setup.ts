@@ -38,9 +38,12 @@ export const setup: Action<typeof setupOptions> = async (invocation) => {
   try {
     return await withHosts(session, async (hosts, unreachable) => {
       if (options.remove === true) return removeInstallation(session, hosts);
-      if (options.check !== true) return install(session, await confirmPlan(session, await planSetup(session, hosts)));
+      if (options.check !== true)
+        return install(session, await confirmPlan(session, await planSetup(session, hosts)));
       const checks: SetupCheck[] = [
-        ...unreachable.map(({ name, reason }) => ({ name: 'hosts', status: 'failed', detail: `${name}: ${reason}` }) as const),
+        ...unreachable.map(
+          ({ name, reason }) => ({ name: 'hosts', status: 'failed', detail: `${name}: ${reason}` }) as const,
+        ),
         ...(await checkInstallation(session, hosts)),
       ];
       const ok = !checks.some(hasFailed);
@@ -54,12 +57,14 @@ export const setup: Action<typeof setupOptions> = async (invocation) => {
 };
 
 function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof setupOptions>): void {
-  if (sourceOf('ssh') === 'command line' && options.ssh.length === 0) throw new UsageError('--ssh names no host.');
+  if (sourceOf('ssh') === 'command line' && options.ssh.length === 0)
+    throw new UsageError('--ssh names no host.');
   const repeated = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
   if (repeated !== undefined) throw new UsageError(`${repeated} is named twice.`, 'Name each host once.');
   const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
   const changes = ['heartbeat', 'notify', 'hostCredentials', 'allowDelete', ...Object.keys(retentionOptions)];
-  const conflict = otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
+  const conflict =
+    otherMode ?? changes.find((name) => sourceOf(name as keyof typeof options) === 'command line');
   if (mode !== undefined && conflict !== undefined)
     throw new UsageError(`--${mode} and ${flagName(conflict)} cannot be combined.`);
 }
@@ -67,7 +72,9 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
 function install(session: Session, plan: Plan): Promise<ExitCode> {
   const { report } = session;
   const { role, hosts, address, survey, cluster } = plan;
-  report.adviseOnFailure(() => 'The setup is not complete. Correct the cause, and run the same command again.');
+  report.adviseOnFailure(
+    () => 'The setup is not complete. Correct the cause, and run the same command again.',
+  );
   return withOwnerStore<ExitCode>(session, address, survey, async (store, bundle) => {
     const sheet = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
     report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
@@ -88,7 +95,8 @@ function install(session: Session, plan: Plan): Promise<ExitCode> {
         recoverySheet: sheet ?? null,
         checks,
       },
-      () => [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, ok)].join('\n\n'),
+      () =>
+        [formatChecks(checks), ...listNextSteps(session, plan, sheet), formatVerdict(plan, ok)].join('\n\n'),
     );
     return ok ? 0 : 1;
   });
@@ -96,7 +104,11 @@ function install(session: Session, plan: Plan): Promise<ExitCode> {
 
 function checkProtection({ protection, address }: Plan): SetupCheck {
   return protection.lock === undefined
-    ? { name: 'protection', status: 'warning', detail: describeExposure(protection, detectStorageKind(address)!) }
+    ? {
+        name: 'protection',
+        status: 'warning',
+        detail: describeExposure(protection, detectStorageKind(address)!),
+      }
     : { name: 'protection', status: 'passed', detail: describeLock(protection.lock) };
 }
 
@@ -128,7 +140,10 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
   const installed = hosts.filter((host) => isConfigured(host) || host.program.state !== 'missing');
   const names = installed.map(({ name }) => name);
   if (installed.length === 0) {
-    throw new CliError('setup.not-installed', `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`);
+    throw new CliError(
+      'setup.not-installed',
+      `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`,
+    );
   }
   await requireYes(
     session,
@@ -137,6 +152,9 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
   );
   await runOnAll(session, installed, ({ run }) => run.remove());
   // --json: with --remove
-  session.report.done({ removed: names }, () => `removed the installation from ${formatNameList(names)}; the store is unchanged`);
+  session.report.done(
+    { removed: names },
+    () => `removed the installation from ${formatNameList(names)}; the store is unchanged`,
+  );
   return 0;
 }

@@ -47,7 +47,8 @@ describe('the commands', () => {
     }
   });
 
-  const isWithoutKey = (name: string): boolean => ['check', 'copy', 'recover', 'setup', 'run-unit'].includes(name);
+  const isWithoutKey = (name: string): boolean =>
+    ['check', 'copy', 'recover', 'setup', 'run-unit'].includes(name);
 
   it.each(allCommands.filter(({ options, name }) => 'identityFile' in options && !isWithoutKey(name)))(
     '$name has examples that name a store and a key',

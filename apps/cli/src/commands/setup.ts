@@ -26,7 +26,10 @@ export const setupOptions = {
   ...optionalStoreOption,
   ...clusterOption,
   ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
-  heartbeat: value('URL', 'ping this URL of healthchecks.io or a similar service while the backups are healthy'),
+  heartbeat: value(
+    'URL',
+    'ping this URL of healthchecks.io or a similar service while the backups are healthy',
+  ),
   notify: value('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
     completes: 'file',
   }),

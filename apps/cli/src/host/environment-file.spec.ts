@@ -20,9 +20,12 @@ describe('an environment file', () => {
     expect(updateEnvironmentFile(text, changes)).toBe('# Ours\nKEPT=a&b\nCHANGED=2\nOTHER=1\nADDED=3\n');
   });
 
-  it.each(['a&b c', 'it\'s "$HOME" `id` \\', 'one\nB=two'])('writes %j so that a shell reads it too', (value) => {
-    const text = updateEnvironmentFile('', { A: value });
-    expect(parseEnvironmentFile(text)).toEqual({ A: value });
-    expect(execFileSync('sh', ['-c', `${text}printf %s "$A"`], { encoding: 'utf8' })).toBe(value);
-  });
+  it.each(['a&b c', 'it\'s "$HOME" `id` \\', 'one\nB=two'])(
+    'writes %j so that a shell reads it too',
+    (value) => {
+      const text = updateEnvironmentFile('', { A: value });
+      expect(parseEnvironmentFile(text)).toEqual({ A: value });
+      expect(execFileSync('sh', ['-c', `${text}printf %s "$A"`], { encoding: 'utf8' })).toBe(value);
+    },
+  );
 });

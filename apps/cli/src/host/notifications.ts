@@ -31,7 +31,11 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const state = await openSharedState(invocation, cluster);
     const previous = (await state.load())?.list;
-    const { list } = await readStoreStatus(cluster.store, cluster.ring, { ...policy, cluster: name, previous });
+    const { list } = await readStoreStatus(cluster.store, cluster.ring, {
+      ...policy,
+      cluster: name,
+      previous,
+    });
     for (const { cause } of list.problems) report.warn(cause);
     return notify(invocation, state, list, settings.channels);
   };

@@ -1,7 +1,10 @@
 import { findTakeoverTime, isReplaced } from './standby.ts';
 
 const NOW = 10_000_000;
-const claimOf = (host: string, ageMs: number): { host: string; atMs: number } => ({ host, atMs: NOW - ageMs });
+const claimOf = (host: string, ageMs: number): { host: string; atMs: number } => ({
+  host,
+  atMs: NOW - ageMs,
+});
 
 describe('a standby host', () => {
   it.each([

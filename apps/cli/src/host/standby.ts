@@ -6,7 +6,12 @@
  */
 import { findFollowerLiveness } from '@etcd-kloset/catalog';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, readMonitoringRecord, readNewestSegments, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  readMonitoringRecord,
+  readNewestSegments,
+  writeMonitoringRecord,
+} from '@etcd-kloset/kloset';
 import { pollUntil } from '@etcd-kloset/timing';
 import { type ExitCode } from '../commands/command.ts';
 import { readEtcdClusterId, type UnitInvocation, withCluster } from './unit-context.ts';
@@ -33,7 +38,11 @@ export function findTakeoverTime({ claim, segmentDueMs = 0 }: FollowerEvidence, 
 }
 
 /** While no segment arrives, a follower continues despite a newer claim. Otherwise hosts could keep interrupting a slow base snapshot. */
-export function isReplaced({ claim, segmentDueMs = 0 }: FollowerEvidence, host: string, nowMs: number): boolean {
+export function isReplaced(
+  { claim, segmentDueMs = 0 }: FollowerEvidence,
+  host: string,
+  nowMs: number,
+): boolean {
   return claim !== undefined && claim.host !== host && nowMs <= segmentDueMs;
 }
 
@@ -75,7 +84,8 @@ async function waitForTakeover(invocation: UnitInvocation, host: string): Promis
   const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
     const evidence = await readEvidence(cluster);
     if (evidence.claim?.host === host) return true;
-    if (evidence.claim?.host !== activeHost) report.note(`standing by for ${evidence.claim?.host ?? 'no host'}`);
+    if (evidence.claim?.host !== activeHost)
+      report.note(`standing by for ${evidence.claim?.host ?? 'no host'}`);
     activeHost = evidence.claim?.host;
     takeoverMs = Math.min(findTakeoverTime(evidence, Date.now()), Date.now() + RECENT_MS);
     if (Date.now() < takeoverMs) return false;
@@ -85,7 +95,10 @@ async function waitForTakeover(invocation: UnitInvocation, host: string): Promis
     return (await readClaim(cluster))?.host === host;
   };
   await pollUntil(
-    tolerateOutages(invocation, async () => Date.now() >= takeoverMs && withCluster(invocation, takeOverIfDue)),
+    tolerateOutages(
+      invocation,
+      async () => Date.now() >= takeoverMs && withCluster(invocation, takeOverIfDue),
+    ),
     { intervalMs: STANDBY_POLL_MS, signal },
   );
 }

@@ -1,4 +1,8 @@
-import { configurationFrom, listChannelSettings, loadConfiguration } from '@etcd-kloset/platform/configuration';
+import {
+  configurationFrom,
+  listChannelSettings,
+  loadConfiguration,
+} from '@etcd-kloset/platform/configuration';
 import { type HostChannel } from '../host/host-settings.ts';
 import { UsageError } from '../usage-error.ts';
 import { type Session } from './hosts.ts';
@@ -17,7 +21,9 @@ export async function planChannels(
   const isMissing = installed === undefined && options.notify === undefined && options.yes !== true;
   const url =
     options.heartbeat ??
-    (isMissing ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim() : undefined);
+    (isMissing
+      ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim()
+      : undefined);
   const channels = [
     ...(installed ?? []).filter(({ name }) => options.notify === undefined || name === HEARTBEAT),
     ...(options.notify === undefined ? [] : readChannels(options.notify)),
@@ -33,7 +39,8 @@ function readChannels(file: string): HostChannel[] {
 }
 
 function createHeartbeat(url: string): HostChannel[] {
-  if (!/^https?:\/\//.test(url)) throw new UsageError('The heartbeat URL does not begin with https:// or http://.');
+  if (!/^https?:\/\//.test(url))
+    throw new UsageError('The heartbeat URL does not begin with https:// or http://.');
   // The operator has typed the address, so it may be a private one.
   return toHostChannels(
     configurationFrom({ webhooks: [{ name: HEARTBEAT, format: 'heartbeat', url, allowPrivate: true }] }),

@@ -7,7 +7,16 @@ import { listOtherMembers } from './plan.ts';
 import { listTasks, listUnitNames, triggerName } from './units.ts';
 
 export type SetupCheck = Check<
-  'hosts' | 'program' | 'units' | 'health' | 'backup' | 'restore' | 'change log' | 'store' | 'notify' | 'protection'
+  | 'hosts'
+  | 'program'
+  | 'units'
+  | 'health'
+  | 'backup'
+  | 'restore'
+  | 'change log'
+  | 'store'
+  | 'notify'
+  | 'protection'
 >;
 
 const RUN_SETUP = 'Run `etcd-kloset setup` for all hosts.';
@@ -20,16 +29,29 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
       return [{ name: 'hosts', status: 'failed', detail: `${name} has not been set up`, remedy: RUN_SETUP }];
     const warnings: (SetupCheck | false)[] = [
       // A package manager upgrades the program of a package.
-      program.path === settings.program && program.state !== 'current' && {
-        name: 'program',
-        status: program.state === 'missing' ? 'failed' : 'warning',
-        detail: `${name} has ${program.state === 'missing' ? 'no program' : 'another version than this machine'}`,
-        remedy: RUN_SETUP,
+      program.path === settings.program &&
+        program.state !== 'current' && {
+          name: 'program',
+          status: program.state === 'missing' ? 'failed' : 'warning',
+          detail: `${name} has ${program.state === 'missing' ? 'no program' : 'another version than this machine'}`,
+          remedy: RUN_SETUP,
+        },
+      !settings.extendsLocks && {
+        name: 'protection',
+        status: 'warning',
+        detail: `${name} uses no Object Lock`,
       },
-      !settings.extendsLocks && { name: 'protection', status: 'warning', detail: `${name} uses no Object Lock` },
-      settings.channels.length === 0 && { name: 'notify', status: 'warning', detail: `${name} notifies nobody` },
+      settings.channels.length === 0 && {
+        name: 'notify',
+        status: 'warning',
+        detail: `${name} notifies nobody`,
+      },
     ];
-    return [await checkUnits(host, settings.role), await checkHealth(host, settings.program), ...warnings.filter((each) => each !== false)];
+    return [
+      await checkUnits(host, settings.role),
+      await checkHealth(host, settings.program),
+      ...warnings.filter((each) => each !== false),
+    ];
   });
   return [...(await checkMembers(session, hosts)), ...checks.flat()];
 }
@@ -46,7 +68,9 @@ async function checkMembers(session: Session, hosts: readonly Host[]): Promise<S
   );
   const others = listOtherMembers(members);
   if (failures.length > 0 || others.length === 0) return failures;
-  return [{ name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(others)}` }];
+  return [
+    { name: 'hosts', status: 'warning', detail: `members that were not checked: ${formatNameList(others)}` },
+  ];
 }
 
 export async function checkUnits({ name, run }: Host, role: HostRole): Promise<SetupCheck> {
@@ -54,9 +78,14 @@ export async function checkUnits({ name, run }: Host, role: HostRole): Promise<S
   const faults = (await run.readUnitStates(listUnitNames(role))).flatMap((unit) => {
     if (unit.hasFailed) return `${unit.name} has failed`;
     if (!triggers.includes(unit.name)) return [];
-    return !unit.isActive ? `${unit.name} is not active` : !unit.isEnabled ? `${unit.name} is not enabled` : [];
+    return !unit.isActive
+      ? `${unit.name} is not active`
+      : !unit.isEnabled
+        ? `${unit.name} is not enabled`
+        : [];
   });
-  if (faults.length === 0) return { name: 'units', status: 'passed', detail: `${name}: all are enabled and active` };
+  if (faults.length === 0)
+    return { name: 'units', status: 'passed', detail: `${name}: all are enabled and active` };
   const remedy = `Read the journal of each unit, and correct the cause. ${RUN_SETUP}`;
   return { name: 'units', status: 'failed', detail: `${name}: ${faults.join(', ')}`, remedy };
 }
@@ -65,7 +94,8 @@ export async function checkUnits({ name, run }: Host, role: HostRole): Promise<S
 async function checkHealth({ name, run }: Host, program: string): Promise<SetupCheck> {
   const { ok, stderr } = await run.runProgram({ program, words: ['status', '--quiet'] });
   const problems = stderr.replace(/^warning: /gm, '');
-  if (ok && problems === '') return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };
+  if (ok && problems === '')
+    return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };
   return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problems}` };
 }
 

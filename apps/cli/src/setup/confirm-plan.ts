@@ -14,7 +14,9 @@ import { describeExposure, describeLock, mayHostsPrune, needsConsentToDelete } f
  * @throws CliError `setup.not-agreed`
  */
 export async function confirmPlan(session: Session, proposed: Plan): Promise<Plan> {
-  const plan = needsConsentToDelete(proposed.protection) ? await requireConsentToDelete(session, proposed) : proposed;
+  const plan = needsConsentToDelete(proposed.protection)
+    ? await requireConsentToDelete(session, proposed)
+    : proposed;
   await requireYes(session, formatPlan(plan), 'setup.not-agreed');
   return plan;
 }
@@ -26,14 +28,21 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
   if (answer?.trim().toLowerCase() === 'yes')
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
   const policy = findHostPolicy(plan);
-  throw new CliError('setup.not-agreed', "the hosts' credentials could delete backups that no lock protects", {
-    advice: [
-      'No host was changed. To accept that, add --allow-delete.',
-      ...(policy === undefined
-        ? []
-        : ['Otherwise create an access key with this policy, and give its file to --host-credentials:', formatPolicy(policy)]),
-    ].join('\n'),
-  });
+  throw new CliError(
+    'setup.not-agreed',
+    "the hosts' credentials could delete backups that no lock protects",
+    {
+      advice: [
+        'No host was changed. To accept that, add --allow-delete.',
+        ...(policy === undefined
+          ? []
+          : [
+              'Otherwise create an access key with this policy, and give its file to --host-credentials:',
+              formatPolicy(policy),
+            ]),
+      ].join('\n'),
+    },
+  );
 }
 
 /** The least-privilege policy for the hosts' credentials. Only S3 has one. */
@@ -72,10 +81,28 @@ function formatPlan(plan: Plan): string {
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${clusterState})`],
       ['owner key', generated.length === 0 ? undefined : `${formatNameList(generated)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describeHost(host, plan)]),
-      ['left out', otherMembers.length === 0 ? undefined : `${formatNameList(otherMembers)}, which this run does not change`],
-      ['backups', role === 'retention' ? undefined : 'a snapshot every hour and continuous backup, by one host at a time'],
-      ['retention', mayHostsPrune(protection) ? `now and every day: forget ${retention.join(' ')} --prune` : 'not on these hosts'],
-      ['protection', protection.lock === undefined ? 'none: the store has no Object Lock' : describeLock(protection.lock)],
+      [
+        'left out',
+        otherMembers.length === 0
+          ? undefined
+          : `${formatNameList(otherMembers)}, which this run does not change`,
+      ],
+      [
+        'backups',
+        role === 'retention'
+          ? undefined
+          : 'a snapshot every hour and continuous backup, by one host at a time',
+      ],
+      [
+        'retention',
+        mayHostsPrune(protection)
+          ? `now and every day: forget ${retention.join(' ')} --prune`
+          : 'not on these hosts',
+      ],
+      [
+        'protection',
+        protection.lock === undefined ? 'none: the store has no Object Lock' : describeLock(protection.lock),
+      ],
       ['credentials', origins[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),
@@ -89,8 +116,14 @@ function describeHost(host: PlannedHost, { address, cluster }: Plan): string {
   return [
     member && `${member.kind} member ${member.name}`,
     { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
-    !isConfigured(host) ? 'install the units' : settings === undefined ? 'adopt its installation' : 'update the units',
-    oldStore && redactUrl(oldStore) !== redactUrl(host.access.address) && `LEAVE THE STORE ${redactUrl(oldStore)} for ${redactUrl(address)}`,
+    !isConfigured(host)
+      ? 'install the units'
+      : settings === undefined
+        ? 'adopt its installation'
+        : 'update the units',
+    oldStore &&
+      redactUrl(oldStore) !== redactUrl(host.access.address) &&
+      `LEAVE THE STORE ${redactUrl(oldStore)} for ${redactUrl(address)}`,
     oldCluster && cluster && oldCluster !== cluster && `STOP USING THE NAME ${oldCluster}`,
   ]
     .filter((part) => typeof part === 'string' && part !== '')

@@ -43,7 +43,8 @@ export function createSetupOperations(context: HostContext) {
     async enableUnits(units: readonly string[]): Promise<void> {
       await systemctl(context, ['enable', '--now', ...units]);
     },
-    readUnitStates: (units: readonly string[]) => Promise.all(units.map((unit) => readUnitState(context, unit))),
+    readUnitStates: (units: readonly string[]) =>
+      Promise.all(units.map((unit) => readUnitState(context, unit))),
     runProgram: (request: { program: string; words: readonly string[] }) => runProgram(context, request),
   };
 }

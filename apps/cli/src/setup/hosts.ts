@@ -51,7 +51,15 @@ export async function withHosts<Result>(
     const mayPrompt = ask !== undefined;
     return withSshHosts<SetupOperations, Result>(
       options.ssh,
-      { agentCommand: 'setup-agent', programArchive: options.sshProgram, hostRoot, mayPrompt, report, signal, waits },
+      {
+        agentCommand: 'setup-agent',
+        programArchive: options.sshProgram,
+        hostRoot,
+        mayPrompt,
+        report,
+        signal,
+        waits,
+      },
       async ({ hosts, unreachable }) => {
         if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
         return work(await runOnAll(session, hosts, inspect), unreachable);
@@ -79,7 +87,11 @@ export async function withHosts<Result>(
 export function requireNoForeignUnits(hosts: readonly Host[]): void {
   const host = hosts.find(({ foreignUnits }) => foreignUnits.length > 0);
   if (host === undefined) return;
-  throw new CliError('setup.conflict', `${host.name} has a unit ${host.foreignUnits[0]!} of another program`, {
-    advice: 'Nothing was changed. Rename that unit and its timer in /etc/systemd/system, or remove them.',
-  });
+  throw new CliError(
+    'setup.conflict',
+    `${host.name} has a unit ${host.foreignUnits[0]!} of another program`,
+    {
+      advice: 'Nothing was changed. Rename that unit and its timer in /etc/systemd/system, or remove them.',
+    },
+  );
 }

@@ -40,7 +40,8 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   const { files } = context;
   if (!(await existsOnHost(files, '/run/systemd/system'))) {
     throw new CliError('setup.unsupported-host', 'systemd is not running', {
-      advice: 'Name the etcd hosts with --ssh. For hosts without systemd, see the guide for your distribution.',
+      advice:
+        'Name the etcd hosts with --ssh. For hosts without systemd, see the guide for your distribution.',
     });
   }
   const foreignUnits = [];
@@ -70,24 +71,40 @@ export async function readConfigFiles({ files }: HostContext): Promise<Record<st
  *
  * @throws CliError `setup.unsupported-host`; HostError; EtcdError
  */
-export async function inspectMember(context: HostContext, selector: string | undefined): Promise<ClusterMember> {
+export async function inspectMember(
+  context: HostContext,
+  selector: string | undefined,
+): Promise<ClusterMember> {
   const { report, signal } = context;
   const { member, journal, joinState } = await createHostOperations(context).inspectHost({
     member: selector,
     isUndo: false,
   });
   if (member === undefined || member.kind === 'openshift') {
-    throw new CliError('setup.unsupported-host', 'no etcd of kubeadm, k3s, RKE2 or a systemd unit was found', {
-      advice: 'Name the hosts that run etcd with --ssh. OpenShift and Talos have their own guides.',
-    });
+    throw new CliError(
+      'setup.unsupported-host',
+      'no etcd of kubeadm, k3s, RKE2 or a systemd unit was found',
+      {
+        advice: 'Name the hosts that run etcd with --ssh. OpenShift and Talos have their own guides.',
+      },
+    );
   }
   if (joinState !== undefined || journal?.state === 'under way' || journal?.state === 'undoing')
-    throw new CliError('setup.unsupported-host', 'a recovery is under way', { advice: 'Finish or undo it first.' });
+    throw new CliError('setup.unsupported-host', 'a recovery is under way', {
+      advice: 'Finish or undo it first.',
+    });
   const configured = parseEnvironmentFile((await readConfigFiles(context))[CONFIG_FILES.variables] ?? '');
   const variables = await listMissingVariables(context, member, configured);
   const environment = { ...configured, ...variables };
-  const { values: options, sourceOf } = resolveOptions(etcdOptions, { getOptionValue: () => undefined }, environment);
-  const client = await connectEtcd({ ...(await etcdConnection({ options, sourceOf, report, environment })), signal });
+  const { values: options, sourceOf } = resolveOptions(
+    etcdOptions,
+    { getOptionValue: () => undefined },
+    environment,
+  );
+  const client = await connectEtcd({
+    ...(await etcdConnection({ options, sourceOf, report, environment })),
+    signal,
+  });
   try {
     const members = (await client.members()).filter(({ name }) => name !== '');
     const own = members.find((each) => isSameMember(each, member));
@@ -120,6 +137,10 @@ async function listMissingVariables(
     ...(preset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: preset }),
     ...(endpoint !== undefined && !isSet('ENDPOINTS') && { ETCDCTL_ENDPOINTS: endpoint }),
     ...(needsTls &&
-      tls !== undefined && { ETCDCTL_CACERT: tls.caFile, ETCDCTL_CERT: tls.certFile, ETCDCTL_KEY: tls.keyFile }),
+      tls !== undefined && {
+        ETCDCTL_CACERT: tls.caFile,
+        ETCDCTL_CERT: tls.certFile,
+        ETCDCTL_KEY: tls.keyFile,
+      }),
   };
 }

@@ -1,5 +1,19 @@
 /* Installs the running program on its own host, laid out like the release archive. */
-import { chmod, cp, lstat, mkdir, readdir, readFile, readlink, rename, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  cp,
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  readlink,
+  rename,
+  rm,
+  stat,
+  statfs,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import path from 'node:path';
 import { describeError, formatBytes } from '@etcd-kloset/errors';
 import { existsOnHost } from '@etcd-kloset/hosts';
@@ -45,7 +59,8 @@ export async function installProgram(context: HostContext): Promise<void> {
   if (findProgramPath() !== PROGRAM) return removeLink(context);
   if ((await inspectProgram(context)) !== 'current') await copyProgram(path.join(files.root, FOLDER));
   await symlink(PROGRAM, path.join(files.root, LINK)).catch(async (error: unknown) => {
-    if (!(await hasOwnLink(context))) report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
+    if (!(await hasOwnLink(context)))
+      report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
   });
 }
 
@@ -59,7 +74,11 @@ async function copyProgram(folder: string): Promise<void> {
   }
   // The target of a link is not ours to change.
   if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
-  const [lib, draft, old] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [string, string, string];
+  const [lib, draft, old] = ['lib', 'lib.new', 'lib.old'].map((name) => path.join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
   for (const leftover of [draft, old]) await rm(leftover, { recursive: true, force: true });
   await mkdir(draft, { recursive: true });
   await writeFile(path.join(draft, 'package.json'), '{ "type": "module" }\n');
@@ -67,7 +86,10 @@ async function copyProgram(folder: string): Promise<void> {
     await cp(source, path.join(draft, name), { recursive: true, dereference: true });
   // The units run as temporary users, and the agent's own copy is private.
   for (const entry of await readdir(draft, { recursive: true, withFileTypes: true }))
-    await chmod(path.join(entry.parentPath, entry.name), entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644);
+    await chmod(
+      path.join(entry.parentPath, entry.name),
+      entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644,
+    );
   if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, old);
   await rename(draft, lib);
   const launcher = path.join(folder, path.basename(PROGRAM));

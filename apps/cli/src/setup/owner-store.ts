@@ -50,13 +50,24 @@ export async function surveyStore(session: Session, address: string): Promise<St
     const locks = await testLockEnforcement(storage, signal);
     requireRequestedLocksEnforced(storage, locks);
     const clusters = store && bundle ? await listClusters(store, ownerRing(bundle)) : [];
-    return { bundle, newOwners, clusters: clusters.map(({ name }) => name), locks, requestedLock: storage.lock?.wanted };
+    return {
+      bundle,
+      newOwners,
+      clusters: clusters.map(({ name }) => name),
+      locks,
+      requestedLock: storage.lock?.wanted,
+    };
   };
   try {
-    return await withStorage(address, { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS }, survey);
+    return await withStorage(
+      address,
+      { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS },
+      survey,
+    );
   } catch (error) {
     // A folder is created together with the store, but a bucket is not.
-    if (!isKlosetError(error) || error.code !== 'storage.missing' || /^(s3|azblob):/i.test(address)) throw error;
+    if (!isKlosetError(error) || error.code !== 'storage.missing' || /^(s3|azblob):/i.test(address))
+      throw error;
     const newOwners = await planNewOwners(session);
     return { bundle: undefined, newOwners, clusters: [], locks: undefined, requestedLock: undefined };
   }
@@ -86,14 +97,18 @@ export function listOwnerKeyFiles({ options }: Session): GivenOwnerKeys {
 }
 
 function openWithOptions({ options, environment, report }: Session, storage: Storage): Promise<Store> {
-  return openStore(storage, buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }));
+  return openStore(
+    storage,
+    buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
+  );
 }
 
 async function openStoreIfAny(session: Session, storage: Storage): Promise<Store | undefined> {
   try {
     return await openWithOptions(session, storage);
   } catch (error) {
-    const isEmpty = isKlosetError(error) && error.code === 'store.not-a-store' && error.context['object'] === undefined;
+    const isEmpty =
+      isKlosetError(error) && error.code === 'store.not-a-store' && error.context['object'] === undefined;
     if (!isEmpty) throw error;
     return undefined;
   }
@@ -119,7 +134,8 @@ async function planNewOwners(session: Session): Promise<NewOwner[]> {
   // A second, empty store would hide that the backups are gone, or that the address is wrong.
   if (options.store === undefined || options.storeId !== undefined || options.retentionOnly === true) {
     throw new CliError('setup.no-store', 'there is no store at this address', {
-      advice: 'Check the address. To create a new store, give --store without --store-id and --retention-only.',
+      advice:
+        'Check the address. To create a new store, give --store without --store-id and --retention-only.',
     });
   }
   const { identityFile, passphraseFile } = listOwnerKeyFiles(session);

@@ -12,7 +12,13 @@ import { planStoreAccess } from './store-access.ts';
 
 const folder = temporaryFolder();
 const LOCK = { mode: 'compliance', days: 30 } as const;
-const EXPOSED: Protection = { lock: undefined, isVersioned: false, canDelete: true, isDeleteAllowed: false, hasOtherClusters: false };
+const EXPOSED: Protection = {
+  lock: undefined,
+  isVersioned: false,
+  canDelete: true,
+  isDeleteAllowed: false,
+  hasOtherClusters: false,
+};
 const HOST = {
   name: 'cp1',
   hostname: 'cp1',
@@ -54,7 +60,13 @@ describe('the protection of the backups', () => {
   });
 
   it("uses the bucket's own terms, and no lock that the server does not enforce", () => {
-    const report = { enabled: true, versioned: true, enforced: true, byDefault: undefined, reason: undefined };
+    const report = {
+      enabled: true,
+      versioned: true,
+      enforced: true,
+      byDefault: undefined,
+      reason: undefined,
+    };
     const byDefault = { mode: 'governance', days: 7 } as const;
     expect(chooseLock(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
     expect(chooseLock({ ...report, byDefault }, undefined)).toEqual({ terms: byDefault, isInAddress: false });
@@ -93,7 +105,9 @@ describe('the files of a host', () => {
       },
     ]);
     const withAgent = 'sftp://nas/etcd';
-    await expect(planStoreAccess(createSession({ store: withAgent }), withAgent, [HOST])).rejects.toThrow(/SSH agent/);
+    await expect(planStoreAccess(createSession({ store: withAgent }), withAgent, [HOST])).rejects.toThrow(
+      /SSH agent/,
+    );
   });
 });
 

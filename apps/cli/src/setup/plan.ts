@@ -51,13 +51,17 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const givenAddress = chooseAddress(withStore, hosts);
   const survey = await surveyStore(withStore, givenAddress);
   const lock = chooseLock(survey.locks, survey.requestedLock);
-  const address = lock?.isInAddress === true ? withLock(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`) : givenAddress;
+  const address =
+    lock?.isInAddress === true
+      ? withLock(givenAddress, `${lock.terms.mode}:${lock.terms.days}d`)
+      : givenAddress;
   const cluster = chooseCluster(session, role, hosts, address, survey);
   const accesses = await planStoreAccess(withStore, address, hosts);
   const canDelete = await testHostCredentials(session, address, accesses);
   if (role === 'retention' && canDelete === false) {
     throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
-      advice: 'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
+      advice:
+        'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
     });
   }
   const wasAllowed = survey.bundle !== undefined && installed?.mayDeleteFrom === survey.bundle.store;
@@ -85,23 +89,35 @@ export function isConfigured({ variables }: Host): boolean {
 
 function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
   const isRetention = options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
-  const backsUp = hosts.find(({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey]);
+  const backsUp = hosts.find(
+    ({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey],
+  );
   if (isRetention && backsUp !== undefined) {
-    throw new CliError('setup.conflict', `${backsUp.name} takes backups, so it cannot be the machine for retention`, {
-      advice: 'Run the command on a machine outside the cluster, or name one with --ssh.',
-    });
+    throw new CliError(
+      'setup.conflict',
+      `${backsUp.name} takes backups, so it cannot be the machine for retention`,
+      {
+        advice: 'Run the command on a machine outside the cluster, or name one with --ssh.',
+      },
+    );
   }
   return isRetention ? 'retention' : 'member';
 }
 
 async function inspectMembers(session: Session, hosts: readonly Host[]): Promise<ClusterMember[]> {
   requireNoForeignUnits(hosts);
-  const members = await runOnAll(session, hosts, ({ run }) => run.inspectMember({ selector: session.options.member }));
+  const members = await runOnAll(session, hosts, ({ run }) =>
+    run.inspectMember({ selector: session.options.member }),
+  );
   const strangers = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
   if (strangers.length > 0) {
-    throw new CliError('setup.conflict', `${hosts[0]!.name} and ${strangers[0]!.name} belong to different etcd clusters`, {
-      advice: 'Nothing was changed. Run the command once for each cluster.',
-    });
+    throw new CliError(
+      'setup.conflict',
+      `${hosts[0]!.name} and ${strangers[0]!.name} belong to different etcd clusters`,
+      {
+        advice: 'Nothing was changed. Run the command once for each cluster.',
+      },
+    );
   }
   return members;
 }
@@ -109,7 +125,9 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
 function listRetentionArguments({ options }: Session): string[] | undefined {
   const names = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
   const words = names.flatMap((name) =>
-    options[name] === undefined ? [] : [flagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
+    options[name] === undefined
+      ? []
+      : [flagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
   );
   if (words.length === 0) return undefined;
   if (names.every((name) => !options[name]))
@@ -120,12 +138,16 @@ function listRetentionArguments({ options }: Session): string[] | undefined {
 async function askForStore({ ask }: Session): Promise<string> {
   const answer = (await ask?.('Store, such as s3://etcd-backups/prod?region=eu-central-1: '))?.trim();
   if (answer) return answer;
-  throw new UsageError('--store is missing.', 'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.');
+  throw new UsageError(
+    '--store is missing.',
+    'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.',
+  );
 }
 
 /** The hosts' terms of the lock stay, unless the given address sets others. */
 function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
-  const address = options.store ?? toPortableAddress(findSharedVariable(hosts, 'ETCD_KLOSET_STORE', '--store')!);
+  const address =
+    options.store ?? toPortableAddress(findSharedVariable(hosts, 'ETCD_KLOSET_STORE', '--store')!);
   if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
     throw new UsageError(
       'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
@@ -136,7 +158,9 @@ function chooseAddress({ options }: Session, hosts: readonly Host[]): string {
     .flatMap(({ variables }) => variables['ETCD_KLOSET_STORE'] ?? [])
     .filter((each) => redactUrl(each) === redactUrl(address))
     .flatMap((each) => findParameter(each, 'lock') ?? []);
-  return findParameter(address, 'lock') === undefined && locks.length > 0 ? withLock(address, locks[0]) : address;
+  return findParameter(address, 'lock') === undefined && locks.length > 0
+    ? withLock(address, locks[0])
+    : address;
 }
 
 function chooseCluster(
@@ -148,7 +172,10 @@ function chooseCluster(
 ): string | undefined {
   const name = options.cluster ?? findSharedVariable(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
   if (role === 'retention' && name !== undefined && !clusters.includes(name))
-    throw new UsageError(`The store has no cluster ${name}.`, 'Check --cluster, or leave it out for all clusters.');
+    throw new UsageError(
+      `The store has no cluster ${name}.`,
+      'Check --cluster, or leave it out for all clusters.',
+    );
   if (name !== undefined || role === 'retention') return name;
   if (clusters.length === 0) return findLastSegment(address);
   throw new UsageError(
@@ -160,7 +187,10 @@ function chooseCluster(
 function findSharedVariable(hosts: readonly Host[], variable: string, flag: string): string | undefined {
   const values = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
   if (values.size <= 1) return [...values][0];
-  throw new UsageError(`The hosts differ in ${variable}: ${formatNameList([...values])}.`, `Choose one with ${flag}.`);
+  throw new UsageError(
+    `The hosts differ in ${variable}: ${formatNameList([...values])}.`,
+    `Choose one with ${flag}.`,
+  );
 }
 
 /** The members of the cluster that are not among the hosts. */

@@ -41,7 +41,8 @@ export function mayHostsPrune({ lock, canDelete, isDeleteAllowed, hasOtherCluste
 }
 
 export function describeLock({ mode, days }: LockTerms): string {
-  const exception = mode === 'compliance' ? 'not even an administrator' : 'except with s3:BypassGovernanceRetention';
+  const exception =
+    mode === 'compliance' ? 'not even an administrator' : 'except with s3:BypassGovernanceRetention';
   return `Object Lock in ${mode} mode: for ${plural(days, 'day')} nobody can delete a backup, ${exception}`;
 }
 

@@ -11,11 +11,20 @@ import { listOtherMembers, type Plan } from './plan.ts';
  *
  * @returns the path of the file
  */
-export async function writeRecoverySheet({ options }: Session, { hosts, cluster }: Plan, store: Store): Promise<string> {
+export async function writeRecoverySheet(
+  { options }: Session,
+  { hosts, cluster }: Plan,
+  store: Store,
+): Promise<string> {
   const members = hosts.map(({ member }) => member);
   const destinations = options.ssh.length > 0 ? options.ssh : [members[0]!.name];
-  const sheet = formatRecoverySheet(await describeStore(store), cluster!, [...destinations, ...listOtherMembers(members)]);
-  const file = path.resolve(`${labelFromFileName(`recovery-sheet-${cluster!.replaceAll('/', '-')}.txt`)}.txt`);
+  const sheet = formatRecoverySheet(await describeStore(store), cluster!, [
+    ...destinations,
+    ...listOtherMembers(members),
+  ]);
+  const file = path.resolve(
+    `${labelFromFileName(`recovery-sheet-${cluster!.replaceAll('/', '-')}.txt`)}.txt`,
+  );
   await writeFile(file, `${sheet}\n`);
   return file;
 }

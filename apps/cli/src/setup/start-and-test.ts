@@ -30,10 +30,18 @@ type Outcome = Omit<SetupCheck, 'name'>;
  *
  * @param cluster undefined with `--retention-only`
  */
-export async function startAndTest(session: Session, plan: Plan, cluster: Cluster | undefined): Promise<SetupCheck[]> {
+export async function startAndTest(
+  session: Session,
+  plan: Plan,
+  cluster: Cluster | undefined,
+): Promise<SetupCheck[]> {
   const { hosts, role } = plan;
   const checks: SetupCheck[] = [];
-  const test = async (name: SetupCheck['name'], activity: string, work: () => Promise<Outcome>): Promise<boolean> => {
+  const test = async (
+    name: SetupCheck['name'],
+    activity: string,
+    work: () => Promise<Outcome>,
+  ): Promise<boolean> => {
     session.report.note(activity);
     const check = await work().then(
       (outcome) => ({ name, ...outcome }),
@@ -43,20 +51,27 @@ export async function startAndTest(session: Session, plan: Plan, cluster: Cluste
     checks.push(check);
     return check.status !== 'failed';
   };
-  const isBackedUp = cluster !== undefined && (await test('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
+  const isBackedUp =
+    cluster !== undefined &&
+    (await test('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
   // The first host starts alone, so that the others find its claim.
-  const triggers = listTasks(role).filter((task) => task !== 'status').map(triggerName);
+  const triggers = listTasks(role)
+    .filter((task) => task !== 'status')
+    .map(triggerName);
   await hosts[0]!.run.enableUnits(triggers);
-  if (isBackedUp) await test('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
+  if (isBackedUp)
+    await test('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
   await test('notify', 'sending a test notification', () => testNotifications(session, plan));
   await runOnAll(session, hosts.slice(1), ({ run }) => run.enableUnits(triggers));
-  if (isBackedUp || role === 'retention') await test('store', 'checking the store', () => testMaintenance(plan));
+  if (isBackedUp || role === 'retention')
+    await test('store', 'checking the store', () => testMaintenance(plan));
   if (isBackedUp) {
     await test('change log', 'waiting for continuous backup', () => testChangeLog(session, plan, cluster));
     await test('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
   }
   // Earlier, monitoring would have reported that continuous backup has not begun.
-  if (role === 'member') await runOnAll(session, hosts, ({ run }) => run.enableUnits([triggerName('status')]));
+  if (role === 'member')
+    await runOnAll(session, hosts, ({ run }) => run.enableUnits([triggerName('status')]));
   return [...checks, ...(await runOnAll(session, hosts, (host) => checkUnits(host, role)))];
 }
 
@@ -70,7 +85,10 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
   await run.startUnit(serviceName('backup'));
   // The unit skips a backup if this hour has one, but new keys and credentials must be tested.
   if ((await findVerifiedSnapshot(cluster))?.id === before?.id) {
-    const { ok, stderr } = await run.runProgram({ program: program.path, words: ['backup', '--require-proof', '--quiet'] });
+    const { ok, stderr } = await run.runProgram({
+      program: program.path,
+      words: ['backup', '--require-proof', '--quiet'],
+    });
     if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
   }
   const snapshot = await findVerifiedSnapshot(cluster);
@@ -81,7 +99,10 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
   }
   // The other hosts reach etcd and the store, and find that no backup is due.
   await runOnAll(session, hosts.slice(1), (host) => host.run.startUnit(serviceName('backup')));
-  return { status: 'passed', detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified` };
+  return {
+    status: 'passed',
+    detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified`,
+  };
 }
 
 /** Runs a drill if this machine has a suitable etcd. Otherwise it restores a snapshot file, which also verifies every row. */
@@ -92,13 +113,23 @@ async function testRestore({ report, signal }: Session, cluster: Cluster): Promi
     const tools = await findDrillTools({}, signal);
     const { failure, keys } = await drillSnapshot(cluster, id, { ...observer, tools });
     if (failure !== undefined) return toFailedCheck('restore', failure);
-    return { status: 'passed', detail: `etcd ${tools.etcd.version} started on the backup, with ${formatCount(keys!)} keys` };
+    return {
+      status: 'passed',
+      detail: `etcd ${tools.etcd.version} started on the backup, with ${formatCount(keys!)} keys`,
+    };
   } catch (error) {
-    if (!isKlosetError(error) || !['drill.no-etcd', 'drill.unfit-etcd', 'restore.no-etcdutl'].includes(error.code)) throw error;
+    if (
+      !isKlosetError(error) ||
+      !['drill.no-etcd', 'drill.unfit-etcd', 'restore.no-etcdutl'].includes(error.code)
+    )
+      throw error;
   }
   const snapshot = await openSnapshot(cluster.store, cluster.ring, id, name);
   await withPlaintextFolder((folder) => restoreToFile(snapshot, path.join(folder, 'snapshot.db'), observer));
-  return { status: 'passed', detail: 'the restored file has the hash of the backup; this machine has no etcd to start on it' };
+  return {
+    status: 'passed',
+    detail: 'the restored file has the hash of the backup; this machine has no etcd to start on it',
+  };
 }
 
 async function testNotifications(session: Session, { hosts, channels }: Plan): Promise<Outcome> {
@@ -107,11 +138,17 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
     return { status: 'warning', detail: 'nobody is notified if backups stop', remedy };
   }
   const failures = await runOnAll(session, hosts, async ({ name, run, program }) => {
-    const { ok, stderr } = await run.runProgram({ program: program.path, words: ['run-unit', 'test-notification'] });
+    const { ok, stderr } = await run.runProgram({
+      program: program.path,
+      words: ['run-unit', 'test-notification'],
+    });
     return ok ? [] : [`${name}: ${stderr.replace(/^warning: /gm, '')}`];
   });
   if (failures.flat().length > 0) return { status: 'failed', detail: failures.flat().join('\n') };
-  return { status: 'passed', detail: `every host sent a test to ${formatNameList(channels.map(({ name }) => name))}` };
+  return {
+    status: 'passed',
+    detail: `every host sent a test to ${formatNameList(channels.map(({ name }) => name))}`,
+  };
 }
 
 async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {

@@ -13,7 +13,13 @@ import { CONFIG_FILES, CONFIG_FOLDER } from '../host/host-configuration.ts';
 import { UsageError } from '../usage-error.ts';
 import { type Host, type Session } from './hosts.ts';
 import { STORE_FILE_PREFIX } from './inspect-host.ts';
-import { type AddressParameter, findParameter, listParameters, withLock, withParameters } from './store-address.ts';
+import {
+  type AddressParameter,
+  findParameter,
+  listParameters,
+  withLock,
+  withParameters,
+} from './store-address.ts';
 
 const FILE_PARAMETER = /-file$|^identity$|^known-hosts$/;
 const AZURE_VARIABLE = /^AZURE_STORAGE_(ACCOUNT|KEY|SAS_TOKEN|CONNECTION_STRING)$/;
@@ -54,7 +60,8 @@ export async function planStoreAccess(
   });
   const own = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
   const given = options.store === undefined ? undefined : await copyAddressFiles(own.address);
-  const credentials = options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
+  const credentials =
+    options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
   if (credentials) credentials.warnings.forEach(report.warn);
 
   return hosts.map((host): StoreAccess => {
@@ -67,7 +74,8 @@ export async function planStoreAccess(
     };
     const hostAddress = withLock(place.address, findParameter(address, 'lock'));
     if (kind !== 's3') {
-      const ownVariables = given !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
+      const ownVariables =
+        given !== undefined && kind === 'azblob' ? pickEntries(environment, AZURE_VARIABLE) : {};
       const variables = { ...pickFromModel('variables', AZURE_VARIABLE), ...ownVariables };
       return { address: hostAddress, files: place.files, variables, origin: given ? 'this machine' : 'kept' };
     }
@@ -86,30 +94,47 @@ export async function planStoreAccess(
       return { ...withCredentials(text), variables: pickFromModel('variables', /^AWS_/), origin: 'kept' };
     }
     requireLastingCredentials(own.credentials !== undefined);
-    return { ...withCredentials(formatCredentialsFile(own.credentials!)), variables: {}, origin: 'this machine' };
+    return {
+      ...withCredentials(formatCredentialsFile(own.credentials!)),
+      variables: {},
+      origin: 'this machine',
+    };
   });
 }
 
-function pickEntries(record: Readonly<Record<string, string | undefined>>, pattern: RegExp): Record<string, string> {
+function pickEntries(
+  record: Readonly<Record<string, string | undefined>>,
+  pattern: RegExp,
+): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(record).flatMap(([name, value]) => (pattern.test(name) && value !== undefined ? [[name, value]] : [])),
+    Object.entries(record).flatMap(([name, value]) =>
+      pattern.test(name) && value !== undefined ? [[name, value]] : [],
+    ),
   );
 }
 
 function requireLastingCredentials(isLasting: boolean): void {
   if (isLasting) return;
-  throw new CliError('setup.no-credentials', 'the S3 credentials are temporary, so the hosts cannot use them', {
-    advice:
-      'Give an AWS credentials file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
-  });
+  throw new CliError(
+    'setup.no-credentials',
+    'the S3 credentials are temporary, so the hosts cannot use them',
+    {
+      advice:
+        'Give an AWS credentials file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
+    },
+  );
 }
 
 /** Reads the files that an address names, and points the address at their copies on a host. */
 async function copyAddressFiles(address: string): Promise<Pick<StoreAccess, 'address' | 'files'>> {
   const kind = detectStorageKind(address);
   if (kind === 'local')
-    return { address: address.startsWith('file:') ? fileURLToPath(address) : path.resolve(address), files: {} };
-  const hasOneOf = (...names: string[]): boolean => names.some((name) => findParameter(address, name) !== undefined);
+    return {
+      address: address.startsWith('file:') ? fileURLToPath(address) : path.resolve(address),
+      files: {},
+    };
+  const hasOneOf = (...names: string[]): boolean =>
+    names.some((name) => findParameter(address, name) !== undefined);
   if (kind === 'sftp' && !(hasOneOf('identity', 'password-file') && hasOneOf('fingerprint', 'known-hosts'))) {
     throw new UsageError(
       'The hosts cannot use your SSH agent, your SSH configuration or your known hosts for the store.',
@@ -140,21 +165,32 @@ export async function testHostCredentials(
   const kind = detectStorageKind(address)!;
   if (!STORAGE_BACKENDS[kind].isBucket) return true;
   if (kind !== 's3')
-    return accesses.every(({ origin }) => origin === 'this machine') ? probeDeletion(session, address, {}) : undefined;
+    return accesses.every(({ origin }) => origin === 'this machine')
+      ? probeDeletion(session, address, {})
+      : undefined;
   const results = [];
   for (const text of new Set(accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!))) {
     const credentials = parseCredentialsFile(text);
     results.push(
-      credentials && (await probeDeletion(session, address, { s3Credentials: () => Promise.resolve(credentials) })),
+      credentials &&
+        (await probeDeletion(session, address, { s3Credentials: () => Promise.resolve(credentials) })),
     );
   }
   return results.includes(true) ? true : results.includes(undefined) ? undefined : false;
 }
 
-async function probeDeletion({ signal }: Session, address: string, credentials: OpenOptions): Promise<boolean | undefined> {
+async function probeDeletion(
+  { signal }: Session,
+  address: string,
+  credentials: OpenOptions,
+): Promise<boolean | undefined> {
   const folder = address.replace(/\/*(?=\?|$)/, '/.setup-probe');
   const content = Buffer.from('probe\n');
-  const withProbeFolder = async (url: string, open: OpenOptions, work: (storage: Storage) => Promise<unknown>): Promise<void> => {
+  const withProbeFolder = async (
+    url: string,
+    open: OpenOptions,
+    work: (storage: Storage) => Promise<unknown>,
+  ): Promise<void> => {
     const storage = await openStorageWithRetry(url, open, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
     await work(storage).finally(() => storage.close());
   };
@@ -166,9 +202,13 @@ async function probeDeletion({ signal }: Session, address: string, credentials: 
     await withProbeFolder(unlocked, credentials, (storage) => storage.put('unlocked', content));
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    throw new CliError('setup.no-credentials', `the hosts' credentials cannot store backups: ${error.message}`, {
-      advice: `No host was changed. ${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
-    });
+    throw new CliError(
+      'setup.no-credentials',
+      `the hosts' credentials cannot store backups: ${error.message}`,
+      {
+        advice: `No host was changed. ${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
+      },
+    );
   }
   try {
     await withProbeFolder(unlocked, credentials, (storage) => storage.delete('unlocked'));

@@ -4,12 +4,20 @@ import { needs, run, temporaryFolder } from '@etcd-kloset/testing';
 import { formatUnits, listUnitNames, type UnitOptions } from './units.ts';
 
 const folder = temporaryFolder();
-const OPTIONS: UnitOptions = { role: 'member', program: '/bin/true', position: 1, memberCount: 3, storeFolder: undefined };
+const OPTIONS: UnitOptions = {
+  role: 'member',
+  program: '/bin/true',
+  position: 1,
+  memberCount: 3,
+  storeFolder: undefined,
+};
 
 describe('the units of setup', () => {
   it('give each of three hosts its own time', () => {
     const listTimes = (timer: string): string[] =>
-      [0, 1, 2].map((position) => /^OnCalendar=\S+ (\S+)/m.exec(formatUnits({ ...OPTIONS, position })[timer]!)![1]!);
+      [0, 1, 2].map(
+        (position) => /^OnCalendar=\S+ (\S+)/m.exec(formatUnits({ ...OPTIONS, position })[timer]!)![1]!,
+      );
     expect(listTimes('etcd-backup.timer')).toEqual(['*:00:10', '*:10:10', '*:20:10']);
     expect(listTimes('etcd-kloset-status.timer')).toEqual(['*:00/3:30', '*:01/3:30', '*:02/3:30']);
   });
@@ -21,7 +29,9 @@ describe('the units of setup', () => {
   });
 
   it('are only those for maintenance on a retention machine', () => {
-    expect(Object.keys(formatUnits({ ...OPTIONS, role: 'retention' })).sort()).toEqual(listUnitNames('retention').sort());
+    expect(Object.keys(formatUnits({ ...OPTIONS, role: 'retention' })).sort()).toEqual(
+      listUnitNames('retention').sort(),
+    );
   });
 
   needs({ program: 'systemd-analyze' }).it('pass systemd-analyze, also with a folder store', async () => {

@@ -26,7 +26,8 @@ const DESCRIPTIONS: Readonly<Record<Task, string>> = {
   maintenance: 'Apply retention to the backups of etcd, check them and extend their locks',
 };
 
-const HEADER = '# Written by `etcd-kloset setup`, which replaces this file. Make changes with `systemctl edit`.';
+const HEADER =
+  '# Written by `etcd-kloset setup`, which replaces this file. Make changes with `systemctl edit`.';
 
 export interface UnitOptions {
   readonly role: HostRole;

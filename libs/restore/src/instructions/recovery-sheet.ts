@@ -54,7 +54,9 @@ export function formatRecoverySheet(
       suggestCommand('snapshots', [], access),
     ]),
     ...(kind === 's3' || kind === 'azblob'
-      ? ['   - If an intruder has deleted backups from a bucket with versions, run `check --undelete` with the same options.']
+      ? [
+          '   - If an intruder has deleted backups from a bucket with versions, run `check --undelete` with the same options.',
+        ]
       : []),
     '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
     ...indent([suggestCommand('recover', [], { ssh, ...access })]),

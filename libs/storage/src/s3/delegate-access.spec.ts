@@ -14,10 +14,10 @@ describe('a credentials file', () => {
 });
 
 it("a policy covers only the store's prefix, and allows deleting only on request", () => {
-  const findObjectStatement = (deletes: boolean) => buildS3Policy('s3://backups/prod', { locks: true, deletes }).Statement[1]!;
+  const findObjectStatement = (deletes: boolean) =>
+    buildS3Policy('s3://backups/prod', { locks: true, deletes }).Statement[1]!;
   expect(findObjectStatement(true).Resource).toBe('arn:aws:s3:::backups/prod/*');
-  expect(findObjectStatement(true).Action.filter((action) => !findObjectStatement(false).Action.includes(action))).toEqual([
-    's3:DeleteObject',
-    's3:DeleteObjectVersion',
-  ]);
+  expect(
+    findObjectStatement(true).Action.filter((action) => !findObjectStatement(false).Action.includes(action)),
+  ).toEqual(['s3:DeleteObject', 's3:DeleteObjectVersion']);
 });

@@ -43,7 +43,8 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   'recover-agent': 'Only `recover` starts it.',
   setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
   'setup-agent': 'Only `setup` starts it.',
-  'run-unit': 'Only the units of `setup` start it, and it runs backup, follow, forget, check and locks extend.',
+  'run-unit':
+    'Only the units of `setup` start it, and it runs backup, follow, forget, check and locks extend.',
   'restore-job': 'Only the controller starts it, and it calls the code of restore, recover and write-back.',
 };
 

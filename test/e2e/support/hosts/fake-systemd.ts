@@ -46,5 +46,7 @@ done
 `;
   mkdirSync(path.join(root, 'run/systemd/system'), { recursive: true });
   writeFileSync(path.join(root, 'bin/systemctl'), systemctl, { mode: 0o755 });
-  writeFileSync(path.join(root, 'bin/journalctl'), `#!/bin/sh\ntail -n 12 "${root}/run/$2.log"\n`, { mode: 0o755 });
+  writeFileSync(path.join(root, 'bin/journalctl'), `#!/bin/sh\ntail -n 12 "${root}/run/$2.log"\n`, {
+    mode: 0o755,
+  });
 }
