@@ -83,7 +83,7 @@ await describeWith(
       let hasEnded = false;
       const drill = shell(serve!).finally(() => (hasEnded = true));
       const reading = pollUntil(() => hasEnded || existsSync(at('past.kubeconfig'))).then(
-        () => hasEnded || shell(read!),
+        () => (hasEnded ? '' : shell(read!)),
       );
       const outputs = await Promise.all([drill, reading]);
       expect(outputs).toEqual([
