@@ -82,8 +82,8 @@ await describeWith(
 
       let hasEnded = false;
       const drill = shell(serve!).finally(() => (hasEnded = true));
-      const reading = pollUntil(() => hasEnded || existsSync(at('past.kubeconfig'))).then(
-        () => (hasEnded ? '' : shell(read!)),
+      const reading = pollUntil(() => hasEnded || existsSync(at('past.kubeconfig'))).then(() =>
+        hasEnded ? '' : shell(read!),
       );
       const outputs = await Promise.all([drill, reading]);
       expect(outputs).toEqual([

@@ -13,13 +13,14 @@ import {
 import { isKlosetError } from '@etcd-kloset/errors';
 import { acknowledge, clusterByName, type KeyRing, type Store, suggestClusters } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
-import { type Action, type Invocation } from '../commands/command.ts';
+import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { formatTable } from '../output/table.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
@@ -90,23 +91,6 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
   }
   return printResult({ clusters, list }) ? 0 : 1;
 };
-
-type PolicyOption = 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'ignoreNamespace';
-
-export function toStatusPolicy(
-  options: Pick<Invocation<typeof statusOptions>['options'], PolicyOption>,
-  now: Date,
-): StatusOptions {
-  return {
-    cluster: options.cluster,
-    now,
-    rpoMs: options.maxAge,
-    warnAgeMs: options.warnAge,
-    maxLagMs: options.maxLag,
-    maxDrillAgeMs: options.requireDrill,
-    ignoreNamespaces: options.ignoreNamespace,
-  };
-}
 
 async function acknowledgeProblems(
   store: Store,

@@ -22,6 +22,8 @@ export const retentionOptions = {
   keepYearly: forgetOptions.keepYearly,
 } as const;
 
+const hostRoot: typeof recoverOptions.hostRoot = { ...recoverOptions.hostRoot, hidden: true };
+
 export const setupOptions = {
   ...optionalStoreOption,
   ...clusterOption,
@@ -49,7 +51,7 @@ export const setupOptions = {
   yes: recoverOptions.yes,
   member: recoverOptions.member,
   sshProgram: recoverOptions.sshProgram,
-  hostRoot: { ...recoverOptions.hostRoot, hidden: true },
+  hostRoot,
   ...ownerKeyOptions,
   ...outputOptions,
 } as const;

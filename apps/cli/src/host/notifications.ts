@@ -17,7 +17,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { toStatusPolicy } from '../actions/status.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
 import { type ExitCode } from '../commands/command.ts';
 import { UsageError } from '../usage-error.ts';
 import { readOptionalFile } from './host-configuration.ts';
@@ -128,7 +128,10 @@ function openLocalState({ environment, report }: UnitInvocation, name: string): 
   if (folder === undefined)
     throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
   const file = path.join(folder, `${name}.json`);
-  const warn = (error: unknown): undefined => void report.warn(`${file}: ${describeError(error)}`);
+  const warn = (error: unknown): undefined => {
+    report.warn(`${file}: ${describeError(error)}`);
+    return undefined;
+  };
   return {
     load: () =>
       readOptionalFile(file)

@@ -16,7 +16,7 @@ import {
   testLockEnforcement,
 } from '@etcd-kloset/kloset';
 import { type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
-import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../actions/init.ts';
+import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
 import { isKeyCommandOutput } from '../store/key-command.ts';
 import { labelFromFileName, type NewOwner, planOwners } from '../store/new-owners.ts';

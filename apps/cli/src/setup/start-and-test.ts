@@ -7,7 +7,7 @@ import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kl
 import { runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
-import { toStatusPolicy } from '../actions/status.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
 import { CliError } from '../cli-error.ts';
 import { healthOptions } from '../commands/setup.ts';
 import { resolveOptions } from '../options/resolve-options.ts';

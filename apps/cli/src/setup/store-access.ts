@@ -7,7 +7,7 @@ import { readSecretFile } from '@etcd-kloset/kloset';
 import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
 import { detectStorageKind, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { formatCredentialsFile, parseCredentialsFile, resolveS3Access } from '@etcd-kloset/storage/s3-access';
-import { RETRY_TIMEOUT_MS } from '../actions/init.ts';
+import { RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
 import { CONFIG_FILES, CONFIG_FOLDER } from '../host/host-configuration.ts';
 import { UsageError } from '../usage-error.ts';

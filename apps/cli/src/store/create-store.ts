@@ -1,0 +1,118 @@
+import { chmod, readdir, stat } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import {
+  CLUSTERS_PREFIX,
+  createMasterBundle,
+  createStore,
+  KEY_FOLDER,
+  KlosetStoreError,
+  type MasterBundle,
+  type Store,
+  STORE_FILE,
+} from '@etcd-kloset/kloset';
+import { type Storage } from '@etcd-kloset/storage';
+import { CliError } from '../cli-error.ts';
+import { type Invocation } from '../commands/command.ts';
+import { type initOptions } from '../commands/init.ts';
+import { type Report } from '../output/report.ts';
+import { type CreatedOwner, createOwner, type NewOwner, notPostQuantumWarning } from './new-owners.ts';
+import { rememberStore } from './store-identity.ts';
+import { warnIfNoConditionalWrites } from './with-storage.ts';
+
+/** An address is first used here, so an unreachable server is more likely a typing mistake than an outage. */
+export const RETRY_TIMEOUT_MS = 5000;
+
+/** Creates a store with new master keys. Call {@link prepareEmptyLocation} first. */
+export async function createStoreForOwners(
+  storage: Storage,
+  owners: readonly NewOwner[],
+  { environment, report, signal }: Pick<Invocation<typeof initOptions>, 'environment' | 'report' | 'signal'>,
+): Promise<{ store: Store; bundle: MasterBundle; createdOwners: readonly CreatedOwner[] }> {
+  const identityFiles: string[] = [];
+  try {
+    const bundle = createMasterBundle();
+    const createdOwners: CreatedOwner[] = [];
+    for (const owner of owners) {
+      signal.throwIfAborted();
+      createdOwners.push(await createOwner(bundle, owner, (file) => identityFiles.push(file)));
+    }
+    const keyFiles = createdOwners.map(({ keyFile }) => keyFile);
+    const store = await createStore(storage, bundle.store, keyFiles, undefined, report.warn);
+    await rememberStore(store, environment);
+    const warning = notPostQuantumWarning(createdOwners);
+    if (warning !== undefined) report.warn(warning);
+    warnIfNoConditionalWrites(storage, report);
+    return { store, bundle, createdOwners };
+  } catch (error) {
+    if (identityFiles.length > 0) {
+      report.warn(
+        `creating the store failed, but ${identityFiles.join(', ')} was already written. Delete it unless the store turns out to exist`,
+      );
+    }
+    throw error;
+  }
+}
+
+/**
+ * Checks that the location is free, before anything is created there. An existing local folder is made as
+ * private as a new one would be.
+ *
+ * @throws KlosetStoreError `store.exists`; CliError `store.other-files`
+ */
+export async function prepareEmptyLocation(
+  storage: Storage,
+  report: Pick<Report, 'note' | 'warn'>,
+): Promise<void> {
+  const isThere =
+    (await storage.stat(STORE_FILE)) !== undefined || (await storage.folders(CLUSTERS_PREFIX)).length > 0;
+  if (isThere) {
+    throw new KlosetStoreError('store.exists', `there is a store in ${storage.url} already`, {
+      advice: 'Use the existing store, or choose an empty location for the new one.',
+    });
+  }
+  const others = await listForeignFiles(storage);
+  if (others.length > 0) {
+    const named = others.slice(0, 3).join(', ') + (others.length > 3 ? ', …' : '');
+    throw new CliError('store.other-files', `${storage.url} already contains other files: ${named}`, {
+      advice: `A store needs a folder of its own. Give an empty or new folder, such as ${storage.url}/etcd-kloset`,
+      context: { store: storage.url },
+    });
+  }
+  if (storage.url.startsWith('file:')) await restrictFolderMode(fileURLToPath(storage.url), report);
+}
+
+/**
+ * Lists the files that block a new store. Leftovers of an interrupted `init`, hidden files and `lost+found`
+ * do not count.
+ */
+async function listForeignFiles(storage: Storage): Promise<string[]> {
+  if (storage.url.startsWith('file:')) {
+    const names = await readdir(fileURLToPath(storage.url));
+    return names.filter(
+      (name) => !name.startsWith('.') && name !== 'lost+found' && `${name}/` !== KEY_FOLDER,
+    );
+  }
+  // A bucket prefix need not be empty: objects from earlier lock tests may be undeletable.
+  if (!storage.url.startsWith('sftp:')) return [];
+  for await (const { name } of storage.list('')) if (!name.startsWith(KEY_FOLDER)) return [name];
+  return [];
+}
+
+/**
+ * Removes other users' access to the folder. Group access is kept only if the group can write, because
+ * read-only access usually just comes from the umask.
+ */
+async function restrictFolderMode(
+  folder: string,
+  { note, warn }: Pick<Report, 'note' | 'warn'>,
+): Promise<void> {
+  const { mode } = await stat(folder);
+  if ((mode & 0o007) === 0) return;
+  const closed = mode & ((mode & 0o020) === 0 ? 0o7700 : 0o7770);
+  try {
+    await chmod(folder, closed);
+    note(`closed ${folder} to other users, because a store contains key files: mode ${closed.toString(8)}`);
+  } catch {
+    warn(`every user of this machine can read the key files in ${folder}: its mode cannot be changed`);
+  }
+}
