@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } fr
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openStorage } from '@etcd-kloset/storage';
-import { prepareEmptyLocation } from '../store/create-store.ts';
+import { prepareEmptyLocation } from './create-store.ts';
 
 let folder: string;
 beforeEach(() => (folder = mkdtempSync(path.join(tmpdir(), 'no-store-'))));
