@@ -86,8 +86,12 @@ describe.each(['archive', 'Debian package'] as const)('the pages for one cluster
     const withFolder = (script: string): string => script.replace(/s3:\/\/[^'\n]*/g, '/mnt/backups/etcd');
     await runAsOperator(cp1, `rm identity.txt; mkdir -p /mnt/backups\n${withFolder(CREATE_STORE)}: >aws`);
     if (file === 'archive') await cp1.sh(COPY_UNITS);
-    await cp1.sh(`${readCommands(BY_HAND, 'Back up to a folder or share').join('')}${withFolder(INSTALL_TIMER)}`);
-    await waitFor('the change log in the folder', () => cp1.sh('find /mnt/backups/etcd -type f | grep /followed/'));
+    await cp1.sh(
+      `${readCommands(BY_HAND, 'Back up to a folder or share').join('')}${withFolder(INSTALL_TIMER)}`,
+    );
+    await waitFor('the change log in the folder', () =>
+      cp1.sh('find /mnt/backups/etcd -type f | grep /followed/'),
+    );
     expect(await cp1.sh(`${program} status --max-age 1h --max-lag 5m`)).toMatch(/prod +healthy/);
   });
 });

@@ -235,8 +235,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     ).toEqual([]);
 
     const listing = await minio.request('GET', '/locked?list-type=2&prefix=prod/');
-    for (const [, key] of listing.matchAll(/<Key>(.*?)<\/Key>/g))
-      await minio.request('DELETE', `/locked/${key!}`);
+    const keys = Array.from(listing.matchAll(/<Key>(.*?)<\/Key>/g), ([, key]) => key!);
     const owner = [
       '--store',
       minio.url('locked', 'prod'),
@@ -245,7 +244,17 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       '--key-file',
       `${folder}/identity.txt`,
     ];
+    const restore = ['restore', 'latest', '--time', 'now', '--output', `${folder}/newest.db`];
+    const newestSegment = keys.findLast((key) => key.startsWith('prod/followed/'))!;
+    await minio.request('DELETE', `/locked/${newestSegment}`);
+    expect((await runCommand([...restore, ...owner], minio.credentials)).stderr).toContain(
+      'someone has deleted newer backups of this cluster (1 object)',
+    );
+
+    for (const key of keys) await minio.request('DELETE', `/locked/${key}`);
     await runCommand(['check', '--undelete', ...owner], minio.credentials);
+    expect(await runCommand(['check', ...owner], minio.credentials)).toMatchObject({ code: 0 });
+    expect(await minio.request('GET', '/locked?list-type=2&prefix=prod/')).toContain(newestSegment);
     expect(await runCommand(['get', 'latest', '/marker', ...owner], minio.credentials)).toMatchObject({
       code: 0,
       stdout: 'after the loss',

@@ -1,5 +1,5 @@
 import { type NewestWrite, type RevisionAtTime, type TargetTime } from '@etcd-kloset/catalog';
-import { formatCount, formatTime } from '@etcd-kloset/errors';
+import { formatCount, formatTime, plural } from '@etcd-kloset/errors';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
 
 const VERIFICATION_LABELS = {
@@ -37,6 +37,14 @@ export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): 
   return newest.unusable === undefined
     ? `${newer}: ${remedy} to include them`
     : `${newer}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
+}
+
+/** The warning for a store whose newest backups are hidden by delete markers. */
+export function describeDeletedBackups(count: number): string {
+  return (
+    `someone has deleted newer backups of this cluster (${plural(count, 'object')}), but the bucket still has their older versions: ` +
+    'to include their writes, first run `check` with --undelete'
+  );
 }
 
 /** The note for a restore point that was chosen although the store has later ones. */

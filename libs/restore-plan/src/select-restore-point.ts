@@ -9,6 +9,7 @@ import {
 } from '@etcd-kloset/catalog';
 import {
   type ClusterListing,
+  countDeletedNewerBackups,
   findLatestIntact,
   ignoreObjectError,
   type KeyRing,
@@ -20,6 +21,7 @@ import {
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import {
+  describeDeletedBackups,
   describeNewerWrites,
   describeOmittedWrites,
   describeRevisionAtTime,
@@ -88,6 +90,8 @@ export async function selectRestorePoint(
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
   if (resolved === undefined) warnings.push(...(await listSnapshotWarnings({ ...base, isLatest })));
+  const deleted = isLatest ? await countDeletedNewerBackups(base.cluster, base.summary.id, signal) : 0;
+  if (deleted > 0) warnings.push(describeDeletedBackups(deleted));
   const { revision } = resolved ?? request;
   const notes =
     resolved?.at === undefined || time === undefined ? [] : [describeRevisionAtTime(time, resolved.at)];

@@ -222,6 +222,8 @@ export interface ObjectVersions {
 export interface DeletedListOptions extends RequestOptions {
   /** Throws `storage.denied` if the credentials may not list versions. Default: the list is then empty. */
   readonly failIfDenied?: boolean | undefined;
+  /** The storage may leave out the names up to this one. */
+  readonly after?: string | undefined;
 }
 
 export interface ObjectVersion {

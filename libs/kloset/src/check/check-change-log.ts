@@ -15,11 +15,12 @@ import {
 } from '../change-log/change-log-holes.ts';
 import { isObservation } from '../change-log/history-evidence.ts';
 import { decodeValidHeaders, readHeadersOfObject } from '../change-log/segment-headers.ts';
-import { type ListedSegment, listSegmentObjects } from '../change-log/segment-objects.ts';
+import { type ListedSegment, listSegmentObjects, sortUniqueById } from '../change-log/segment-objects.ts';
 import { openSegments, readRowsOfSegments } from '../change-log/segment-rows.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { addFinding, type ClusterCheck, tryDecrypt } from './cluster-check-state.ts';
 import { catchFinding, isFinding } from './findings.ts';
+import { listDeletedSegments } from './list-store-contents.ts';
 
 /** The fields of a header that show how segments follow each other. */
 type CheckedSegment = LinkedSegment &
@@ -38,14 +39,19 @@ export async function checkChangeLog(
 ): Promise<readonly string[]> {
   const { id, cluster, storage, options, report } = check;
   const place = { store: { storage, id: '', created: '' }, id };
-  const all = listed ?? (await catchFinding(() => listSegmentObjects(place, { signal: options.signal })));
-  if (isFinding(all)) {
-    report.warnings.push(`the change log could not be listed: ${all.found.message}`);
+  const existing =
+    listed ?? (await catchFinding(() => listSegmentObjects(place, { signal: options.signal })));
+  if (isFinding(existing)) {
+    report.warnings.push(`the change log could not be listed: ${existing.found.message}`);
     return [];
   }
+  const deleted = new Set(listDeletedSegments(id, check.removed));
+  const all = sortUniqueById([...existing, ...deleted]);
   // Damage notes do not name change-log objects, so a repair reads them all. The random part of an id spreads segments
   // evenly, as a digest does.
-  const due = all.filter((each) => options.reads === 'noted' || check.isDue(suffixOfId(each.id)));
+  const due = all.filter(
+    (each) => options.reads === 'noted' || deleted.has(each) || check.isDue(suffixOfId(each.id)),
+  );
   const isDue = new Set(due);
   for (const each of all) if (!isDue.has(each)) report.passed(each.size);
   const segments: CheckedSegment[] = [];
@@ -73,10 +79,12 @@ export async function checkChangeLog(
       `${plural(ignored, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
         'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
     );
-  const damaged = due.filter((each) => check.findings.has(changeLogObjectName(id, each.id)));
+  const damaged = due.filter(
+    (each) => !deleted.has(each) && check.findings.has(changeLogObjectName(id, each.id)),
+  );
   const inDamagedObjects = await readSegmentsOfDamagedObjects(cluster, damaged, options.signal);
   if (due.length === all.length)
-    await reportHolesAndGaps(check, [...segments, ...inDamagedObjects], snapshots, all);
+    await reportHolesAndGaps(check, [...segments, ...inDamagedObjects], snapshots, existing);
   return inDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
 }
 

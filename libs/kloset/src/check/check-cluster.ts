@@ -300,7 +300,7 @@ async function dropProblemsOfPrunedSnapshots(
   const mayBePruned = ({ kind, problem }: CheckProblem): boolean =>
     problem === 'missing' && (kind === 'chunk' || kind === 'table');
   if (!problems.some(mayBePruned)) return problems;
-  const knownNames = new Set(removed);
+  const knownNames = new Set(removed.keys());
   for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options)) knownNames.add(name);
   return problems.flatMap((problem) => {
     if (!mayBePruned(problem)) return [problem];

@@ -1,5 +1,6 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
+import { clusterPrefix } from '../format/object-names.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
 import { noSuchClusterError } from '../cluster/require-cluster.ts';
 import { resolveClusterName } from '../cluster/cluster-config.ts';
@@ -127,6 +128,9 @@ export async function resolveClusterFolder(
       ? cluster
       : ring.clusterIdOf(await resolveClusterName({ storage }, ring, cluster));
   if (folders.includes(id)) return id;
+  // A versioned bucket does not list a folder whose objects were all deleted.
+  const deleted = ring && (await storage.versions?.removed?.(clusterPrefix(id)));
+  if (deleted !== undefined && deleted.length > 0) return id;
   if (ring !== undefined)
     throw await noSuchClusterError({ storage, id: ring.store, created: '' }, ring, cluster);
   throw new KlosetStoreError(

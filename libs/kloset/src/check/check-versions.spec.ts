@@ -5,13 +5,15 @@ import {
   STORE_FILE,
   tableName,
 } from '../format/object-names.ts';
+import { putSegment } from '../change-log/segment.ts';
+import { putMarker } from '../markers/markers.ts';
 import { readNote } from '../damage/damage-notes.ts';
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { flipBit } from './testing/damage.ts';
-import { sampleRows } from './testing/plain-rows.ts';
+import { encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
@@ -128,15 +130,23 @@ describe('a check of a versioned bucket', () => {
     expect(result.noted).toEqual([needed('chunk').split('/').at(-1)]);
   });
 
-  it('finds a store whose objects were all deleted, and restores them on request', async () => {
+  it.each([
+    ['all clusters', {}],
+    ['one cluster', { cluster: 'one' }],
+    ['one cluster, and reads no data', { cluster: 'one', readData: false, reads: 'none' }],
+  ] as const)('finds and restores a completely deleted store when it checks %s', async (_, options) => {
+    const { cluster, summary } = second;
+    const segment = { etcdCluster: 'cdf818194e3a8c32', after: 26, to: 28, times: [] };
+    await putSegment(cluster, segment, encodeRawRows(sampleRows(27, 2)), new Date(summary.time));
+    await putMarker(cluster, 'pinned', summary.id, {}, new Date());
     const before = await all();
     for (const name of before) await test.storage.hide(name);
-    const result = await check();
+    const result = await check(options);
     expect(found(result)).toEqual(before.map((name) => `deleted ${name}`));
     expect(result.putBack).toEqual([]);
     expect(await all()).toEqual([]);
 
-    expect([...(await check({ putBack: true })).putBack].sort()).toEqual(before);
+    expect([...(await check({ ...options, putBack: true })).putBack].sort()).toEqual(before);
     expect(await all()).toEqual(before);
     expect((await check()).problems).toEqual([]);
   });

@@ -1,4 +1,4 @@
-import { type Storage } from '@etcd-kloset/storage';
+import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
@@ -18,12 +18,12 @@ export interface ClusterCheck {
   readonly id: string;
   /** The cluster with its keys. Undefined if its objects cannot be decrypted. */
   readonly cluster: Cluster | undefined;
-  /** Includes deleted snapshots and configurations that still have an older version. */
+  /** Includes the deleted objects that still have an older version. */
   readonly listing: ClusterListing;
   /** Whether a chunk or table is to be read, by its digest. */
   readonly isDue: (digest: string) => boolean;
-  /** The names of deleted objects that still have an older version. */
-  readonly removed: ReadonlySet<string>;
+  /** The deleted objects that still have an older version, by name. */
+  readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly replacements: Replacements;
   /**
    * The digests of lost objects, by the id of each snapshot with an `incomplete` marker. A snapshot is

@@ -32,8 +32,8 @@ export interface Survey {
   readonly listings: ReadonlyMap<string, ClusterListing> | undefined;
   /** The change-log objects of each cluster, if the listings were kept. */
   readonly followed: ReadonlyMap<string, readonly ListedSegment[]> | undefined;
-  /** The names of deleted objects that still have an older version. */
-  readonly removed: ReadonlySet<string>;
+  /** The deleted objects that still have an older version, by name. */
+  readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly unknown: { readonly count: number; readonly names: readonly string[] };
 }
 
@@ -81,18 +81,15 @@ export async function listStoreContents(
     }
     requireMemoryForNames(clusters.size + keyFiles.length + announcements.length, storage.url);
   }
-  const removed = await listDeletedNames(
-    storage,
-    cluster === undefined ? '' : clusterPrefix(cluster),
-    signal,
-  );
-  for (const name of removed) {
+  const removed = await listDeletedObjects(storage, cluster, signal);
+  for (const name of removed.keys()) {
     const parsed = parseObjectName(name);
     if (parsed.kind === 'snapshot') clusters.add(parsed.cluster);
+    if (parsed.kind === 'epoch' && parsed.cluster === '') announcements.push(name);
   }
   // Deleted key files matter only if none is left, because owners remove single ones on purpose.
   if (keyFiles.length === 0)
-    keyFiles.push(...[...removed].filter((name) => parseObjectName(name).kind === 'key'));
+    keyFiles.push(...[...removed.keys()].filter((name) => parseObjectName(name).kind === 'key'));
   return {
     bytes,
     hasStoreFile: hasStoreFile || removed.has(STORE_FILE),
@@ -123,28 +120,46 @@ async function* listObjects(
   if (file !== undefined) yield file;
 }
 
-/** Adds deleted records and configurations that still have an older version to a listing. */
+/** Adds the deleted records, configurations, pins and replacement markers that still have an older version to a listing. */
 export function withDeletedObjects(
   listing: ClusterListing,
   cluster: string,
-  removed: ReadonlySet<string>,
+  removed: Survey['removed'],
 ): ClusterListing {
-  const names = [...removed].map(parseObjectName).filter((name) => name.cluster === cluster);
-  const listIds = (kind: 'snapshot' | 'config'): string[] =>
-    names.filter((name) => name.kind === kind).map(({ id }) => id);
+  const names = [...removed.keys()].map(parseObjectName).filter((name) => name.cluster === cluster);
+  const addDeleted = (kind: ParsedName['kind'], ids: readonly string[]): string[] =>
+    [...new Set([...ids, ...names.filter((name) => name.kind === kind).map(({ id }) => id)])].sort();
+  const { snapshots, configs, markers } = listing;
   return {
     ...listing,
-    snapshots: [...new Set([...listing.snapshots, ...listIds('snapshot')])].sort(),
-    configs: [...new Set([...listing.configs, ...listIds('config')])].sort(),
+    snapshots: addDeleted('snapshot', snapshots),
+    configs: addDeleted('config', configs),
+    markers: {
+      ...markers,
+      pinned: addDeleted('pinned', markers.pinned),
+      replaced: addDeleted('replaced', markers.replaced),
+    },
   };
 }
 
+/** Returns the deleted change-log objects of a cluster that still have an older version. */
+export function listDeletedSegments(cluster: string, removed: Survey['removed']): ListedSegment[] {
+  return [...removed.values()].flatMap(({ name, modified, size }) => {
+    const parsed = parseObjectName(name);
+    return parsed.kind === 'followed' && parsed.cluster === cluster ? { id: parsed.id, modified, size } : [];
+  });
+}
+
 /** Lists the objects behind delete markers in a versioned bucket. Our own deletions leave none. */
-async function listDeletedNames(
+async function listDeletedObjects(
   { versions }: Storage,
-  prefix: string,
+  cluster: string | undefined,
   signal: AbortSignal | undefined,
-): Promise<Set<string>> {
-  const removed = (await versions?.removed?.(prefix, { signal })) ?? [];
-  return new Set(removed.map(({ name }) => name));
+): Promise<Map<string, ObjectInfo>> {
+  const prefixes =
+    cluster === undefined ? [''] : [clusterPrefix(cluster), changeLogPrefix(cluster), ...ROOT_PREFIXES];
+  const removed = new Map<string, ObjectInfo>();
+  for (const prefix of prefixes)
+    for (const info of (await versions?.removed?.(prefix, { signal })) ?? []) removed.set(info.name, info);
+  return removed;
 }

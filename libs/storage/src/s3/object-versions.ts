@@ -192,9 +192,11 @@ async function listDeletedObjects(
 async function* listVersionPages(
   s3: S3Connection,
   start: string,
-  { signal, failIfDenied = false }: DeletedListOptions,
+  { signal, after, failIfDenied = false }: DeletedListOptions,
 ): AsyncGenerator<ListObjectVersionsCommandOutput> {
-  let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
+  let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {
+    KeyMarker: after === undefined ? undefined : s3.address.prefix + after,
+  };
   for (;;) {
     const from = marker;
     const page = await s3.request('list deleted objects', signal, 0, async (abortSignal) => {
