@@ -24,7 +24,7 @@ import { defineStoreLifeCycle } from '../e2e/support/store-life-cycle.ts';
 const SEAWEEDFS_DEVIATIONS =
   /across folders|sort after a given name|folders directly below|one of (many clients|twenty puts)/;
 
-/** The table of tested servers in docs/stores/s3.md states these results. */
+/** docs/stores/s3.md states these results. */
 const SERVERS = [
   { name: 'MinIO', tool: requireMinio, Server: MinioServer },
   { name: 'SeaweedFS', tool: requireSeaweedfs, Server: SeaweedfsServer, without: SEAWEEDFS_DEVIATIONS },
