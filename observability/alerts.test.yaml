@@ -70,7 +70,7 @@ tests:
       - { series: 'up{job="etcd-kloset-drill-worker",instance="a"}', values: '_x83 1x120' }
       - { series: 'up{job="etcd-kloset-store-keeper",instance="a"}', values: '_x83 1x120' }
       - { series: 'kloset_drill_overdue{cluster="late",store="main",instance="a"}', values: '1x168 0x36' }
-      - { series: 'kloset_drill_overdue{cluster="good",store="main",instance="a"}', values: '0x204' }
+      - { series: 'kloset_drill_passed{cluster="late",store="main",instance="a"}', values: '_x168 1x36' }
       - {
           series: 'kloset_maintenance_timestamp_seconds{store="main",task="prune",instance="a"}',
           values: '_x168 1x36',

@@ -326,7 +326,7 @@ metadata:
     expect(['web', 'asleep'].map(getReadyReason)).toEqual(['PermissionDenied', 'Suspended']);
   });
 
-  it('marks a recreated target as Protected only after a backup of the new resource', async () => {
+  it('backs up a recreated target, and does not show the health of its predecessor', async () => {
     const addSnapshot = (
       id: string,
       labels: Readonly<Record<string, string>>,
@@ -349,7 +349,7 @@ metadata:
     // An earlier release took this snapshot, so it lacks the target-uid label.
     addSnapshot('old', {}, '2020-01-01T00:00:00Z');
     await reconcile();
-    expect(findCondition('web', 'Protected')?.status).toBe('False');
+    expect(kube.get(targetPath('web'))!.status!.firstBackup).toBeUndefined();
     expect(api.backups).toHaveLength(1);
     addSnapshot('unlabelled', {});
     await reconcile();
@@ -359,9 +359,11 @@ metadata:
     kube.remove(targetPath('web'));
     await until(() => findCachedTarget('web') === undefined);
     addSnapshot('late', ofDeleted, '2100-01-01T00:00:00Z');
-    await declareAndReconcile();
+    await declare('web', { store: 'forbidden' });
     await reconcile();
     expect(findCondition('web', 'Protected')).toMatchObject({ status: 'False', reason: 'NoProvenBackup' });
+    await declareAndReconcile();
+    await reconcile();
     expect(new Set(api.backups.map(({ key }) => key)).size).toBe(2);
     addSnapshot('own', api.registered.get('shop.web')!.labels);
     await reconcile();

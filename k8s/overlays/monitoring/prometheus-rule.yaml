@@ -359,7 +359,7 @@ spec:
         - alert: KlosetMaintenanceNeverRan
           expr: |
             (max by (job) (up{job="etcd-kloset-store-keeper"}) unless on () kloset_maintenance_timestamp_seconds)
-              or (max by (job) (up{job="etcd-kloset-drill-worker"}) and on () kloset_drill_overdue == 1 unless on () kloset_drill_passed)
+              or (max by (job) (up{job="etcd-kloset-drill-worker"}) and on () kloset_drill_overdue unless on () kloset_drill_passed)
           for: 6h
           labels: { severity: warning }
           annotations:

@@ -7,15 +7,20 @@ import {
   resolveClusterName,
   type Store,
 } from '@etcd-kloset/kloset';
-import { assessRpo } from './problems/backup-findings.ts';
-import { assessDrill } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   type Failure,
   type HealthPolicy,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
-import { assessHealth, type Health } from './problems/health.ts';
+import {
+  assessHealth,
+  type DrillState,
+  getDrillState,
+  getRpoState,
+  type Health,
+  type RpoState,
+} from './problems/health.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
@@ -26,13 +31,13 @@ import {
   toOptionalFollower,
 } from './stored-evidence.ts';
 
-/** The evidence about a cluster, compared with what is expected of it. */
+/** The evidence about a cluster, and what the list of problems says about it. */
 export interface ClusterState extends StoredEvidence {
   readonly cluster: string;
   /** The age of the newest snapshot that counts towards the RPO. */
   readonly ageMs: number | undefined;
-  readonly state: ReturnType<typeof assessRpo>;
-  readonly drillState: ReturnType<typeof assessDrill>;
+  readonly state: RpoState;
+  readonly drillState: DrillState;
   /** Set if continuous backup is expected. */
   readonly follower: ClusterEvidence['follower'];
   readonly health: Health;
@@ -106,8 +111,8 @@ export async function readStoreStatus(
         ...cluster,
         cluster: evidence.name,
         ageMs: cluster.restorable && +now - Date.parse(cluster.restorable.time),
-        state: assessRpo(cluster.restorable, options.rpoMs, now),
-        drillState: assessDrill(cluster.lastDrill, options.maxDrillAgeMs, now),
+        state: getRpoState(list, evidence.name),
+        drillState: getDrillState(list, evidence),
         follower: evidence.follower,
         health: assessHealth(list, evidence),
       };

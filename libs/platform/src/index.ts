@@ -7,7 +7,13 @@ export { EndpointFilter, parseEndpoint } from '@etcd-kloset/etcd';
 export { createApiKeyAuthenticator, type ApiKeys, hashApiKey, newApiKey } from './auth/api-keys.ts';
 export { authorize, hasLabels, hasRole, maySeeCluster } from './auth/authorize.ts';
 export { createSecretPathRedactor, type FileNames } from './auth/redact-secret-paths.ts';
-export { type ClusterDefinition, type ClusterSchedule, PROOF_SCOPES } from './config/cluster-definition.ts';
+export {
+  type ClusterDefinition,
+  type ClusterSchedule,
+  haveDifferentTargets,
+  PROOF_SCOPES,
+  TARGET_UID,
+} from './config/cluster-definition.ts';
 export {
   type ApiConfig,
   type ApiKeyConfig,

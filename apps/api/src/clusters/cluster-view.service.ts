@@ -16,9 +16,11 @@ import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ProblemsService } from '../problems/problems.service.ts';
 import {
   assessHealth,
-  assessRpo,
   type ClusterEvidence,
-  type ProblemCode,
+  getRpoState,
+  hasProblem,
+  isAwaitingFirstBackup,
+  type ProblemList,
   toHealthDocument,
 } from '@etcd-kloset/catalog';
 
@@ -66,17 +68,19 @@ export class ClusterViewService {
     const failed = await this.#readLastFailure(cluster, newest);
     const { list, clusters } = await this.problems.assess([registered], now);
     const evidence = clusters[0]!;
-    const isOpen = (code: ProblemCode): boolean =>
-      list.problems.some((problem) => problem.code === code && problem.clusters.includes(cluster.name));
     return {
       health: toHealthDocument(assessHealth(list, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
       verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
       newest: describeNewestSnapshot(newest, now),
       newestProven: describeNewestSnapshot(newestProven, now),
-      ...describeRpo(evidence, isOpen, now),
+      ...describeRpo(list, evidence),
       drill: await this.#readLastDrill(cluster),
-      followed: await this.#readChangeLogStatus(cluster, isOpen('change-log.lagging'), now),
+      followed: await this.#readChangeLogStatus(
+        cluster,
+        hasProblem(list, cluster.name, 'change-log.lagging'),
+        now,
+      ),
       failed,
       massDeletion: await this.#readMassDeletion(cluster, now),
       recentHours:
@@ -177,17 +181,16 @@ function ageSeconds(time: string, now: Date): number {
 }
 
 function describeRpo(
-  { backups, policy: { rpoMs } }: ClusterEvidence,
-  isOpen: (code: ProblemCode) => boolean,
-  now: Date,
+  list: ProblemList,
+  { name, backups, policy: { rpoMs } }: ClusterEvidence,
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
   if (rpoMs === undefined) return { objective: 'none' };
-  const backup = backups?.restorable;
-  if (backup === undefined)
-    return { objective: backups !== undefined && isOpen('backup.missing') ? 'missed' : 'unknown' };
+  if (backups === undefined || isAwaitingFirstBackup(list, name)) return { objective: 'unknown' };
+  const state = getRpoState(list, name);
+  if (state === 'missing') return { objective: 'missed' };
   return {
-    objective: assessRpo(backup, rpoMs, now) === 'ok' ? 'met' : 'missed',
-    missedAt: new Date(Date.parse(backup.time) + rpoMs).toISOString(),
-    atRisk: isOpen('backup.due'),
+    objective: state === 'ok' ? 'met' : 'missed',
+    missedAt: new Date(Date.parse(backups.restorable!.time) + rpoMs).toISOString(),
+    atRisk: hasProblem(list, name, 'backup.due'),
   };
 }

@@ -6,6 +6,7 @@ import {
   type ClusterRequest,
   type Configuration,
   type Expected,
+  haveDifferentTargets,
   PlatformError,
   type Principal,
   type RegisteredCluster,
@@ -109,8 +110,10 @@ export class ClustersService {
       await requireAccessToExistingBackups(this.storeIndex, principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
       await resetSchedule(this.redis, name);
-      await this.evidence.recordRegistration(definition);
     }
+    // A BackupTarget that was created again under its old name may declare another etcd.
+    if (isNew || haveDifferentTargets(before.labels, definition.labels ?? {}))
+      await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;
     const cluster = await this.redisMonitor.runIfAvailable(() =>

@@ -1,6 +1,6 @@
 import {
-  assessRpo,
   type ClusterEvidence,
+  getRpoState,
   isRestorable,
   listProblemSamples,
   type ProblemList,
@@ -37,8 +37,7 @@ export function observeClusters(metrics: Metrics, assess: () => Promise<Assessme
     metrics.backupObjective.observe(sample(({ backups, policy }) => backups && toSeconds(policy.rpoMs))),
     metrics.objectiveMet.observe(
       sample(
-        ({ backups, policy: { rpoMs } }) =>
-          backups && rpoMs && assessRpo(backups.restorable, rpoMs, new Date()) === 'ok',
+        ({ name, backups, policy: { rpoMs } }, list) => backups && rpoMs && getRpoState(list, name) === 'ok',
       ),
     ),
     metrics.backupWarning.observe(sample(({ policy }) => toSeconds(policy.warnAgeMs))),

@@ -15,6 +15,7 @@ import {
   type Boot,
   effectiveRpoSeconds,
   findScheduleWarning,
+  haveDifferentTargets,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
@@ -105,6 +106,10 @@ export class ClusterEvidenceService {
           ({ acknowledgement, code, clusters }) =>
             acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
         ) === true);
+    // A backup of a deleted BackupTarget can end after its successor was registered, and Redis can lose the record.
+    const foreign = [newest, restorable].find(
+      (view) => view && haveDifferentTargets(view.labels, cluster.labels),
+    );
     const takenAt = restorable && Date.parse(restorable.time);
     return {
       name,
@@ -118,7 +123,10 @@ export class ClusterEvidenceService {
         warnDrillAgeMs:
           newest && this.#findDrillAgeLimit(store, runs, drill === undefined ? record : undefined, now),
         registeredAt: record?.registeredAt ?? now.toISOString(),
-        inheritedSnapshot: record?.inheritedSnapshot,
+        inheritedSnapshot: [record?.inheritedSnapshot, foreign?.id]
+          .filter((id) => id !== undefined)
+          .sort()
+          .at(-1),
         isPaused: cluster.schedule?.paused,
         scheduleWarning: this.#findScheduleWarning(cluster),
       },

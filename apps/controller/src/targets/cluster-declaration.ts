@@ -1,4 +1,4 @@
-import { clusterDefinitionSchema, type ControllerConfig } from '@etcd-kloset/platform';
+import { clusterDefinitionSchema, type ControllerConfig, TARGET_UID } from '@etcd-kloset/platform';
 import { type KubeObject } from '../kube/kube-object.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 import { GROUP } from '../resources/api-group.ts';
@@ -17,11 +17,6 @@ export const DECLARED = { [`${GROUP}/declared-by`]: 'controller' } as const;
  * cluster's address.
  */
 export const DECLARED_IN = `${GROUP}/declared-in`;
-/**
- * The label that holds the BackupTarget's UID. Snapshots inherit it, which separates them from the snapshots
- * of an earlier resource of the same name.
- */
-export const TARGET_UID = `${GROUP}/target-uid`;
 /** The label that holds the UID of the BackupTarget's namespace. A later namespace of that name has another. */
 export const NAMESPACE_UID = `${GROUP}/namespace-uid`;
 /**

@@ -1,7 +1,7 @@
 import { ApiProblem } from '@etcd-kloset/client';
+import { TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { type BackupTarget, type TargetStatus } from '../resources/backup-target.ts';
-import { TARGET_UID } from './cluster-declaration.ts';
 
 const RETRY_AFTER_MS = 10 * 60_000;
 
@@ -9,7 +9,7 @@ type Snapshot = NonNullable<ClusterView['status']['newest']>;
 
 /**
  * A resource that is created again under an old name may declare a new etcd, while the store still has the old one's
- * snapshots. So each uid gets a backup of its own, and only its own backups protect it.
+ * snapshots. So this class requests a backup for each UID. The API's list of problems decides whether the resource is protected.
  */
 export class FirstBackups {
   readonly #api: Pick<KlosetApi, 'backUp' | 'snapshotLabels'>;

@@ -1,5 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { type Logger } from '@etcd-kloset/platform';
+import { type Logger, TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { hasKubeStatus } from '../errors.ts';
 import { type KubeObject } from '../kube/kube-object.ts';
@@ -18,7 +18,6 @@ import {
   DECLARED,
   DECLARED_IN,
   NAMESPACE_UID,
-  TARGET_UID,
 } from './cluster-declaration.ts';
 import { FirstBackups } from './first-backups.ts';
 import { unregisterIfDeleted } from './unregister-deleted.ts';

@@ -1,3 +1,4 @@
+import { haveDifferentTargets, TARGET_UID } from '@etcd-kloset/platform';
 import { type ClusterProbe, type ClusterView } from '../api/kloset-api.ts';
 import { formatWithAdvice } from '../errors.ts';
 import { type NewCondition, progressCondition, withTransitionTimes } from '../resources/conditions.ts';
@@ -23,11 +24,7 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
   const conditions = withTransitionTimes(
     target,
     target.status?.conditions,
-    [
-      ready,
-      withFirstBackupRequirement(buildProtectedCondition(view), findings),
-      ...buildProgressConditions(ready),
-    ],
+    [ready, buildProtectedCondition(target, view), ...buildProgressConditions(ready)],
     now,
   );
   const common = {
@@ -85,17 +82,6 @@ const STALLED_REASONS: readonly string[] = ['NotAllowed', 'Invalid', 'NameTaken'
 function buildProgressConditions(ready: NewCondition): NewCondition[] {
   if (ready.status === 'True') return [];
   return [progressCondition(STALLED_REASONS.includes(ready.reason) ? 'Stalled' : 'Reconciling', ready)];
-}
-
-/** The snapshots of an earlier resource with the same name do not protect this one. */
-function withFirstBackupRequirement(verdict: NewCondition, { view, firstBackup }: Findings): NewCondition {
-  if (firstBackup !== undefined || view?.status.newestProven === undefined) return verdict;
-  const { failed } = view.status;
-  const why = failed === undefined ? '' : ` The last backup failed: ${formatWithAdvice(failed)}`;
-  return {
-    ...{ type: verdict.type, status: 'False', reason: 'NoProvenBackup' },
-    message: `This BackupTarget has no verified backup yet. The existing backups are from before it was created.${why}`,
-  };
 }
 
 type LastSnapshot = NonNullable<ClusterView['status']['newest']>;
@@ -178,10 +164,19 @@ function describeProblem(problem: HealthProblem): string {
 }
 
 /** Translates the cluster's open problems into the condition `Protected`. */
-function buildProtectedCondition(view: ClusterView | undefined): NewCondition {
+function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView | undefined): NewCondition {
   const type = 'Protected';
   if (view === undefined)
     return { type, status: 'False', reason: 'NotRegistered', message: 'The cluster is not backed up.' };
+  // Until this resource is registered, the problems are those of an earlier resource of the same name.
+  if (haveDifferentTargets(view.labels, { [TARGET_UID]: metadata.uid! }))
+    return {
+      type,
+      status: 'False',
+      reason: 'NoProvenBackup',
+      message:
+        'This BackupTarget is not registered yet. The existing backups belong to an earlier resource of the same name.',
+    };
   const { health, newest, newestProven } = view.status;
   const warnings = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
   const [problem] = health.problems;

@@ -5,17 +5,6 @@ import { formatDuration } from '@etcd-kloset/timing';
 import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
 import { asSentence, type Finding, formatList } from './problem.ts';
 
-/** Compares the newest backup with the RPO. */
-export function assessRpo(
-  backup: { readonly time: string } | undefined,
-  rpoMs: number | undefined,
-  now: Date,
-): 'ok' | 'too-old' | 'missing' | 'in-the-future' {
-  if (backup === undefined) return 'missing';
-  const ageMs = now.getTime() - Date.parse(backup.time);
-  return ageMs < -SKEW_MS ? 'in-the-future' : ageMs > (rpoMs ?? Infinity) ? 'too-old' : 'ok';
-}
-
 export function* findBackupProblems(
   cluster: ClusterEvidence,
   backups: BackupEvidence,
@@ -71,7 +60,7 @@ function* findRpoProblems(
   }
   const backup = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
   const takenAt = Date.parse(restorable.time);
-  const state = assessRpo(restorable, rpoMs, now);
+  const ageMs = +now - takenAt;
   const late = restorable.isImport
     ? { remedy: 'Import a new snapshot, and find out why the scheduled imports stopped.' }
     : ({ remedy: 'Take a backup, and find out why the scheduled ones stopped.', action } as const);
@@ -82,20 +71,20 @@ function* findRpoProblems(
       remedy: 'Take a backup.',
       action,
     };
-  else if (state === 'in-the-future')
+  else if (ageMs < -SKEW_MS)
     yield {
       code: 'backup.in-the-future',
       cause: `${backup} is dated in the future.`,
       remedy: 'Correct the clock of the host that takes the backups.',
     };
-  else if (state === 'too-old')
+  else if (rpoMs !== undefined && ageMs > rpoMs)
     yield {
       code: 'backup.too-old',
-      since: new Date(takenAt + rpoMs!).toISOString(),
-      cause: `${backup} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs!)}.`,
+      since: new Date(takenAt + rpoMs).toISOString(),
+      cause: `${backup} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
       ...late,
     };
-  else if (warnAgeMs !== undefined && +now - takenAt > warnAgeMs) {
+  else if (warnAgeMs !== undefined && ageMs > warnAgeMs) {
     const deadline =
       rpoMs === undefined
         ? ''

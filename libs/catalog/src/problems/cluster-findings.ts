@@ -1,7 +1,8 @@
 /* The rules for one cluster. Those for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
+import { SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
-import { assessRpo, findBackupProblems } from './backup-findings.ts';
+import { findBackupProblems } from './backup-findings.ts';
 import {
   type ClusterEvidence,
   type FollowerEvidence,
@@ -110,14 +111,10 @@ export function followerToken({ storedUntil = '' }: FollowerEvidence): string {
   return `follower/${storedUntil}`;
 }
 
-/** Compares the last drill with the greatest allowed age. */
-export function assessDrill(
-  drill: ClusterEvidence['drill'],
-  maxAgeMs: number | undefined,
-  now: Date,
-): 'ok' | 'too-old' | 'missing' | 'failed' {
-  if (drill === undefined) return 'missing';
-  return !drill.passed ? 'failed' : assessRpo(drill, maxAgeMs, now) === 'ok' ? 'ok' : 'too-old';
+/** A drill that is dated in the future does not count as recent, because its age is unknown. */
+function isRecent({ time }: { readonly time: string }, maxAgeMs: number, now: Date): boolean {
+  const ageMs = +now - Date.parse(time);
+  return ageMs >= -SKEW_MS && ageMs <= maxAgeMs;
 }
 
 export function* findMaintenanceProblems(
@@ -126,16 +123,15 @@ export function* findMaintenanceProblems(
   now: Date,
 ): Generator<Finding> {
   const maxAgeMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
-  const state = assessDrill(drill, maxAgeMs, now);
-  if (state === 'failed')
+  if (drill?.passed === false)
     yield {
       code: 'drill.failed',
-      since: drill!.time,
-      cause: `The last drill (test restore) failed: ${asSentence(drill!.message ?? 'no reason was recorded')}`,
+      since: drill.time,
+      cause: `The last drill (test restore) failed: ${asSentence(drill.message ?? 'no reason was recorded')}`,
       remedy: 'Fix the cause, and run the drill again.',
       action: 'drill',
     };
-  else if (state !== 'ok' && maxAgeMs !== undefined)
+  else if (maxAgeMs !== undefined && (drill === undefined || !isRecent(drill, maxAgeMs, now)))
     yield {
       code: 'drill.overdue',
       severity: policy.maxDrillAgeMs === undefined ? 'warning' : 'critical',

@@ -39,6 +39,41 @@ export function assessHealth(list: ProblemList, { name, backups, policy }: Clust
     : { status: 'healthy', summary: last, problems, warnings };
 }
 
+/** Whether the list has an open problem of this kind for the cluster. */
+export function hasProblem({ problems }: ProblemList, cluster: string, code: ProblemCode): boolean {
+  return problems.some((problem) => problem.code === code && problem.clusters.includes(cluster));
+}
+
+export type RpoState = 'ok' | 'too-old' | 'missing' | 'in-the-future';
+
+const RPO_STATES: readonly (readonly [ProblemCode, RpoState])[] = [
+  ['backup.missing', 'missing'],
+  ['backup.predates-cluster', 'missing'],
+  ['backup.in-the-future', 'in-the-future'],
+  ['backup.too-old', 'too-old'],
+];
+
+/** Whether the cluster was just added, and still has time for its first backup. */
+export function isAwaitingFirstBackup({ unconfirmed }: ProblemList, cluster: string): boolean {
+  const postponed = unconfirmed.find((each) => each.cluster === cluster)?.postponed ?? [];
+  return RPO_STATES.some(([code]) => postponed.includes(code));
+}
+
+/** What the list says about the RPO of a cluster whose store has been read. */
+export function getRpoState(list: ProblemList, cluster: string): RpoState {
+  if (isAwaitingFirstBackup(list, cluster)) return 'missing';
+  return RPO_STATES.find(([code]) => hasProblem(list, cluster, code))?.[1] ?? 'ok';
+}
+
+export type DrillState = 'ok' | 'too-old' | 'missing' | 'failed';
+
+/** What the list says about the last drill of a cluster. Drills are optional, so `missing` need not be a problem. */
+export function getDrillState(list: ProblemList, { name, drill }: ClusterEvidence): DrillState {
+  if (hasProblem(list, name, 'drill.failed')) return 'failed';
+  if (drill === undefined) return 'missing';
+  return hasProblem(list, name, 'drill.overdue') ? 'too-old' : 'ok';
+}
+
 /** The health of a cluster in the JSON of `status` and of the API. @param formatAdvice the remedy for that interface */
 export function toHealthDocument(
   { status, summary, problems, warnings }: Health,

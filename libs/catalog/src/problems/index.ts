@@ -1,10 +1,13 @@
-export { assessRpo, describeRevokedKey } from './backup-findings.ts';
+export { describeRevokedKey } from './backup-findings.ts';
 export { followerToken, MASS_DELETION_OPEN_MS, massDeletionToken } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,
+  getRpoState,
+  hasProblem,
   type Health,
   HEALTH_STATUSES,
+  isAwaitingFirstBackup,
   isFailure,
   isRestorable,
   listProblemSamples,

@@ -1,5 +1,5 @@
 import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
-import { assessHealth, listProblemSamples } from './health.ts';
+import { assessHealth, getRpoState, listProblemSamples } from './health.ts';
 import { listIncidents } from './link-causes.ts';
 import { listProblems } from './list-problems.ts';
 import { type ProblemList } from './problem.ts';
@@ -199,10 +199,18 @@ describe('a cluster that was just added', () => {
     expect(derive(12, added(12))).toEqual(['backup.missing a']);
   });
 
+  it('does not meet its RPO with the backup of an earlier cluster of the same name', () => {
+    const policy = { registeredAt: at(1), inheritedSnapshot: at(0) };
+    derive(2, [cluster('a', 0, { policy }), cluster('b', 2, { policy })]);
+    expect([health('a').status, getRpoState(list!, 'a')]).toEqual(['starting', 'missing']);
+    expect([health('b').status, getRpoState(list!, 'b')]).toEqual(['healthy', 'ok']);
+  });
+
   it('is starting until its follower reports', () => {
     const follower = { storedUntil: undefined, maxLagMs: 5 * MINUTE, enabledAt: at(0) };
     derive(1, [cluster('a', 1, { follower })]);
     expect(health('a').status).toBe('starting');
+    expect(getRpoState(list!, 'a')).toBe('ok');
     expect(derive(6, [cluster('a', 1, { follower })])).toEqual(['change-log.lagging a']);
   });
 });

@@ -53,16 +53,18 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   for (const cluster of evidence.clusters) {
     const place = { store: cluster.store, cluster: cluster.name };
     let startingReason: string | undefined;
+    const postponed: ProblemCode[] = [];
     for (const finding of findClusterProblems(cluster, now)) {
       const isOpen = openIds.has(buildProblemId(finding.code, place, finding.subject));
       const reason = isOpen ? undefined : findStartingReason(finding, cluster, now);
       if (reason === undefined) add(finding, place, [cluster.name]);
+      else postponed.push(finding.code);
       startingReason ??= reason;
     }
     const unknownReason = findUnknownReason(cluster, evidence);
     const reason = unknownReason ?? startingReason;
     const status = unknownReason === undefined ? 'starting' : 'unknown';
-    if (reason !== undefined) unconfirmed.push({ cluster: cluster.name, status, reason });
+    if (reason !== undefined) unconfirmed.push({ cluster: cluster.name, status, reason, postponed });
   }
   for (const store of evidence.stores) {
     const clusters = evidence.clusters.filter((each) => each.store === store.name).map(({ name }) => name);

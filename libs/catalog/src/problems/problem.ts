@@ -57,6 +57,8 @@ export interface UnconfirmedCluster {
   readonly cluster: string;
   readonly status: 'unknown' | 'starting';
   readonly reason: string;
+  /** The problems that are not open yet, only because the cluster was just added. */
+  readonly postponed?: readonly ProblemCode[] | undefined;
 }
 
 /** What one rule has found. `listProblems` adds the identity, the start time and the relations. */

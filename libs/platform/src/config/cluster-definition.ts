@@ -88,3 +88,14 @@ export function findLookAlikeNames(names: readonly string[]): string[][] {
   const byLook = Map.groupBy(new Set(names), (name) => name.normalize('NFC'));
   return [...byLook.values()].filter((group) => group.length > 1);
 }
+
+/**
+ * The label that holds the UID of the BackupTarget that declares a cluster. Snapshots inherit it, which separates them from the
+ * snapshots of an earlier resource of the same name.
+ */
+export const TARGET_UID = 'etcd-kloset.io/target-uid';
+
+/** Whether two sets of labels, of clusters or of snapshots, come from different BackupTargets. */
+export function haveDifferentTargets(...labelSets: readonly Readonly<Record<string, string>>[]): boolean {
+  return new Set(labelSets.flatMap((labels) => labels[TARGET_UID] ?? [])).size > 1;
+}

@@ -39,7 +39,6 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   'services api-key': 'It has no store and no selector.',
   'services signing-key': 'It has no store and no selector.',
   completion: 'It has no store and no selector.',
-  recover: 'It needs a host, so recover-guards.e2e-spec.ts tests it. It reads the store as restore does.',
   'recover-agent': 'Only `recover` starts it.',
   setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
   'setup-agent': 'Only `setup` starts it.',
@@ -51,6 +50,7 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
 const allSnapshots = ({ ids }: Trial): RegExp => new RegExp(`${ids.pinned}[^]*${ids.older}[^]*${ids.newest}`);
 const extendLocks = ({ env }: Trial): Promise<unknown> => runJson(['locks', 'extend', '--days', '2'], env);
 const endpoints = ({ endpoint }: Trial): string[] => ['--endpoints', endpoint];
+const dryRunOnHost = (trial: Trial): string[] => ['--dry-run', '--host-root', trial.writeHost()];
 
 /** The store has a forgotten, a pinned, an older and the newest snapshot of the cluster `prod`. Each sets `app/key`. */
 export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
@@ -90,6 +90,23 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     ],
     unmatched: (trial) =>
       [[UNKNOWN], ['latest', UNKNOWN]].map((words) => [...words, '--output', trial.file('a.db')]),
+  },
+  recover: {
+    usages: [
+      {
+        args: (trial) => ['latest', ...dryRunOnHost(trial), '--json'],
+        // A dry run whose plan cannot be carried out must fail, and not only warn.
+        prints: ({ ids }) => RegExp(`^(?![^]*cannot be restored)[^]*${ids.newest}`),
+      },
+    ],
+    unmatched: (trial) =>
+      [
+        [UNKNOWN],
+        ['latest', '--member', UNKNOWN],
+        ['latest', '--name', UNKNOWN],
+        ['--recovery-plan', trial.file(UNKNOWN)],
+        ['latest', '--etcdutl', trial.file(UNKNOWN)],
+      ].map((words) => [...words, ...dryRunOnHost(trial)]),
   },
   'write-back': {
     usages: [

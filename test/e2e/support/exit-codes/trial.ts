@@ -1,4 +1,14 @@
-import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { clusterByName, openCredentialFile, openStore, writeClusterDefinition } from '@etcd-kloset/kloset';
 import { buildSignedEnvelope } from '@etcd-kloset/platform/definitions';
@@ -132,6 +142,31 @@ export class Trial {
     const redis = { url: this.#template.redisUrl, allowNoPersistence: true };
     writeFileSync(file, JSON.stringify({ redis, stores: { main: { url: this.url, writerKeyFile } } }));
     return file;
+  }
+
+  /** Writes the files of a kubeadm host whose etcd is the template's, and returns the host's root. */
+  writeHost(): string {
+    const { etcd } = this.#template;
+    const root = path.join(this.#folder, 'host');
+    if (existsSync(root)) return root;
+    for (const folder of ['etc/kubernetes/manifests', 'var/lib/etcd', 'usr/local/bin'])
+      mkdirSync(path.join(root, folder), { recursive: true });
+    copyFileSync(etcd.tools.etcdutl!, path.join(root, 'usr/local/bin/etcdutl'));
+    const { name, peerUrl } = etcd.members[0]!;
+    const command = [
+      'etcd',
+      `--name=${name}`,
+      '--data-dir=/var/lib/etcd',
+      `--listen-client-urls=${this.endpoint}`,
+      `--advertise-client-urls=${this.endpoint}`,
+      `--initial-advertise-peer-urls=${peerUrl}`,
+      `--initial-cluster=${name}=${peerUrl}`,
+    ];
+    const volumeMounts = [{ name: 'data', mountPath: '/var/lib/etcd' }];
+    const volumes = [{ name: 'data', hostPath: { path: '/var/lib/etcd' } }];
+    const pod = { kind: 'Pod', spec: { containers: [{ name: 'etcd', command, volumeMounts }], volumes } };
+    writeFileSync(path.join(root, 'etc/kubernetes/manifests/etcd.yaml'), JSON.stringify(pod));
+    return root;
   }
 
   /** Registers `prod` as an API without a signing key does. */
