@@ -143,5 +143,8 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
       await rm(folder, { recursive: true });
     const page = await openRestorePage();
     await page.getByText(`Snapshot ${snapshot} cannot be restored from this store`).waitFor();
+    await page.getByText('A member can still be read').click();
+    await page.getByRole('status').getByText('ignores the selected restore point').waitFor();
+    expect(await page.getByText(`Snapshot ${snapshot} cannot be restored from this store`).count()).toBe(1);
   });
 });

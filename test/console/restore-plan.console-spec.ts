@@ -1,11 +1,6 @@
 import path from 'node:path';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
-import {
-  type ArrangedScenario,
-  arrangeScenarios,
-  OLDER_IS_VERIFIED,
-  SCENARIO_NAMES,
-} from '../e2e/support/restore-scenarios.ts';
+import { type ArrangedScenario, arrangeScenarios, SCENARIO_NAMES } from '../e2e/support/restore-scenarios.ts';
 import { goTo } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
@@ -38,7 +33,7 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
       await main.locator('pre').first().waitFor();
       await main.getByText('Checking the data of this restore point').waitFor({ state: 'detached' });
       const status = await main.getByRole('status').filter({ hasText: 'Restores the state of' }).innerText();
-      const { verification, bumpRevision, notes } = expected;
+      const { verification, bumpRevision, warnings, notes } = expected;
       expect(status).toMatch(
         new RegExp(
           `revision ${expected.revision}\\s+${verification === 'verified' ? 'verified' : 'unverified'}`,
@@ -48,8 +43,6 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
       const shown = await findings
         .or(main.getByRole('alert').filter({ hasText: /may be wrong/ }))
         .allInnerTexts();
-      // The page names a snapshot by its id, so the advice about `latest` does not apply.
-      const warnings = expected.warnings.filter((each) => !each.startsWith(OLDER_IS_VERIFIED));
       expect(shown.map((text) => text.toLowerCase())).toEqual(
         warnings.map((text): unknown => expect.stringContaining(text.toLowerCase())),
       );

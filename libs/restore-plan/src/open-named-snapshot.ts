@@ -69,8 +69,8 @@ export async function openNamedSnapshot(
  * Warns if the latest snapshot is unverified and an older one is verified, as happens after a loss of quorum.
  * The warning names both and says when to use which, because the user must choose during an incident.
  */
-async function warnIfUnverified(
-  { cluster, summary }: OpenedSnapshot,
+export async function warnIfUnverified(
+  { cluster, summary }: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
   warn: (sentence: string) => void,
 ): Promise<void> {
   const { id, proof, revision, proofReason } = summary;

@@ -3,13 +3,17 @@
  * hosts, folders and volumes.
  */
 import { narrowToPrefix } from '@etcd-kloset/inspect';
+import { isObjectError, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
 import {
+  type AuthenticationPlan,
+  type AuthenticationRequest,
   describeVerification,
   determineVerificationStatus,
   encryptionNotes,
   type GuessedLease,
   leaseWarning,
+  planAuthentication,
   prepareRowsAndLeases,
   readAlarmsAndAuthState,
   requireNoMismatch,
@@ -19,14 +23,17 @@ import {
 } from '@etcd-kloset/restore';
 import { planRevisionBump, type RevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
 import { type SelectedPoint } from './select-restore-point.ts';
+import { listLostFileWarnings, previewDamage, requireNeededObjects } from './snapshot-damage.ts';
 
 export interface RestoreChoices extends RevisionBumpChoices {
   /** Restores only the keys with this prefix. */
   readonly prefix?: Uint8Array | undefined;
   /** Set if the result is downloaded. A download cannot carry a warning, so data that contradicts etcd's hashes is refused. */
   readonly isDownload?: boolean | undefined;
-  /** Set if the destination keeps its own users, or `planAuthentication` describes them. */
+  /** Set if the destination keeps its own users, or the plan's `authentication` is shown instead of the warning about them. */
   readonly hasOwnUsers?: boolean | undefined;
+  /** The choice of users, and what is known about those of the cluster that is replaced. */
+  readonly authentication?: AuthenticationRequest | undefined;
 }
 
 export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionBump {
@@ -36,6 +43,8 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
   readonly verification: Verification;
   /** The alarms and the authentication setting that come from the base snapshot, like its users and attachments. */
   readonly baseState: StoredState;
+  /** The users that the restored cluster gets. It is set if the choices have `authentication`. */
+  readonly authentication: AuthenticationPlan | undefined;
   /** The leases that are recreated with a default TTL. */
   readonly guessedLeases: readonly GuessedLease[];
 }
@@ -56,6 +65,9 @@ export async function planRestore(
   const allKeys = await openState();
   const state = prefix === undefined ? allKeys : await narrowToPrefix(allKeys, prefix, signal);
   const { summary } = state;
+  await requireNeededObjects(state, point.damage).catch((error: unknown) => {
+    throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
+  });
   const bump = await planRevisionBump(state, choices, signal);
   const verification = await determineVerificationStatus(state);
   // `restoreWarnings` covers the verification of a snapshot that is restored without the change log.
@@ -71,9 +83,11 @@ export async function planRestore(
     snapshot,
     verification,
     baseState,
+    authentication: choices.authentication && (await planAuthentication(point.base, choices.authentication)),
     guessedLeases,
     warnings: [
       ...point.warnings,
+      ...listLostFileWarnings(point.base, point.damage),
       ...(isReplayed && verification.status !== 'verified'
         ? [describeVerification(verification, summary.revision)]
         : []),
@@ -85,6 +99,18 @@ export async function planRestore(
   };
 }
 
+/** A client of the API repeats a request after an unexpected error, so a lost object must be reported as a refusal. */
+function incompleteSnapshotError(id: string, cause: Error): KlosetStoreError {
+  return new KlosetStoreError(
+    'snapshot.incomplete',
+    `this restore needs a lost object of snapshot ${id}: ${cause.message}`,
+    {
+      advice: 'Choose a store that has a copy, or an earlier restore point.',
+      cause,
+    },
+  );
+}
+
 /** Returns those warnings and notes of {@link planRestore} that need no owner key. */
 export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warnings' | 'notes'> {
   const { base } = point;
@@ -94,6 +120,7 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
   return {
     warnings: [
       ...point.warnings,
+      ...previewDamage(base, revision, point.damage),
       ...restoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
     ],
     notes: [

@@ -1,6 +1,7 @@
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
 import {
   type BumpChoices,
+  computeSafeBump,
   findRevisionToExceed,
   listBumpWarnings,
   resolveRevisionBump,
@@ -41,4 +42,23 @@ export async function planRevisionBump(
       isBumpFixed ? `${warning} in a new plan on the first host` : warning,
     ),
   };
+}
+
+export interface UndoBumpChoices {
+  /** The revision of the data that the recovery moved aside. */
+  readonly oldRevision: number;
+  /** The highest revision that the recovered cluster has served. */
+  readonly servedRevision: number;
+  readonly recoveryBump: number;
+  readonly requestedBump: number | undefined;
+}
+
+/** Returns the bump with which an undo restores the old data. By default there is one only if the recovery had one. */
+export function planUndoBump({
+  oldRevision,
+  servedRevision,
+  recoveryBump,
+  requestedBump,
+}: UndoBumpChoices): number {
+  return requestedBump ?? (recoveryBump === 0 ? 0 : computeSafeBump(oldRevision, servedRevision));
 }

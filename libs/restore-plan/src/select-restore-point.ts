@@ -1,6 +1,5 @@
 import {
   createWriteTimeLookup,
-  findMissingObjectsWarning,
   findNewestWriteAfterSnapshot,
   listSnapshotWarnings,
   type NewestWrite,
@@ -27,6 +26,7 @@ import {
   describeRevisionAtTime,
 } from './describe-restore-point.ts';
 import { openNamedSnapshot } from './open-named-snapshot.ts';
+import { findSnapshotDamage, type SnapshotDamage } from './snapshot-damage.ts';
 
 export interface RestoreRequest {
   /** `latest`, a snapshot id, or a prefix of one. */
@@ -53,6 +53,8 @@ export interface SelectedPoint {
   readonly time: Date | undefined;
   /** The newest stored write, if the restore leaves it out. */
   readonly newerWrite: NewestWrite | undefined;
+  /** Set if the base snapshot lacks objects. `planRestore` finds out whether the restore needs them. */
+  readonly damage: SnapshotDamage | undefined;
   readonly warnings: readonly string[];
   readonly notes: readonly string[];
   /**
@@ -97,11 +99,6 @@ export async function selectRestorePoint(
     resolved?.at === undefined || time === undefined ? [] : [describeRevisionAtTime(time, resolved.at)];
 
   const listing = await listClusterObjects(base.cluster, signal);
-  // The plan has a more exact warning for a loss that `repair` has recorded.
-  const missing = base.loss
-    ? undefined
-    : await ignoreObjectError(findMissingObjectsWarning(base.cluster, listing, base.summary.id), signal);
-  if (missing !== undefined) warnings.push(missing);
 
   let newerWrite: NewestWrite | undefined;
   if (request.ignoresNewerWrites !== true && time !== 'now') {
@@ -123,6 +120,7 @@ export async function selectRestorePoint(
     revision,
     time: resolved?.at?.written ?? (await findWriteTime(base, revision, signal)),
     newerWrite,
+    damage: await findSnapshotDamage(base, listing, signal),
     warnings,
     notes,
     openState: () =>

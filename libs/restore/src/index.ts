@@ -66,6 +66,7 @@ export {
 } from './authentication/auth-state.ts';
 export {
   type AuthenticationPlan,
+  type AuthenticationRequest,
   planAuthentication,
   type UsersChoice,
 } from './authentication/plan-authentication.ts';

@@ -26,7 +26,7 @@ export {
   type Warmth,
 } from './storage.ts';
 export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
-export { openStorage, openStorageWithRetry } from './open-storage.ts';
+export { openStorage, openStorageWithRetry, withExplicitEndpoint } from './open-storage.ts';
 export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 export { homeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';

@@ -56,6 +56,16 @@ export async function openStorageWithRetry(
   return withRetry(await createRetryRunner(policy)('open', options, () => openStorage(url, options)), policy);
 }
 
+/**
+ * Returns an address that reaches the same server on a machine that lacks this one's `AWS_ENDPOINT_URL` and AWS profile. It makes no
+ * request. An invalid address is returned unchanged, because opening it reports the mistake.
+ */
+export async function withExplicitEndpoint(url: string): Promise<string> {
+  if (detectStorageKind(url) !== 's3') return url;
+  const { addS3Endpoint } = await import('./s3/explicit-endpoint.ts');
+  return addS3Endpoint(url).catch(() => url);
+}
+
 function formatExampleUrls(): string {
   return Object.values(STORAGE_BACKENDS)
     .map((backend) => backend.example)

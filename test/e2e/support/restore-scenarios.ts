@@ -64,7 +64,7 @@ export const BUMP = 1_000_000_000;
 export const NOT_BUMPED = 'the revision is not bumped';
 export const USERS_RETURN = 'authentication is enabled in this snapshot';
 export const KEYS_ONLY = 'users, roles, alarms and attached files are those of the snapshot';
-export const OLDER_IS_VERIFIED = 'The newest verified snapshot is';
+const OLDER_IS_VERIFIED = 'The newest verified snapshot is';
 const KUBERNETES_KEY = '/registry/configmaps/default/a';
 
 /** The scenarios share one etcd, which holds Kubernetes keys from the second one on. */

@@ -1,16 +1,13 @@
 import {
-  createWriteTimeLookup,
   describeMassDeletion,
   listDeletedKeys,
-  listRestoreRanges,
   summarizeTimeline,
   type TargetTime,
 } from '@etcd-kloset/catalog';
 import { toTextOrBase64Field } from '@etcd-kloset/inspect';
-import { readSummary } from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
-import { PipelineError } from '@etcd-kloset/pipeline';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
+import { previewRestorePoint } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -56,37 +53,11 @@ export class IncidentsService {
     signal: AbortSignal,
   ): Promise<routes.RestorePointView> {
     const point = await this.restorePoints.find(caller, { ...query, cluster, snapshot: reference }, signal);
-    const { snapshot, store, warnings } = point;
-    const summary = await readSummary(point.cluster, snapshot);
-    const { revision = summary.revision } = point;
-    const described = { cluster, store, snapshot, revision, warnings: [...warnings] };
-    if (revision === summary.revision)
-      return { ...described, time: summary.time, isSnapshot: true, verified: summary.proof === 'proven' };
-    const { ranges, history, damaged } = await this.restorePoints.readCatalog({ cluster, store });
-    // A point on a damaged snapshot is resolved like that snapshot itself, so that its restore plan can name the damage.
-    const candidates = damaged.has(snapshot)
-      ? history.timelines.flatMap(listRestoreRanges).map((each) => ({ ...each, verifiedUpTo: undefined }))
-      : ranges;
-    const range = candidates.find(
-      ({ from, to, snapshots }) =>
-        from <= revision && revision <= to && snapshots.some(({ id }) => id === snapshot),
+    const { snapshot, store } = point;
+    const { time, warnings, ...preview } = await previewRestorePoint(point, { ...query, reference }, () =>
+      this.restorePoints.readCatalog({ cluster, store }),
     );
-    if (range === undefined) {
-      throw new PipelineError(
-        'moment.none',
-        `Revision ${revision} of ${cluster} cannot be restored from snapshot ${snapshot}.`,
-        {
-          advice: 'Choose a snapshot, or a point that the change log covers.',
-        },
-      );
-    }
-    const time = point.at?.written ?? createWriteTimeLookup(range.timeline)(revision)!.time;
-    return {
-      ...described,
-      time: time.toISOString(),
-      isSnapshot: false,
-      verified: revision <= (range.verifiedUpTo ?? 0),
-    };
+    return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
   }
 
   async listDeleted(

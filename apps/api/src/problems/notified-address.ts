@@ -1,8 +1,24 @@
-import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { type Problem } from '@etcd-kloset/catalog';
+import { type Boot } from '@etcd-kloset/platform';
+import { redactUrl, toPortableAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
 
 /** Returns a store's address for the command in a notification: with its region and endpoint, but without secrets or local files. */
-export function toNotifiedAddress(url: string): string {
+export async function toNotifiedAddress(configured: string): Promise<string> {
+  const url = await withExplicitEndpoint(configured);
   const [query = ''] = /\?.*/s.exec(url) ?? [];
-  // Whatever precedes an `@` may be a password, in the address or in its endpoint.
+  // The text before an `@` may be a password, in the address or in its endpoint.
   return toPortableAddress(redactUrl(url) + (/@|%40/.test(query) ? '' : query));
+}
+
+/** The addresses of the stores for whose problems there is a recovery command, by the store's name. */
+export async function listNotifiedAddresses(
+  stores: Boot['stores'],
+  problems: readonly Problem[],
+): Promise<ReadonlyMap<string, string>> {
+  const addresses = new Map<string, string>();
+  for (const name of stores.names) {
+    if (problems.some(({ store, restorePoint }) => store === name && restorePoint !== undefined))
+      addresses.set(name, await toNotifiedAddress(stores.config(name).url));
+  }
+  return addresses;
 }

@@ -12,7 +12,7 @@ import {
 import { unlessAborted } from '@etcd-kloset/timing';
 import { DeliveryLog } from './delivery-log.ts';
 import { adoptLegacyIncidents } from './legacy-incidents.ts';
-import { toNotifiedAddress } from './notified-address.ts';
+import { listNotifiedAddresses } from './notified-address.ts';
 import { computeSettleMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
 import { SharedState } from './shared-state.ts';
 
@@ -71,11 +71,12 @@ export class ProblemMonitor {
     const { config, stores, fastRedis } = this.#boot;
     const redis = await unlessAborted(this.#election.elect(), signal);
     const derived = await unlessAborted(source.derive(redis, this.state.current?.list), signal);
+    const addresses = await listNotifiedAddresses(stores, derived.list.problems);
     const round: Round = {
       labels: derived.labels,
       list: createSecretPathRedactor(config).hide(derived.list),
       channels: listChannelSettings(config),
-      findStoreAddress: (store) => toNotifiedAddress(stores.config(store).url),
+      findStoreAddress: (store) => addresses.get(store),
     };
     const isRedisUsable = redis.redisError === undefined;
     if (

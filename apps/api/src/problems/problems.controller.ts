@@ -17,7 +17,7 @@ import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
-import { toNotifiedAddress } from './notified-address.ts';
+import { listNotifiedAddresses } from './notified-address.ts';
 import { ProblemsService } from './problems.service.ts';
 import { saveReport } from './reported-problems.ts';
 
@@ -49,13 +49,13 @@ export class ProblemsController {
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
       `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
-    const findAddress = ({ store, restorePoint }: Problem): string | undefined =>
-      restorePoint !== undefined && store !== undefined && hasRole(caller, 'operator')
-        ? toNotifiedAddress(this.boot.stores.config(store).url)
-        : undefined;
+    const addresses = await listNotifiedAddresses(
+      this.boot.stores,
+      hasRole(caller, 'operator') ? page.items : [],
+    );
     return ok({
       ...page,
-      items: page.items.map((problem) => describeProblem(problem, findAddress(problem))),
+      items: page.items.map((problem) => describeProblem(problem, addresses.get(problem.store ?? ''))),
     });
   }
 

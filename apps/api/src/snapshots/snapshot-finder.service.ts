@@ -6,7 +6,8 @@ import {
   listClusterObjects,
 } from '@etcd-kloset/kloset';
 import { type Boot, type Principal, BOOT } from '@etcd-kloset/platform';
-import { chunksOfSnapshot, chunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import { chunksToRead, openSnapshot, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import { requireRetrieved } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -163,16 +164,21 @@ export async function readThawPlan(
 /**
  * Rejects a snapshot in cold storage before any part of the response is sent.
  *
+ * @returns the warnings
  * @throws ApiError `snapshot.frozen`
  */
-export async function requireThawed(boot: Pick<Boot, 'stores'>, view: FoundSnapshot): Promise<void> {
+export async function requireThawed(
+  boot: Pick<Boot, 'stores'>,
+  view: FoundSnapshot,
+): Promise<readonly string[]> {
   const { store, ring, storage } = await boot.stores.open(view.store, 'read');
-  if (storage.cold === undefined) return;
+  if (storage.cold === undefined) return [];
   const snapshot = await openSnapshot(store, ring, view.id, view.cluster);
-  const chunks = chunksOfSnapshot(snapshot, { database: true, attachments: false });
-  const { frozen, thawing } = await planThaw(snapshot.cluster, chunks);
-  if (frozen.objects + thawing.objects === 0) return;
-  throw new ApiError(
+  return requireRetrieved(snapshot, { attachments: false }, (plan) => frozenError(view, plan));
+}
+
+function frozenError(view: FoundSnapshot, { frozen, thawing }: ThawPlan): ApiError {
+  return new ApiError(
     'snapshot.frozen',
     `Chunks of the snapshot ${view.id} are in cold storage: ${frozen.objects} are archived and ${thawing.objects} are being retrieved.`,
     {

@@ -11,15 +11,14 @@ import {
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import {
+  type AuthenticationRequest,
   type LiveAuthState,
-  planAuthentication,
   readLiveAuthState,
   type UsersChoice,
 } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { loadRegisteredConnection } from '../clusters/probe.service.ts';
-import { type RestorePlanView } from '../contract/routes/restore-tickets.ts';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 
 /** The destination is often broken, and its members then hang. */
@@ -42,31 +41,19 @@ export class RestoreDestinationService {
     }
   }
 
-  /** @param home the store and cluster of the base snapshot, which stand in for a destination that is not registered */
-  async compareUsers(
-    base: OpenedSnapshot,
-    home: FoundSnapshot,
+  /** Gathers the evidence about the destination's users. @param backups the store and the cluster that have its backups */
+  async readUsers(
+    backups: Pick<FoundSnapshot, 'cluster' | 'store'>,
     destination: RegisteredCluster | undefined,
     users: UsersChoice,
     signal: AbortSignal,
-  ): Promise<RestorePlanView['authentication']> {
+  ): Promise<AuthenticationRequest> {
     const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
     const readLive = (connection: EtcdConnection): Promise<LiveAuthState> =>
       readLiveAuthState({ ...connection, ...timeouts, signal });
     const live = destination === undefined ? UNKNOWN : await this.#ask(destination, readLive, () => UNKNOWN);
-    const scope = { cluster: destination?.name ?? home.cluster, store: destination?.store ?? home.store };
-    const { store, ring } = await this.boot.stores.open(scope.store, 'decrypt');
-    const { usersFrom, warnings, ...plan } = await planAuthentication(base, {
-      users,
-      live,
-      destination: clusterByName(store, ring, scope.cluster),
-    });
-    return {
-      ...plan,
-      warnings: [...warnings],
-      usersFrom:
-        usersFrom === undefined || usersFrom === 'none' ? usersFrom : { ...scope, snapshot: usersFrom },
-    };
+    const { store, ring } = await this.boot.stores.open(backups.store, 'decrypt');
+    return { users, live, destination: clusterByName(store, ring, backups.cluster) };
   }
 
   /** @returns the counts, or why they are unknown */

@@ -1,7 +1,7 @@
 import { findDataLoss } from '@etcd-kloset/catalog';
 import { clusterByName, KlosetStoreError, readSummary } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import { revisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
+import { type AuthenticationPlan, revisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
@@ -43,23 +43,28 @@ export class RestorePlanService {
     const destination = await this.destinations.find(caller, query.into);
     const { free } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
-      await requireThawed(this.boot, found);
+      const coldStorageWarnings = await requireThawed(this.boot, found);
       const { prefix, into, users = 'snapshot' } = query;
+      // The backups of the base snapshot's cluster stand in for those of a destination that is not registered.
+      const backups = {
+        cluster: destination?.name ?? found.cluster,
+        store: destination?.store ?? found.store,
+      };
       const choices = {
         prefix: prefix === undefined ? undefined : Buffer.from(prefix),
         markCompacted: query.bump === 'kubernetes' ? undefined : true,
         seenRevision: query.aboveRevision,
         isDownload: true,
         hasOwnUsers: (prefix === undefined ? query.users : into) !== undefined,
+        authentication:
+          prefix === undefined
+            ? await this.destinations.readUsers(backups, destination, users, signal)
+            : undefined,
       };
       const plan = await planRestore(point, choices, signal);
       const file = await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot), signal);
       await file.close();
 
-      const authentication =
-        prefix === undefined
-          ? await this.destinations.compareUsers(base, found, destination, users, signal)
-          : undefined;
       const changes =
         prefix === undefined || destination === undefined
           ? undefined
@@ -72,14 +77,18 @@ export class RestorePlanService {
         snapshotTime: base.summary.time,
         labels: base.summary.labels,
         revision: plan.revision ?? revisionRange(base.summary).to,
-        authentication,
+        authentication: plan.authentication && describeAuthentication(plan.authentication, backups),
         changes: typeof changes === 'object' ? changes : undefined,
         writtenAt: plan.time?.toISOString(),
         verification: plan.verification.status,
         newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
         bytes: file.size,
         bumpRevision: plan.bumpRevision,
-        warnings: [...plan.warnings, ...(typeof changes === 'string' ? [changes] : [])],
+        warnings: [
+          ...plan.warnings,
+          ...coldStorageWarnings,
+          ...(typeof changes === 'string' ? [changes] : []),
+        ],
         notes: [...plan.notes],
       };
     } finally {
@@ -102,4 +111,16 @@ export class RestorePlanService {
       context: error.context,
     });
   }
+}
+
+function describeAuthentication(
+  { usersFrom, warnings, ...plan }: AuthenticationPlan,
+  backups: { readonly cluster: string; readonly store: string },
+): routes.RestorePlanView['authentication'] {
+  return {
+    ...plan,
+    warnings: [...warnings],
+    usersFrom:
+      usersFrom === undefined || usersFrom === 'none' ? usersFrom : { ...backups, snapshot: usersFrom },
+  };
 }

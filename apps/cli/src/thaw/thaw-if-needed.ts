@@ -11,6 +11,7 @@ import {
   type ThawPlan,
   waitUntilThawed,
 } from '@etcd-kloset/restore';
+import { assessColdStorage } from '@etcd-kloset/restore-plan';
 import { type Storage, type ThawParameters } from '@etcd-kloset/storage';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type thawOptions } from '../options/thaw-options.ts';
@@ -86,10 +87,9 @@ export async function thawIfNeeded(
   }
   if (isThawComplete(before)) return undefined;
   if (options.thaw === undefined) {
-    if (before.frozen.objects + before.thawing.objects === 0) {
-      report.warn(
-        `the retrieved copies expire soon, the first at ${before.thawed.until?.toISOString() ?? 'an unknown time'}; --thaw standard extends them`,
-      );
+    const { isBlocked, warnings } = assessColdStorage(before);
+    if (!isBlocked) {
+      for (const warning of warnings) report.warn(`${warning}; --thaw standard extends them`);
       return undefined;
     }
     printResult(buildPlanResult(before, { next: buildRerunCommand(invocation, before) }));

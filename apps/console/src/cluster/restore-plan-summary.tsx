@@ -15,26 +15,34 @@ interface RestorePlanSummaryProps {
   readonly recovery: Schemas['Recovery'] | undefined;
   /** Undefined if the user may not decrypt the restore point. */
   readonly plan: UseQueryResult<Schemas['RestorePlan']> | undefined;
+  /** Set if the procedure does not use the restore point. Its warnings still help the user to choose between the procedures. */
+  readonly ignoredBecause?: string | undefined;
 }
 
 /** Shows the API's plan of a restore: the restore point, its verification, the revision bump and all warnings. */
-export function RestorePlanSummary({ point, recovery, plan }: RestorePlanSummaryProps) {
+export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: RestorePlanSummaryProps) {
   const { data, error } = plan ?? {};
   const verified = data === undefined ? point.verified : data.verification === 'verified';
   const warnings = new Set([...point.warnings, ...(recovery?.warnings ?? []), ...(data?.warnings ?? [])]);
   return (
     <>
       <Text size="sm" component="div" role="status">
-        Restores the state of <PointSummary point={{ ...point, verified }} />
-        {data !== undefined && data.bumpRevision > 0 && (
-          <div>The revision is bumped by {formatCount(data.bumpRevision)}.</div>
-        )}
-        {plan?.isFetching === true && <div className="dim">Checking the data of this restore point…</div>}
-        {plan === undefined && (
-          <div className="dim">
-            Checking the data needs the operator role and an API with the owner key. The restore checks it
-            before it changes anything.
-          </div>
+        {ignoredBecause !== undefined ? (
+          `${ignoredBecause}.`
+        ) : (
+          <>
+            Restores the state of <PointSummary point={{ ...point, verified }} />
+            {data !== undefined && data.bumpRevision > 0 && (
+              <div>The revision is bumped by {formatCount(data.bumpRevision)}.</div>
+            )}
+            {plan?.isFetching === true && <div className="dim">Checking the data of this restore point…</div>}
+            {plan === undefined && (
+              <div className="dim">
+                Checking the data needs the operator role and an API with the owner key. The restore checks it
+                before it changes anything.
+              </div>
+            )}
+          </>
         )}
       </Text>
       {error && <ErrorAlert error={error} onRetry={plan!.refetch} />}

@@ -145,17 +145,12 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
       <QueryResult query={resolved}>
         {(found) => (
           <>
-            {isFromMember ? (
-              <Text size="sm" component="div" role="status">
-                {FROM_MEMBER}.
-              </Text>
-            ) : (
-              <RestorePlanSummary
-                point={found}
-                recovery={recovery.data}
-                plan={canDownload ? plan : undefined}
-              />
-            )}
+            <RestorePlanSummary
+              point={found}
+              recovery={recovery.data}
+              plan={canDownload ? plan : undefined}
+              ignoredBecause={isFromMember ? FROM_MEMBER : undefined}
+            />
             <QueryResult query={recovery}>
               {(commands) => <RecoveryProcedures recovery={commands} procedure={procedure!} point={found} />}
             </QueryResult>

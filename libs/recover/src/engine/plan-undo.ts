@@ -6,7 +6,8 @@
  * puts the old data back unchanged and warns.
  */
 import { suggestCommand } from '@etcd-kloset/errors';
-import { computeSafeBump, formatInitialCluster, newClusterToken } from '@etcd-kloset/restore';
+import { formatInitialCluster, newClusterToken } from '@etcd-kloset/restore';
+import { planUndoBump } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { parseMinor } from '../host/choose-tools.ts';
 import { type MemberState } from '../host/inspect-host.ts';
@@ -127,19 +128,25 @@ function chooseRepresentativeJournal(participants: readonly Participant[]): Jour
 }
 
 /**
- * Decides whether the old data is restored with a bump. By default it is if the recovery had one.
+ * Plans the cluster that is restored from a copy of the old data. There is none without a bump, or unless all old members take part.
  *
  * @param undone the names of the members that this command undoes
- * @param bumpRevision the value of `--bump-revision`
+ * @param requestedBump the value of `--bump-revision`
  */
 function planBump(
   journal: Journal,
   old: OldData | undefined,
   undone: readonly string[],
-  bumpRevision: number | undefined,
+  requestedBump: number | undefined,
 ): UndoPlan | undefined {
   if (old === undefined || !mayHaveServed(journal)) return undefined;
-  if ((bumpRevision ?? parseJournalPlan(journal).bumpRevision) === 0) return undefined;
+  const bumpRevision = planUndoBump({
+    oldRevision: old.revision,
+    servedRevision: findJournalRevision(journal),
+    recoveryBump: parseJournalPlan(journal).bumpRevision,
+    requestedBump,
+  });
+  if (bumpRevision === 0) return undefined;
   const voters = old.members.filter(({ learner }) => !learner);
   const names = voters.map(({ name }) => name);
   if (names.toSorted().join() !== undone.toSorted().join()) return undefined;
@@ -147,7 +154,7 @@ function planBump(
     revision: old.revision,
     token: newClusterToken(`undo-${journal.id}`),
     members: formatInitialCluster(new Map(voters.map(({ name, peerUrls }) => [name, peerUrls]))),
-    bumpRevision: bumpRevision ?? computeSafeBump(old.revision, findJournalRevision(journal)),
+    bumpRevision,
   };
 }
 

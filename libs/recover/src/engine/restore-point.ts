@@ -3,9 +3,9 @@ import { findNamedSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { findHighestRevision, readSummary, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { chunksOfSnapshot, isThawComplete, planThaw } from '@etcd-kloset/restore';
 import {
   planRestore,
+  requireRetrieved,
   type RestorePlan,
   type RestoreRequest,
   type RevisionBumpChoices,
@@ -86,21 +86,21 @@ export async function assessRestorePoint(
   choices: RevisionBumpChoices,
 ): Promise<RestorePlan> {
   const { signal } = session;
-  await requireThawed(session, point.snapshot);
-  const plan = await planRestore(point, choices, signal);
+  const { snapshot } = point;
+  const warnings = await requireRetrieved(snapshot, { attachments: true, signal }, () =>
+    frozenError(session, snapshot),
+  );
+  const plan = await planRestore({ ...point, warnings: [...point.warnings, ...warnings] }, choices, signal);
   if (plan.bumpRevision > 0 || choices.isBumpFixed === true) return plan;
   // The journal needs the highest stored revision even without a bump, because `--undo` has a bump of its own.
   const storedRevision = await findHighestRevision(point.base.cluster, { signal });
   return { ...plan, highestRevision: Math.max(plan.highestRevision, storedRevision) };
 }
 
-/** Rejects a snapshot in cold storage, so that nothing is stopped for a restore that would wait for hours. */
-async function requireThawed({ storeOptions, signal }: Session, snapshot: OpenedSnapshot): Promise<void> {
-  const chunks = chunksOfSnapshot(snapshot, { database: true, attachments: true });
-  if (isThawComplete(await planThaw(snapshot.cluster, chunks, { signal }))) return;
+function frozenError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
   const { id, revision } = snapshot.summary;
   const source = { revision: snapshot.whole && revision, ...storeOptions };
-  throw new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
+  return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
     advice: [
       `To see how long that takes: ${suggestCommand('restore', [id], { ...source, thawPlan: true })}`,
       `To retrieve it: ${suggestCommand('restore', [id], { ...source, thaw: 'expedited', thawWait: true, output: 'snapshot.db' })}`,

@@ -1,0 +1,36 @@
+/* Decides whether cold storage keeps a restore from starting. Each interface only says how its user retrieves the chunks. */
+import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { chunksOfSnapshot, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+
+export interface ColdStorageVerdict {
+  /** Chunks must be retrieved first, which can take hours. */
+  readonly isBlocked: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Retrieved copies that expire soon can still be read, so they cause a warning and no refusal. */
+export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
+  const isBlocked = plan.frozen.objects + plan.thawing.objects > 0;
+  if (isBlocked || isThawComplete(plan)) return { isBlocked, warnings: [] };
+  const expiry = plan.thawed.until?.toISOString() ?? 'an unknown time';
+  return { isBlocked, warnings: [`the retrieved copies expire soon, the first at ${expiry}`] };
+}
+
+/**
+ * Refuses a snapshot whose database is in cold storage. It needs no owner key.
+ *
+ * @returns the warnings
+ * @throws the result of `createRefusal`; StorageError; the signal's reason
+ */
+export async function requireRetrieved(
+  snapshot: OpenedSnapshot,
+  { attachments, signal }: { readonly attachments: boolean; readonly signal?: AbortSignal | undefined },
+  createRefusal: (plan: ThawPlan) => Error,
+): Promise<readonly string[]> {
+  if (snapshot.cluster.store.storage.cold === undefined) return [];
+  const chunks = chunksOfSnapshot(snapshot, { database: true, attachments });
+  const plan = await planThaw(snapshot.cluster, chunks, { signal });
+  const { isBlocked, warnings } = assessColdStorage(plan);
+  if (isBlocked) throw createRefusal(plan);
+  return warnings;
+}

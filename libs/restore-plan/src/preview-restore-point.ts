@@ -1,0 +1,65 @@
+import {
+  createWriteTimeLookup,
+  listRestoreRanges,
+  type RestorePoint,
+  type RestorePointCatalog,
+} from '@etcd-kloset/catalog';
+import { readSummary } from '@etcd-kloset/kloset';
+import { PipelineError } from '@etcd-kloset/pipeline';
+import { determineVerificationStatus } from '@etcd-kloset/restore';
+import { warnIfUnverified } from './open-named-snapshot.ts';
+import { type RestoreRequest } from './select-restore-point.ts';
+
+export interface RestorePointPreview {
+  readonly revision: number;
+  /** The revision had been written by this time. */
+  readonly time: Date;
+  readonly isSnapshot: boolean;
+  readonly verified: boolean;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Describes a restore point without the owner key. Up to the base snapshot's revision, its verification is that of `planRestore`. A
+ * later revision cannot be replayed without the key, so it counts as verified only if the store has recorded its verification.
+ *
+ * @throws PipelineError `moment.none` for a revision that cannot be restored; KlosetStoreError; StorageError
+ */
+export async function previewRestorePoint(
+  point: RestorePoint,
+  request: Pick<RestoreRequest, 'reference' | 'revision' | 'time'>,
+  readCatalog: () => Promise<RestorePointCatalog>,
+): Promise<RestorePointPreview> {
+  const { cluster, snapshot } = point;
+  const summary = await readSummary(cluster, snapshot);
+  const { revision = summary.revision } = point;
+  const warnings = [...point.warnings];
+  if (request.reference === 'latest' && (request.time ?? request.revision) === undefined)
+    await warnIfUnverified({ cluster, summary }, (warning) => warnings.push(warning));
+  const isBaseVerified = (await determineVerificationStatus({ summary })).status === 'verified';
+  if (revision === summary.revision)
+    return { revision, time: new Date(summary.time), isSnapshot: true, verified: isBaseVerified, warnings };
+
+  const { ranges, history, damaged } = await readCatalog();
+  // A point on a damaged snapshot is resolved like that snapshot itself, so that its restore plan can name the damage.
+  const candidates = damaged.has(snapshot)
+    ? history.timelines.flatMap(listRestoreRanges).map((each) => ({ ...each, verifiedUpTo: undefined }))
+    : ranges;
+  const range = candidates.find(
+    ({ from, to, snapshots }) =>
+      from <= revision && revision <= to && snapshots.some(({ id }) => id === snapshot),
+  );
+  if (range === undefined) {
+    const message = `Revision ${revision} of ${summary.cluster} cannot be restored from snapshot ${snapshot}.`;
+    throw new PipelineError('moment.none', message, {
+      advice: 'Choose a snapshot, or a point that the change log covers.',
+    });
+  }
+  return {
+    revision,
+    time: point.at?.written ?? createWriteTimeLookup(range.timeline)(revision)!.time,
+    isSnapshot: false,
+    verified: revision < summary.revision ? isBaseVerified : revision <= (range.verifiedUpTo ?? 0),
+    warnings,
+  };
+}

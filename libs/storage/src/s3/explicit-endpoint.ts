@@ -1,0 +1,19 @@
+import { canonicalAddress } from '../addresses.ts';
+import { readAwsProfile } from './aws-profile.ts';
+import { parseS3Address } from './s3-address.ts';
+
+/** Adds the endpoint from the environment or from an AWS profile to an address. @throws StorageError `storage.bad-url` */
+export async function addS3Endpoint(url: string): Promise<string> {
+  const address = parseS3Address(url);
+  const { endpoint = '', isPathStyle } = await readAwsProfile(address);
+  const server = URL.parse(endpoint);
+  // An address can hold only the origin of a server.
+  if (server?.pathname !== '/') return url;
+  // An endpoint in the address changes the default style, so the present style is stated.
+  const keepsStyle = isPathStyle || /[?&]path-style=/.test(address.url);
+  const query = canonicalAddress('', {
+    endpoint: server.origin,
+    'path-style': keepsStyle ? undefined : 'false',
+  });
+  return address.url + (address.url.includes('?') ? query.replace('?', '&') : query);
+}
