@@ -1,26 +1,16 @@
-import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { call, untilScanned } from './spec-support/call.ts';
-import { startTestApi, type TestApi } from './spec-support/test-api.ts';
-import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
+import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { call } from './spec-support/call.ts';
+import { useBackedUpEtcd } from './spec-support/use-backed-up-etcd.ts';
 
 await describeWith(
   Promise.all([requireRedis(), requireEtcd()]),
   'after etcd has lost its data, the API',
   ([program]) => {
-    let redis: RedisServer;
-    let etcd: EtcdCluster;
-    let store: TestStore;
-    let api: TestApi;
     /** The snapshot at revision 2, whose change log reaches revision 3, and the snapshot of the empty etcd. */
     let ids: Record<'before' | 'empty', string>;
     let timeBeforeLoss: string;
 
-    beforeAll(async () => {
-      [redis, etcd, store] = await Promise.all([
-        RedisServer.start(program),
-        EtcdCluster.start(),
-        makeTestStore(),
-      ]);
+    const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
       await etcd.etcdctl(['put', 'key', 'in the snapshot']);
       const before = await store.backUp('shop', etcd.endpoints);
       await etcd.etcdctl(['put', 'key', 'in the change log']);
@@ -31,14 +21,7 @@ await describeWith(
       await member.removeData();
       await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
       ids = { before, empty: await store.backUp('shop', etcd.endpoints) };
-      api = await startTestApi({ redisUrl: redis.url, stores: { main: store } });
-      await untilScanned(api, 'main');
-    });
-    afterAll(async () => {
-      await api.close();
-      await redis.stop();
-      await etcd.stop();
-      store.remove();
+      return {};
     });
 
     const ask = (snapshot: string, query: Record<string, string> = {}) => ({
@@ -56,7 +39,7 @@ await describeWith(
       'refuses `latest` and the time `now` in %s',
       async (operation) => {
         for (const query of [{}, { time: 'now' }] as Record<string, string>[])
-          expect((await call(api, operation, 409, ask('latest', query))).body).toMatchObject(
+          expect((await call(system.api, operation, 409, ask('latest', query))).body).toMatchObject(
             describeRefusal(),
           );
       },
@@ -64,23 +47,25 @@ await describeWith(
 
     it('refuses the newest restore point of the cluster', async () => {
       const request = { params: { cluster: 'shop' }, query: { time: 'now' } };
-      expect((await call(api, 'resolveRestorePoint', 409, request)).body).toMatchObject(describeRefusal());
+      expect((await call(system.api, 'resolveRestorePoint', 409, request)).body).toMatchObject(
+        describeRefusal(),
+      );
     });
 
     it('issues no ticket for `latest`', async () => {
       const request = { params: { snapshot: 'latest' }, body: { cluster: 'shop' } };
-      expect((await call(api, 'createTicket', 409, request)).body).toMatchObject(describeRefusal());
+      expect((await call(system.api, 'createTicket', 409, request)).body).toMatchObject(describeRefusal());
     });
 
     it('plans the last write before the loss, by the advised snapshot and by a time', async () => {
       for (const request of [ask(ids.before, { time: 'now' }), ask('latest', { time: timeBeforeLoss })]) {
-        const { body } = await call(api, 'readRestorePlan', 200, request);
+        const { body } = await call(system.api, 'readRestorePlan', 200, request);
         expect(body).toMatchObject({ snapshot: ids.before, revision: 3 });
       }
     });
 
     it('plans the empty snapshot only by its id, and with a warning', async () => {
-      const { body } = await call(api, 'readRestorePlan', 200, ask(ids.empty));
+      const { body } = await call(system.api, 'readRestorePlan', 200, ask(ids.empty));
       expect(body.warnings).toContainEqual(expect.stringContaining('etcd lost its data'));
     });
   },

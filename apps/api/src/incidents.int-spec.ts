@@ -1,7 +1,6 @@
-import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
-import { startTestApi, type TestApi } from './spec-support/test-api.ts';
-import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
+import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { call, type CallOptions, until } from './spec-support/call.ts';
+import { useBackedUpEtcd } from './spec-support/use-backed-up-etcd.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 
@@ -23,27 +22,18 @@ function configMap(colour: string): string {
 
 await describeWith(tools, 'the incident routes', ([program]) => {
   const params = { cluster: 'prod' };
-  let redis: RedisServer;
-  let etcd: EtcdCluster;
-  let store: TestStore;
-  let api: TestApi;
   let snapshot: string;
   /** The revisions of the snapshot, of the last write before the deletions, and of the newest write. */
   let base: number, beforeDeletion: number, newest: number;
 
   const readTimeline = async (query: CallOptions['query'] = {}) =>
-    (await call(api, 'readTimeline', 200, { key: 'viewer', params, query })).body;
+    (await call(system.api, 'readTimeline', 200, { key: 'viewer', params, query })).body;
   const search = async (query: CallOptions['query'] = {}, key: CallOptions['key'] = 'reader') =>
-    (await call(api, 'searchDeleted', 200, { key, params, query })).body;
+    (await call(system.api, 'searchDeleted', 200, { key, params, query })).body;
   const searchKeys = async (...request: Parameters<typeof search>) =>
     (await search(...request)).items.map(({ key }) => key);
 
-  beforeAll(async () => {
-    [redis, etcd, store] = await Promise.all([
-      RedisServer.start(program),
-      EtcdCluster.start({ fsync: false }),
-      makeTestStore(),
-    ]);
+  const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
     const client = await etcd.client();
     for (const key of [...DELETED, RECREATED, POD]) base = Number(await client.put(key, configMap('red')));
     snapshot = await store.backUp('prod', etcd.endpoints);
@@ -51,18 +41,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     for (const key of [...DELETED, RECREATED, POD]) await client.delete(key);
     newest = Number(await client.put(RECREATED, configMap('green')));
     await store.follow('prod', etcd.endpoints);
-    api = await startTestApi({
-      redisUrl: redis.url,
-      stores: { main: store },
-      config: { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } },
-    });
-    await untilScanned(api, 'main');
-  });
-  afterAll(async () => {
-    await api.close();
-    await redis.stop();
-    await etcd.stop();
-    store.remove();
+    return { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } };
   });
 
   it('count the writes and deletions on the timeline, and report the mass deletion', async () => {
@@ -89,7 +68,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
 
   it('resolve the newest stored write, a revision and a snapshot, and say which of them is verified', async () => {
     const resolve = async (query: CallOptions['query']) =>
-      (await call(api, 'resolveRestorePoint', 200, { key: 'viewer', params, query })).body;
+      (await call(system.api, 'resolveRestorePoint', 200, { key: 'viewer', params, query })).body;
     const replayed = { snapshot, isSnapshot: false, verified: false };
     expect(await resolve({ time: 'now' })).toMatchObject({ ...replayed, revision: newest });
     expect(await resolve({ revision: beforeDeletion })).toMatchObject({
@@ -97,7 +76,10 @@ await describeWith(tools, 'the incident routes', ([program]) => {
       revision: beforeDeletion,
     });
     expect(await resolve({ snapshot })).toMatchObject({ revision: base, isSnapshot: true, verified: true });
-    const future = await call(api, 'resolveRestorePoint', 409, { params, query: { revision: newest + 1 } });
+    const future = await call(system.api, 'resolveRestorePoint', 409, {
+      params,
+      query: { revision: newest + 1 },
+    });
     expect(future.body.code).toBe('moment.none');
   });
 
@@ -130,7 +112,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     const body = {
       sources: [{ snapshot: source, revision: deletedRevision, keys: [PRICES], deleted: true }],
     };
-    const manifest = await call(api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
+    const manifest = await call(system.api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
     expect(manifest.body.yaml).toContain('colour: blue');
   });
 
@@ -139,14 +121,15 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     const { items } = await search({ search: 'recreated', recreated: 'true' });
     expect(items).toMatchObject([{ key: RECREATED, recreated: true }]);
     const body = { sources: [{ snapshot, revision: newest, keys: [RECREATED], deleted: true }] };
-    const manifest = await call(api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
+    const manifest = await call(system.api, 'buildRestoreManifest', 200, { key: 'reader', params, body });
     expect(manifest.body.yaml).toContain('colour: red');
   });
 
   it('end the command that compares a time with `latest` at the newest stored write', async () => {
     const readCommand = async (beforeTime: string) => {
       const request = { params: { snapshot: 'latest' }, query: { cluster: 'prod', beforeTime } };
-      return (await call(api, 'readLookCommands', 200, { key: 'viewer', ...request })).body.commands.diff;
+      return (await call(system.api, 'readLookCommands', 200, { key: 'viewer', ...request })).body.commands
+        .diff;
     };
     expect(await readCommand(new Date().toISOString())).toMatch(
       new RegExp(`^etcd-kloset diff latest ${snapshot}@${newest} --time `),
@@ -159,14 +142,14 @@ await describeWith(tools, 'the incident routes', ([program]) => {
   it('show a limited API key nothing outside its key prefixes and its clusters', async () => {
     expect(await searchKeys({}, 'shop-reader')).toEqual([PRICES]);
     for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted'] as const)
-      await call(api, operation, 404, { key: 'red-reader', params });
+      await call(system.api, operation, 404, { key: 'red-reader', params });
   });
 
   it('show a gap where etcd compacted writes that the change log lacks', async () => {
-    const client = await etcd.client();
+    const client = await system.etcd.client();
     await client.put('unseen', '1');
     await client.compact(await client.put('unseen', '2'), true);
-    await store.backUp('prod', etcd.endpoints);
+    await system.store.backUp('prod', system.etcd.endpoints);
     const { ranges, gaps } = await until(readTimeline, (timeline) => timeline.ranges.length > 1);
     expect(ranges.map(({ to }) => to)).toEqual([newest, newest + 2]);
     expect(gaps).toEqual([{ begins: expect.any(String) as string, ends: ranges[1]!.begins }]);

@@ -20,7 +20,7 @@ export interface ChannelSettings {
         readonly requireTls: boolean;
       }
     | undefined;
-  /** Tells installations apart. It is the `source` of their events. */
+  /** Identifies the installation. It is the `source` of the installation's events. */
   readonly source: string;
   /** The address of the console. */
   readonly publicUrl?: string | undefined;

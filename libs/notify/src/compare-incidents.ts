@@ -1,4 +1,4 @@
-/* Decides what a channel has to be told. It has no side effects. */
+/* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
   formatRecoveryCommand,
   type Incident,
@@ -51,7 +51,7 @@ export function listCurrentIncidents(situation: Situation, channel: ChannelSetti
     .map((incident) => describeIncident(incident, situation, channel));
 }
 
-/** The resolutions first, because a new occurrence of a problem must not be followed by the end of the old one. */
+/** Lists the changes to send. Resolutions come first, so that the end of an old occurrence cannot close a new one. */
 export function compareIncidents(
   situation: Situation,
   channel: ChannelSettings,

@@ -7,13 +7,13 @@ export interface Message {
   /** Such as `[CRITICAL] Store full (store main, 12 clusters)`. */
   readonly title: string;
   readonly summary: string;
-  /** Causes and advice, one for each line. Empty if the summary says it all. */
+  /** The causes and the advice, one on each line. It is empty if the summary is sufficient. */
   readonly details: string;
   /** The page of the console, if `api.publicUrl` is set. */
   readonly link: string | undefined;
 }
 
-/** Short enough for every format even after escaping. */
+/** A text of this length fits into every format, even after escaping. */
 const MAX_DETAILS = 2500;
 /** A long error message must not push the remedy out of the details. */
 const MAX_CAUSE = 1000;
@@ -51,7 +51,7 @@ function listIncidentDetails(
   ];
 }
 
-/** Several incidents of one kind as one. Their causes can differ, so the message gives the first as an example. */
+/** Combines several incidents of one kind into one message. Their causes can differ, so the message gives the first as an example. */
 export function combineIncidents(
   incidents: readonly EventData<'problem.opened'>[],
 ): EventData<'problem.opened'> {
@@ -82,7 +82,7 @@ const PROBLEM_EVENTS: ReadonlySet<string> = new Set([
   'copy.recovered',
 ]);
 
-/** Whether people get the news of an event as an incident or its resolution, so that the event itself would repeat it. */
+/** Whether an incident or its resolution already reports this event. Sending the event too would notify people twice. */
 export function isReportedAsProblem({ type, data }: CloudEvent): boolean {
   if (type === 'snapshot.found') return 'endedKeys' in data;
   // A drill of an older revision says nothing about the latest snapshot.

@@ -4,7 +4,7 @@
  * Invariants:
  * - An incident is sent once, again only if its severity rises, and its resolution once.
  * - A message is recorded after it was delivered. A crash in between repeats it, and never loses it.
- * - A failed delivery is retried in later rounds for as long as it is news, and delays no other channel.
+ * - A failed delivery is retried in later rounds until its message is outdated, and delays no other channel.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemList } from '@etcd-kloset/catalog';
@@ -139,7 +139,7 @@ export class Notifier {
   }
 }
 
-/** The number of incidents and resolutions that a channel has not got yet. */
+/** The number of incidents and resolutions that have not been delivered to a channel yet. */
 export function countUndelivered(
   situation: Situation,
   channel: ChannelSettings,
@@ -166,7 +166,7 @@ function planRetry(error: unknown, before: ChannelState['retry'], now: number): 
   return { failures, at: new Date(now + waitMs).toISOString() };
 }
 
-/** The changes for each message. Programs track incidents one by one, and a recovery command belongs to one cluster. */
+/** Groups the changes into messages. Programs get one message for each incident, and different recovery commands are never combined. */
 function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
   if (format === 'pagerduty' || format === 'cloudevents') return changes.map((change) => [change]);
   const groups = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>

@@ -30,7 +30,7 @@ export async function sendEmail(
   try {
     const addresses = await resolveAllowedAddresses(host, allowPrivate);
     const transport = createTransport({
-      // The address that passed the check. Many networks have no route for IPv6.
+      // Only an address that was checked above may be used. IPv4 is preferred, because many networks have no route for IPv6.
       host: (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address,
       port: Number(port) || (secure ? 465 : 587),
       secure,
@@ -48,7 +48,7 @@ export async function sendEmail(
       text: [title, details, link ?? '', `Event ${event.id} from ${event.source} at ${event.time}`]
         .filter((paragraph) => paragraph !== '')
         .join('\n\n'),
-      // The same for every attempt, so that mail clients can drop duplicates.
+      // The id is the same for every attempt, so that mail clients can drop duplicates.
       messageId: `<${hash('sha256', `${name} ${event.source} ${event.id}`, 'hex').slice(0, 32)}@etcd-kloset>`,
       headers: { 'Auto-Submitted': 'auto-generated' },
     });

@@ -11,7 +11,7 @@ export interface NotifierStateStore {
 
 /** Everything that a notifier remembers. It is plain JSON. */
 export interface NotifierState {
-  /** Increases whenever a problem opens or closes, or a channel is told something. Of two copies, the higher one is newer. */
+  /** Increases whenever a problem opens or closes, or a message is delivered. Of two copies, the one with the higher revision is newer. */
   readonly revision: number;
   /** The list of the last round. The next list must be derived from it. */
   readonly list: ProblemList | undefined;
@@ -26,10 +26,10 @@ export interface ChannelState {
 }
 
 export interface ToldIncident {
-  /** The incident as the channel was last told. */
+  /** The incident as it was last sent to the channel. */
   readonly data: EventData<'problem.opened'>;
   /** Identifies the alert in PagerDuty. */
   readonly dedupKey: string;
-  /** The delivery failed, but the receiver may have got the message all the same. */
+  /** The delivery failed, but the receiver may still have received the message. */
   readonly isUnconfirmed?: boolean | undefined;
 }

@@ -24,7 +24,7 @@ export class DeliveryLog {
     this.#redis = redis;
   }
 
-  /** Makes the attempt and records its result. An attempt that `signal` aborted has none. */
+  /** Makes the attempt and records its result. Nothing is recorded if `signal` aborts the attempt. */
   async runAndRecord(webhook: string, attempt: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     try {
       await attempt();
@@ -53,7 +53,7 @@ export class DeliveryLog {
     return { lastSuccessAt, error: reason ? { ...parseFailedReason(reason), at: failedAt! } : undefined };
   }
 
-  /** A failure of Redis must not turn a delivered message into one that is sent again. */
+  /** Errors of Redis are not thrown, because the caller would then send a delivered message again. */
   #write(webhook: string, fields: Readonly<Record<string, string>>): void {
     const key = this.#key(webhook);
     this.#redis.client

@@ -29,9 +29,9 @@ import { readReports } from './reported-problems.ts';
 const MINUTE_MS = 60_000;
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
-/** The drill worker repeats a drill that it could not run after a day. */
+/** If the drill worker could not run a drill, it tries again after a day. */
 const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
-/** The API's own probe only reads, and may have other credentials than the workers. */
+/** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
 const REPORTED: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
 const IN_REDIS: readonly ProblemCode[] = [

@@ -4,7 +4,7 @@ import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal
 import { buildDedupKey, listCurrentIncidents, type Round, type ToldIncident } from '@etcd-kloset/notify';
 import { type SharedState } from './shared-state.ts';
 
-/** These had no resolution, so an operator has closed them by hand. */
+/** Release 0.2 never resolved alerts of these types, so operators closed them by hand. */
 const NEVER_RESOLVED =
   /^(cluster\.(gap|mass-deletion)|store\.endangered|snapshot\.found|request\.|thaw\.|webhook\.)/;
 

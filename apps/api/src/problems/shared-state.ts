@@ -49,7 +49,7 @@ export class SharedState implements NotifierStateStore {
     });
   }
 
-  /** Remembers the list of a replica that does not notify. */
+  /** Keeps the list in memory only. A replica that does not notify needs it to derive its next list. */
   keepList(list: ProblemList): void {
     this.#state = { revision: 0, channels: {}, ...this.#state, list };
   }

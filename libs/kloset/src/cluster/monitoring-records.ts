@@ -27,7 +27,7 @@ export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTo
   return readNewestRecord(cluster, await listRecordIds(cluster, topic));
 }
 
-/** Stores the new record of a topic, whatever the last one says. @throws StorageError */
+/** Replaces the record of a topic without reading it, so the last writer wins. @throws StorageError */
 export async function writeMonitoringRecord(
   cluster: Cluster,
   topic: MonitoringTopic,
