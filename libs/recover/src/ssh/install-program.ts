@@ -59,12 +59,17 @@ function formatProbe(parentPath: string, folderPath: string): string {
   return [
     `if ! { mkdir -p -m 700 ${parent} && touch ${probe} && chmod 700 ${probe}; } 2>/dev/null; then answer='is not writable'`,
     `elif ! ${probe} 2>/dev/null; then answer='is mounted with noexec'`,
-    `elif [ -d ${folder} ]; then answer=installed`,
+    `elif ${formatIsComplete(folder)}; then answer=installed`,
     `else answer=$(df -Pk ${parent} | awk 'NR == 2 { print $4 }'); fi`,
     `rm -f ${probe}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
   ].join('; ');
 }
 
+function formatIsComplete(folder: string): string {
+  return `{ [ -x ${folder}/lib/node ] && [ -f ${folder}/lib/etcd-kloset.js ]; }`;
+}
+
+/** Two operators can copy at once, because a host is locked only by the running program. So each shell has its own draft. */
 async function copyProgram(
   { name, send, note }: RootShell,
   program: ProgramArchive,
@@ -72,14 +77,17 @@ async function copyProgram(
 ): Promise<void> {
   const programsPath = path.posix.dirname(folderPath);
   const [programs, folder] = [shellCommand([programsPath]), shellCommand([folderPath])];
-  const draft = `${programs}/new`;
+  const draft = `${programs}/new-$$`;
   const advice = 'Make sure that tar and gzip are installed.';
   note(`${name}: copying the program to ${programsPath}`);
   const bytes = await program.read();
   const unpack = `head -c ${bytes.length} | tar -xzf - -C ${draft} --no-same-owner --strip-components=1`;
-  const install = `rm -rf ${programs} && mkdir -p ${draft} && echo ${MARKER}send && ${unpack} && sync -f ${draft} && mv ${draft} ${folder}`;
+  const removeUnused = `for each in ${programs}/*; do case $each in ${programs}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${formatIsComplete(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
+  const publish = `{ [ -d ${folder} ] || mv ${draft} ${folder}; } && rm -rf ${draft}`;
+  const install = `${removeUnused} && mkdir -p ${draft} && echo ${MARKER}send && ${unpack} && sync -f ${draft} && ${publish}`;
+  const discard = `rm -rf ${draft}; rmdir ${programs} 2>/dev/null`;
   await send(
-    `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || { rm -rf ${programs}; exit 1; }`,
+    `mask=$(umask); umask 077; ${install} && umask $mask && echo ${MARKER}done || { ${discard}; exit 1; }`,
     advice,
   );
   await send(bytes, advice);

@@ -1,0 +1,50 @@
+import { execFileSync, spawn } from 'node:child_process';
+import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { installProgram } from './install-program.ts';
+import { MARKER } from './message-frames.ts';
+
+describe('copying the program to a host', () => {
+  const FILES = ['build/lib/etcd-kloset.js', 'build/lib/node'];
+  let root: string;
+  let archive: Buffer;
+  beforeEach(() => {
+    root = mkdtempSync(path.join(tmpdir(), 'install-program-'));
+    mkdirSync(path.join(root, 'build/lib'), { recursive: true });
+    for (const file of FILES) writeFileSync(path.join(root, file), file, { mode: 0o755 });
+    archive = execFileSync('tar', ['-C', root, '-czf', '-', 'build']);
+  });
+  afterEach(() => rmSync(root, { recursive: true }));
+
+  /** @param beforeUpload runs when the host is ready for the archive */
+  async function install(beforeUpload?: () => Promise<unknown>): Promise<string> {
+    const shell = spawn('sh', { stdio: ['pipe', 'pipe', 'inherit'] });
+    const lines = createInterface(shell.stdout)[Symbol.asyncIterator]();
+    const send = async (input: string | Uint8Array): Promise<string> => {
+      if (typeof input !== 'string') await beforeUpload?.();
+      shell.stdin.write(typeof input === 'string' ? `${input}\n` : input);
+      const line = await lines.next();
+      if (line.done === true) throw new Error('The shell has ended.');
+      return line.value.slice(MARKER.length);
+    };
+    const program = { digest: 'build', read: () => Promise.resolve(archive) };
+    return installProgram({ name: 'cp1', send, note: () => undefined }, program, root).finally(() =>
+      shell.stdin.end(),
+    );
+  }
+  const listFiles = (folder: string): string[] => globSync('*/*/*', { cwd: path.dirname(folder) }).sort();
+
+  it('leaves one complete copy if two operators copy it at once', async () => {
+    expect(listFiles(await install(() => install()))).toEqual(FILES);
+  });
+
+  it('replaces an incomplete copy, and removes other builds and abandoned drafts', async () => {
+    const folder = await install();
+    rmSync(path.join(folder, 'lib/node'));
+    for (const name of ['older-build', 'new-99999999'])
+      mkdirSync(path.join(folder, '..', name, 'lib/node'), { recursive: true });
+    expect(listFiles(await install())).toEqual(FILES);
+  });
+});
