@@ -370,6 +370,7 @@ export { repair } from './repair/repair.ts';
 export {
   type Candidate,
   chooseSnapshotsToKeep,
+  rankCompleteSnapshot,
   type KeepReason,
 } from './retention/choose-snapshots-to-keep.ts';
 export {

@@ -1,5 +1,11 @@
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Candidate, chooseSnapshotsToKeep, type RetentionRules, timeOfId } from '@etcd-kloset/kloset';
+import {
+  type Candidate,
+  chooseSnapshotsToKeep,
+  rankCompleteSnapshot,
+  type RetentionRules,
+  timeOfId,
+} from '@etcd-kloset/kloset';
 import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
@@ -56,8 +62,8 @@ function chooseRetainedIds(
   const candidates = ids.map((id): Candidate => {
     const time = timeOfId(id);
     // The index has no proof for older snapshots, so they are assumed to be verified.
-    const { proof = 'proven' } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
-    return { id, time, arrived: time, worth: proof === 'proven' ? 2 : 1 };
+    const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
+    return { id, time, arrived: time, worth: rankCompleteSnapshot({ proof, insteadOf }) };
   });
   const always = [ids.at(-1), source.latest?.id, source.lastProven?.id].filter((id) => id !== undefined);
   return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...always]);

@@ -61,11 +61,26 @@ function findKeyCountDrop(
     before = summary;
     if (!isNew(each) || parent === undefined || parent.encoding === 'opaque') continue;
     const [had, has] = comparableKeyOrRowCounts(parent, summary);
-    if (had < MIN_KEYS || has * 2 >= had) continue;
+    if (!isHalved(had, has) || isExplainedByCompaction(parent, summary)) continue;
     const message = `${summary.id} has ${has} keys; ${parent.id}, the one before it, had ${had}`;
     return { code: 'retention.collapse', message, snapshot: summary.id };
   }
   return undefined;
+}
+
+function isHalved(had: number, has: number): boolean {
+  return had >= MIN_KEYS && has * 2 < had;
+}
+
+/**
+ * The count of Kubernetes keys includes their old versions, which a compaction removes, and so does a recovery. Each revision adds
+ * about one row, so the count less the uncompacted revisions estimates the objects that existed at the last compaction.
+ */
+function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSummary): boolean {
+  const [had = 0, has = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
+  if (has < MIN_KEYS || had === 0 || summary.compactRevision <= parent.compactRevision) return false;
+  const compacted = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
+  return !isHalved(had - compacted, has - (summary.revision - summary.compactRevision));
 }
 
 /**

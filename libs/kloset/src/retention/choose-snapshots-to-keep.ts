@@ -1,3 +1,4 @@
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import {
   subtractDuration,
   PERIODS,
@@ -14,10 +15,18 @@ export interface Candidate {
   /** When its record was written, by the store's clock. A writer cannot forge this time. */
   readonly arrived: Date;
   /**
-   * The rank within an hour, day or other period: 2 if verified, 1 if not, and 0 if it is incomplete or
-   * damaged.
+   * The rank within an hour, day or other period: 2 if verified, 1 if not or if it was taken after a loss of
+   * data, and 0 if it is incomplete or damaged.
    */
   readonly worth: 0 | 1 | 2;
+}
+
+/** An etcd that has lost its data passes verification, but its snapshot must not displace one that has the data. */
+export function rankCompleteSnapshot({
+  proof,
+  insteadOf,
+}: Pick<SnapshotSummary, 'proof' | 'insteadOf'>): 1 | 2 {
+  return proof === 'proven' && insteadOf === undefined ? 2 : 1;
 }
 
 /** Why a snapshot is kept. */

@@ -155,6 +155,13 @@ describe('forgetting', () => {
     expect(await applyForgetPlan(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
   });
 
+  it("keeps a day's last snapshot from before a loss of data, and not the empty one after it", async () => {
+    const [, beforeLoss] = await hourly([0, 21]);
+    await hourly([22, 23], { insteadOf: beforeLoss });
+    const [recovered] = await hourly([30]);
+    expect(await keptIds({ daily: 2 })).toEqual([beforeLoss, recovered]);
+  });
+
   it('does not let snapshots written with retired keys displace others', async () => {
     const ids = await hourly(range(0, 3));
     const made = await hourly(range(20, 24));
@@ -175,6 +182,18 @@ describe('forgetting', () => {
     await hourly([0], { rows: { total: 5000, new: 0 }, revision: 5000, compactRevision: 0 });
     await hourly([1], { rows: { total: 300, new: 0 }, revision: 5010, compactRevision: 4990 });
     expect((await plan({ last: 1 })).stopped).toBeUndefined();
+  });
+
+  // The first snapshot has 1,000 objects, and 1,500 old versions of them.
+  it.each([
+    ['continues after a recovery', 1000, 1_000_009_000, 1_000_009_000, undefined],
+    ['continues after a compaction', 1200, 11_000, 10_800, undefined],
+    ['stops after most objects were deleted and compacted', 1200, 20_000, 19_000, 'retention.collapse'],
+    ['stops after etcd has lost its data', 300, 300, 0, 'retention.collapse'],
+  ])('%s, if the rows of Kubernetes have halved', async (_, keys, revision, compactRevision, code) => {
+    await hourly([0], { kubernetes: { keys: 2500, encrypted: [] }, revision: 9000, compactRevision: 7500 });
+    await hourly([1], { kubernetes: { keys, encrypted: [] }, revision, compactRevision });
+    expect((await plan({ last: 1 })).stopped?.code).toBe(code);
   });
 
   it('stops if there are more snapshots than scheduled, or one is dated in the future', async () => {

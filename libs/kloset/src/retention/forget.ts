@@ -16,7 +16,12 @@ import {
 } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary, withSummaryCache } from '../snapshots/summary-cache.ts';
-import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
+import {
+  type BackupSchedule,
+  chooseSnapshotsToKeep,
+  type KeepReason,
+  rankCompleteSnapshot,
+} from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 import { validateRetentionRules, type RetentionRules } from './rules.ts';
 import { type PruneWaitOptions, confirmSnapshotKept } from '../pending-deletion/concurrent-prune.ts';
@@ -303,7 +308,7 @@ export async function readSnapshotHistory(
     try {
       const { summary, epoch } = await read(id);
       if (detectLateArrival(cluster.ring, epoch, id, arrivals.get(id)) === 'after') lateIds.add(id);
-      const worth = incomplete.has(id) || isBackdatedId(id) ? 0 : summary.proof === 'proven' ? 2 : 1;
+      const worth = incomplete.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
       return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, worth, summary }];
     } catch (error) {
       if (!isObjectError(error)) throw error;
