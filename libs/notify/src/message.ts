@@ -1,4 +1,4 @@
-import { formatList, PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
+import { describeRecoveryCommand, formatList, PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
 import { formatTime, printable } from '@etcd-kloset/errors';
 import { type CloudEvent, type EventData, summarizeEvent } from '@etcd-kloset/jobs/webhooks';
 
@@ -46,7 +46,7 @@ function listIncidentDetails(
     truncate(cause, MAX_CAUSE),
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
     remedy,
-    command && `To restore the cluster, run: ${command}`,
+    command && describeRecoveryCommand(command),
     affected,
   ];
 }

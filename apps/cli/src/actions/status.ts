@@ -1,5 +1,6 @@
 import {
   type ClusterState,
+  describeRecoveryCommand,
   formatRecoveryCommand,
   isFailure,
   listProblemsOfUnavailableStore,
@@ -118,7 +119,7 @@ const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
 function formatAdvice(problem: Problem): string {
   const command = formatRecoveryCommand(problem, problem.store);
   const hint = problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, hint, command && `To restore the cluster, run: ${command}`]
+  return [problem.remedy, hint, command && describeRecoveryCommand(command)]
     .filter((sentence) => sentence !== undefined)
     .join(' ');
 }

@@ -144,7 +144,10 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
     });
     return ok ? [] : [`${name}: ${stderr.replace(/^warning: /gm, '')}`];
   });
-  if (failures.flat().length > 0) return { status: 'failed', detail: failures.flat().join('\n') };
+  if (failures.flat().length > 0) {
+    const remedy = 'These channels have replaced the earlier ones on the hosts, so correct them now.';
+    return { status: 'failed', detail: failures.flat().join('\n'), remedy };
+  }
   return {
     status: 'passed',
     detail: `every host sent a test to ${formatNameList(channels.map(({ name }) => name))}`,

@@ -26,6 +26,7 @@ export {
 } from './problem-kinds.ts';
 export {
   formatList,
+  describeRecoveryCommand,
   formatRecoveryCommand,
   type Problem,
   PROBLEM_ACTIONS,

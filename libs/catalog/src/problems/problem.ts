@@ -96,6 +96,11 @@ export function formatRecoveryCommand(
     : suggestCommand('recover', ['latest'], { ...place, revision: String(restorePoint.revision) });
 }
 
+/** Introduces a recovery command with what its reader must add, because a problem knows neither the key nor the hosts. */
+export function describeRecoveryCommand(command: string): string {
+  return `To restore the cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
+}
+
 /** The first few items, and the number of the others. */
 export function formatList(items: readonly string[], limit = 5): string {
   const shown = items.slice(0, limit).join(', ');

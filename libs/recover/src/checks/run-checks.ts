@@ -113,5 +113,5 @@ async function checkEtcdOnHosts(
       ? []
       : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
   );
-  return first.probes.checkEtcd({ host: first.member, known: [...others, ...leftBehind] });
+  return first.probes.checkEtcd({ host: first.member, others, leftBehind });
 }

@@ -102,8 +102,6 @@ async function requireReady(
   summary: SnapshotSummary,
 ): Promise<void> {
   const { member } = host;
-  await planTools(session, [host], summary.etcd.version);
-  await host.run.requireSpace({ member, bytes: countRestoredBytes(summary) });
   const address = parsePeerAddress(member.peerUrls);
   if (
     session.options.hostRoot === undefined &&
@@ -111,9 +109,11 @@ async function requireReady(
     !listOwnAddresses().includes(address)
   ) {
     session.report.warn(
-      `the attached files are for the address ${address}, which this host does not have. \`recover --ssh\` adapts them to a new address`,
+      `the attached files are for the address ${address}, which this host does not have. If this is your workstation, name the etcd hosts with --ssh. That option also adapts the files to a new address`,
     );
   }
+  await planTools(session, [host], summary.etcd.version);
+  await host.run.requireSpace({ member, bytes: countRestoredBytes(summary) });
 }
 
 /** Returns the host with the newest data that has not been lost, or any host if there is none. */

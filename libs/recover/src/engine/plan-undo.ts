@@ -5,7 +5,7 @@
  * That makes a new cluster, whose members must all be restored from the same copy. An `--undo` on one host of several cannot do that: it
  * puts the old data back unchanged and warns.
  */
-import { suggestCommand } from '@etcd-kloset/errors';
+import { formatCount, suggestCommand } from '@etcd-kloset/errors';
 import { formatInitialCluster, newClusterToken } from '@etcd-kloset/restore';
 import { planUndoBump } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
@@ -31,12 +31,16 @@ export interface Undo {
   readonly discardedRevisions: number | undefined;
   /** Without SSH: the running members that joined the recovered cluster after this host. */
   readonly laterMembers: readonly string[];
+  /** The highest revision of the hosts' old data. Undefined if none of it can be read. */
+  readonly oldRevision: number | undefined;
 }
 
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
 export async function decideUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
   const oldData = await runOnAll(session, participants, ({ run, journal }) => run.readOldData(journal));
   const newest = chooseSourceIndex(participants, oldData);
+  const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
+  const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
   const interrupted = participants.find(({ journal }) =>
     ['undoing', 'undone'].includes(journal.state),
   )?.journal;
@@ -44,7 +48,7 @@ export async function decideUndo(session: Session, participants: readonly Partic
     const { undoPlan, servedRevision = 0, undone = [] } = interrupted;
     // An earlier release recorded the undo before it had made the copy.
     const source = undoPlan !== undefined && !undone.includes('bump') ? participants[newest] : undefined;
-    return { undoPlan, servedRevision, source, discardedRevisions: undefined, laterMembers: [] };
+    return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
   }
   const swapped = participants.filter(({ journal }) => mayHaveServed(journal));
   const states = await runOnAll(session, swapped, ({ run, journal }) =>
@@ -71,6 +75,7 @@ export async function decideUndo(session: Session, participants: readonly Partic
     undoPlan,
     servedRevision,
     source: undoPlan && participants[newest],
+    oldRevision,
     discardedRevisions: swapped.length === 0 ? 0 : countWritesSince(swapped[0]!.journal, liveRevision),
     laterMembers: session.isLocal
       ? running.filter((name) => name !== host.name && !before.includes(name))
@@ -158,11 +163,24 @@ function planBump(
   };
 }
 
-/** Returns warnings about what the operator must restart if the revision goes backwards. */
-export function listUndoWarnings(participants: readonly Participant[], { undoPlan }: Undo): string[] {
+/** Warns if the old data had lost writes, or says what the operator must restart if the revision goes backwards. */
+export function listUndoWarnings(
+  participants: readonly Participant[],
+  { undoPlan, oldRevision }: Undo,
+): string[] {
   const journal = chooseRepresentativeJournal(participants);
-  if (undoPlan !== undefined || journal.hadData === false || !mayHaveServed(journal)) return [];
-  if (parseJournalPlan(journal).bumpRevision === 0) {
+  if (!mayHaveServed(journal)) return [];
+  const { revision, bumpRevision } = parseJournalPlan(journal);
+  // One member of several may only have lagged behind the others.
+  const hasAllMembers = participants.length === describeNewCluster(journal).members.size;
+  if (hasAllMembers && oldRevision !== undefined && oldRevision < revision) {
+    return [
+      `the old data ends at revision ${formatCount(oldRevision)}, before the restore point at ${formatCount(revision)}, ` +
+        'so the undo brings back an etcd that has lost data. To get that data back, recover from a backup again',
+    ];
+  }
+  if (undoPlan !== undefined || journal.hadData === false) return [];
+  if (bumpRevision === 0) {
     return [
       'the revision can go backwards, so restart the clients that watch this etcd, or they may miss changes',
     ];

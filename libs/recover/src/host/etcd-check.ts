@@ -14,18 +14,22 @@ export interface EtcdCheck {
   readonly clusterId?: string;
 }
 
+export interface EtcdCheckRequest {
+  readonly host: RecoverableMember;
+  /** The members of the other checked hosts, which must be voters. */
+  readonly others: readonly KnownMember[];
+  /** The old members that the recovery has left out. */
+  readonly leftBehind: readonly KnownMember[];
+}
+
 const SEE_LOG = 'Read the log of etcd there (`crictl logs` or `journalctl`).';
 
-/**
- * Checks from one host that all members answer and have equal hashes, and that no other known member runs a second cluster.
- *
- * @param known every member that was or should be in the cluster
- */
+/** Checks from one host that all members answer and have equal hashes, and that no other known member runs a second cluster. */
 export async function checkEtcd(
   context: HostContext,
-  host: RecoverableMember,
-  known: readonly KnownMember[],
+  { host, others, leftBehind }: EtcdCheckRequest,
 ): Promise<EtcdCheck> {
+  const known = [...others, ...leftBehind];
   const client = await connectToMember(context, { host }, { retryTimeoutMs: 0, others: true });
   if (client instanceof EtcdError) return { check: describeFailure(client) };
   try {
@@ -35,7 +39,9 @@ export async function checkEtcd(
     const strangers = known
       .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
       .map(formatMemberName);
-    if (strangers.length === 0) return { clusterId, check: await compareMembers(client, host.name) };
+    const otherNames = others.map(({ name }) => name);
+    if (strangers.length === 0)
+      return { clusterId, check: await compareMembers(client, host.name, otherNames) };
     const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: strangers.join(',') })}`;
     return {
       clusterId,
@@ -49,8 +55,12 @@ export async function checkEtcd(
   }
 }
 
-/** Checks that all voters answer, have no alarm, and have the same hash as the named one. */
-export async function compareMembers(client: EtcdClient, ownName: string): Promise<Check> {
+/** Checks that all voters answer, have no alarm, and have the same hash as the named one. `otherNames` must be voters too. */
+export async function compareMembers(
+  client: EtcdClient,
+  ownName: string,
+  otherNames: readonly string[] = [],
+): Promise<Check> {
   const voters = (await client.members()).filter(({ isLearner }) => !isLearner);
   const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
   const silent = voters.filter((_, at) => statuses[at] === undefined);
@@ -59,8 +69,9 @@ export async function compareMembers(client: EtcdClient, ownName: string): Promi
     return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
   const own = voters.find(({ name }) => name === ownName);
-  if (own === undefined)
-    return failedCheck(`${ownName} is not a voting member`, 'See `etcdctl member list`.');
+  const outsider = [ownName, ...otherNames].find((each) => !voters.some(({ name }) => name === each));
+  if (own === undefined || outsider !== undefined)
+    return failedCheck(`${outsider!} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
   if (alarms.length > 0) {
     return failedCheck(

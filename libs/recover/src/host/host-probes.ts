@@ -2,10 +2,8 @@ import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { describeError } from '@etcd-kloset/errors';
 import { findApiServer, readKubeconfig } from '@etcd-kloset/hosts';
-import { type KnownMember } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
-import { checkEtcd, type EtcdCheck } from './etcd-check.ts';
-import { type RecoverableMember } from './member-folders.ts';
+import { checkEtcd, type EtcdCheck, type EtcdCheckRequest } from './etcd-check.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 
 export const ADMIN_KUBECONFIG = '/etc/kubernetes/admin.conf';
@@ -13,7 +11,7 @@ const REQUEST_MS = 10_000;
 
 /** What the checks ask of one host, whether it is this machine or is reached over SSH. */
 export interface HostProbes {
-  checkEtcd(request: { host: RecoverableMember; known: readonly KnownMember[] }): Promise<EtcdCheck>;
+  checkEtcd(request: EtcdCheckRequest): Promise<EtcdCheck>;
   /** Undefined if the host has no API server or no admin kubeconfig. */
   findKubernetes(): Promise<KubernetesAddresses | undefined>;
   /** Sends a GET request to an API server, with the credentials of the admin kubeconfig. */
@@ -50,7 +48,7 @@ export function createHostProbes(context: HostContext): HostProbes {
     return stdout.match(/^etcd-\S+/gm) ?? [];
   };
   return {
-    checkEtcd: ({ host, known }) => checkEtcd(context, host, known),
+    checkEtcd: (request) => checkEtcd(context, request),
     async findKubernetes() {
       const credentials = await readKubeconfig(files, ADMIN_KUBECONFIG).catch((error: unknown) => {
         context.report.warn(describeError(error));
