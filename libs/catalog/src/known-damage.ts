@@ -2,14 +2,12 @@
 import { readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
-  type ClusterListing,
-  ignoreObjectError,
+  isSnapshotDamaged,
   listClusterObjects,
   readDamagedDigests,
   type Timeline,
 } from '@etcd-kloset/kloset';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { hasOlderVersions, listMissingObjects } from './missing-objects.ts';
 
 const READS_AT_ONCE = 16;
 
@@ -39,14 +37,4 @@ export async function findKnownDamage(
       segments.filter(({ digest }) => noted.has(digest)).map(({ id }) => id),
     ),
   ]);
-}
-
-async function isSnapshotDamaged(
-  cluster: Cluster,
-  listing: ClusterListing,
-  noted: ReadonlySet<string>,
-  id: string,
-): Promise<boolean> {
-  const damaged = await ignoreObjectError(listMissingObjects(cluster, listing, id, noted));
-  return damaged === undefined || !(await hasOlderVersions(cluster, damaged));
 }

@@ -17,11 +17,11 @@ import {
   readSummary,
   type SnapshotSummary,
   type UnreadableSnapshot,
+  listMissingObjects,
 } from '@etcd-kloset/kloset';
 import { type ChangeLogState, type FollowerLiveness, readChangeLogState } from './change-log-state.ts';
 import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { findExpiringLock } from './expiring-locks.ts';
-import { listMissingObjects } from './missing-objects.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,

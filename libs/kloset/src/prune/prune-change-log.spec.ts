@@ -10,6 +10,8 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterByName, type Cluster } from '../cluster/cluster-folder.ts';
 import { putSegment, putRetraction } from '../change-log/segment.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
+import { putDamageNote } from '../damage/damage-notes.ts';
 import { putMarker } from '../markers/markers.ts';
 import { applyForgetPlan, planForget } from '../retention/forget.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
@@ -44,11 +46,19 @@ const follow = (): Promise<string> =>
     clock.now,
   );
 /** Stores only the record of a snapshot, and returns its id. */
-async function record(): Promise<string> {
+async function record({ isDamaged = false, compactRevision = 0 } = {}): Promise<string> {
   const [id, time] = [newTimestampedId(clock.now), clock.now.toISOString()];
   const etcd = { clusterId: ETCD, members: [], alarms: [] };
-  await putRecord(cluster, { id, time, cluster: 'prod', revision: main, proof: 'proven', etcd });
+  await putRecord(
+    cluster,
+    { id, time, cluster: 'prod', revision: main, compactRevision, proof: 'proven', etcd },
+    isDamaged ? [{ kind: 'chunk', digest: 'a'.repeat(64), size: 100 }] : [],
+  );
   return id;
+}
+async function listRequiredBases(): Promise<string[]> {
+  const { decisions } = await planForget(cluster, { rules: { last: 1 } });
+  return decisions.filter(({ reasons }) => reasons.includes('followed')).map(({ snapshot }) => snapshot.id);
 }
 const left = async (): Promise<string[]> => (await listSegments(cluster)).map(({ id }) => id);
 async function run(options: PruneOptions = {}): Promise<PrunedCluster> {
@@ -168,9 +178,43 @@ describe('pruning the change log', () => {
       if (hour === 1) await spoil();
       pass(0.5);
     }
-    const { decisions } = await planForget(cluster, { rules: { last: 1 } });
-    const bases = decisions.filter(({ reasons }) => reasons.includes('followed'));
-    expect(bases.map(({ snapshot }) => snapshot.id)).toEqual([ids[0], ids[2]]);
+    expect(await listRequiredBases()).toEqual([ids[0], ids[2]]);
+  });
+
+  it.each(['snapshot', 'segment'])('keeps the first snapshot after a damaged %s', async (kind) => {
+    const ids: string[] = [];
+    for (let hour = 0; hour < 4; hour++) {
+      ids.push(await record({ isDamaged: kind === 'snapshot' && hour === 0 }));
+      pass(0.5);
+      await follow();
+      pass(0.5);
+    }
+    const [first] = await readSegmentOutlines(cluster, new Date(1), undefined);
+    if (kind === 'segment')
+      await putDamageNote(cluster, { type: 'damaged', objects: [first!.digest] }, clock.now);
+    expect(await listRequiredBases()).toEqual([ids[0], ids[1]]);
+  });
+
+  it('keeps the only intact snapshot that holds a revision of the change log', async () => {
+    const damaged = await record({ isDamaged: true });
+    pass(1);
+    await follow();
+    await follow();
+    const holder = await record();
+    pass(1);
+    await record({ compactRevision: main });
+    expect(await listRequiredBases()).toEqual([damaged, holder]);
+  });
+
+  it('keeps the segments after the last intact snapshot before the window', async () => {
+    await record();
+    const needed = await follow();
+    pass(5);
+    await record({ isDamaged: true });
+    pass(200);
+    const recent = await follow();
+    await run();
+    expect(await left()).toEqual([needed, recent]);
   });
 
   it('keeps segments while the first snapshot is still being taken', async () => {

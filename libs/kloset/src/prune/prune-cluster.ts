@@ -1,5 +1,7 @@
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { readDamagedDigests } from '../damage/damage-notes.ts';
+import { isSnapshotDamaged } from '../damage/missing-objects.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { listDeletionLists } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
@@ -103,6 +105,23 @@ async function pruneObjectsOfFullStore(run: PruneRun, folder: PruneListing, now:
   run.warnings.add('the store still rejects writes. A server may need a few minutes to notice freed space');
 }
 
+/** Returns the damaged snapshots after the last intact one. The recovery window needs the change log from that intact snapshot on. */
+async function findDamagedBases(
+  cluster: Cluster,
+  { chunk, table, markers, notes }: PruneListing,
+  oldestFirst: History['present'],
+): Promise<History['present']> {
+  if (oldestFirst.length < 2) return [];
+  const toSizes = (objects: PruneListing['chunk']): Map<string, number> =>
+    new Map(Array.from(objects, ([digest, { size }]) => [digest, size]));
+  const listing = { markers, chunks: toSizes(chunk), tables: toSizes(table) };
+  const corrupt = await readDamagedDigests(cluster, notes, () => undefined);
+  for (let index = oldestFirst.length - 1; index >= 0; index--)
+    if (!(await isSnapshotDamaged(cluster, listing, corrupt, oldestFirst[index]!.id)))
+      return oldestFirst.slice(index + 1);
+  return [];
+}
+
 async function deleteExpiredSegments(
   run: PruneRun,
   folder: PruneListing,
@@ -110,14 +129,18 @@ async function deleteExpiredSegments(
   now: Date,
 ): Promise<void> {
   const { keepFollowedMs: keepMs = KEEP_FOLLOWED_MS, massDeletion, dryRun, signal } = run.options;
-  const taken = history.present.filter(canBeBaseSnapshot).map(({ time }) => time);
+  const bases = history.present.filter(canBeBaseSnapshot);
+  const taken = bases.map(({ time }) => time);
   const window = { now, keepMs, taken, oldest: findOldestSnapshotTime(run, folder, history) };
   try {
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
+    const extended = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
+    const beforeWindow = bases.filter(({ time }) => +time <= +now - extended.keepMs);
+    const damaged = await findDamagedBases(run.cluster, folder, beforeWindow);
     run.followed = await pruneChangeLog(
       run.cluster,
-      await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal),
+      { ...extended, taken: bases.filter((each) => !damaged.includes(each)).map(({ time }) => time) },
       run.removals,
       options,
     );

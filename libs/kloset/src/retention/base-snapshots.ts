@@ -1,7 +1,11 @@
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
+import { spanOfSnapshot } from '../change-log/change-log-holes.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
+import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { readTimelines } from '../change-log/timelines.ts';
+import { readDamagedDigests } from '../damage/damage-notes.ts';
+import { isSnapshotDamaged } from '../damage/missing-objects.ts';
 
 /**
  * A restore replays at most a day of changes. The extra hour allows for daily snapshots that are not exactly
@@ -24,7 +28,7 @@ export function canBeBaseSnapshot({
 
 /**
  * Finds the snapshots that retention must keep so that the whole change log stays usable: the first one, the
- * first after each gap or rollback, and one per day.
+ * first after each gap, rollback or known damage, and one per day.
  *
  * @param oldestFirst the snapshots that can be a base
  * @param stays whether the retention policy keeps a snapshot anyway
@@ -33,26 +37,47 @@ export function canBeBaseSnapshot({
  */
 export async function findRequiredBaseSnapshots(
   cluster: Cluster,
+  listing: ClusterListing,
   oldestFirst: readonly SnapshotSummary[],
   stays: (id: string) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const bases = new Set<string>();
   if (oldestFirst.every(({ id }) => stays(id))) return bases;
+  const corrupt = await readDamagedDigests(cluster, listing.notes, () => undefined);
   for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
-    // The time of the last kept snapshot from which the change log leads to the current one.
-    let replayableSince = -Infinity;
+    const unusable = new Set(segments.filter(({ digest }) => corrupt.has(digest)).map(({ id }) => id));
+    // The last kept snapshot from which the change log leads to the current one. Its record is read only if a decision depends on it.
+    let base: { readonly summary: SnapshotSummary; isDamaged?: boolean } | undefined;
     for (const [index, summary] of snapshots.entries()) {
       const next = snapshots[index + 1];
       const target = next?.revision ?? Infinity;
       const successor = next ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
       const until = successor === undefined ? Infinity : Date.parse(successor.time);
+      // A repair may restore a corrupt segment, so its base snapshot is still needed.
       const plan = planReplay(summary, target, segments);
-      if (!stays(summary.id) && plan.segments.length > 0 && until - replayableSince > MAX_REPLAY_MS)
-        bases.add(summary.id);
-      if (stays(summary.id) || bases.has(summary.id)) replayableSince = Date.parse(summary.time);
-      if (plan.reached < target) replayableSince = -Infinity;
+      const isReplayed = plan.segments.length > 0;
+      if (!stays(summary.id) && (isReplayed || isLastWithLoggedRevision(summary, next, segments))) {
+        if (base !== undefined)
+          base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corrupt, base.summary.id);
+        if (base === undefined || base.isDamaged === true) bases.add(summary.id);
+        else if (isReplayed && until - Date.parse(base.summary.time) > MAX_REPLAY_MS) bases.add(summary.id);
+      }
+      if (stays(summary.id) || bases.has(summary.id)) base = { summary };
+      const { reached } = unusable.size === 0 ? plan : planReplay(summary, target, segments, unusable);
+      if (reached < target) base = undefined;
     }
   }
   return bases;
+}
+
+/** Whether a snapshot holds a revision of the change log that etcd had compacted before the next snapshot. */
+function isLastWithLoggedRevision(
+  summary: SnapshotSummary,
+  next: SnapshotSummary | undefined,
+  segments: readonly SegmentOutline[],
+): boolean {
+  const span = spanOfSnapshot(summary);
+  const end = Math.min(span.to, next === undefined ? Infinity : spanOfSnapshot(next).after);
+  return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, end));
 }

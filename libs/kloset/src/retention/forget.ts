@@ -141,14 +141,15 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       ],
     ]),
   );
-  const whole = present.filter(canBeBaseSnapshot);
+  const possibleBases = present.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
   const withHostFiles = present.findLast(({ worth, summary }) => worth > 0 && hasHostFiles(summary));
   if (withHostFiles !== undefined && !isKept(withHostFiles.id))
     reasonsById.set(withHostFiles.id, ['host-files']);
   for (const id of await findRequiredBaseSnapshots(
     cluster,
-    whole.map(({ summary }) => summary),
+    listing,
+    possibleBases.map(({ summary }) => summary),
     isKept,
     signal,
   ))

@@ -1,4 +1,5 @@
 import { clusterConfigObjectName, snapshotName } from '../format/object-names.ts';
+import { type NeededObject } from '../format/snapshot-map.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
@@ -35,10 +36,11 @@ export function forgedCluster(
 export async function putRecord(
   { store, ring, id }: Cluster,
   changes: Partial<SnapshotSummary> & Pick<SnapshotSummary, 'id' | 'cluster'>,
+  needs: readonly NeededObject[] = [],
 ): Promise<string> {
   const map = { tables: [], rowChunks: [], bucketChunks: [] };
   const name = snapshotName(id, changes.id);
-  await store.storage.put(name, encryptRecord(ring, id, sampleSummary(changes), map, []));
+  await store.storage.put(name, encryptRecord(ring, id, sampleSummary(changes), map, needs));
   return name;
 }
 

@@ -1,0 +1,62 @@
+import { type Cluster, type ClusterListing, readPlainRecord } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { chunkName, markerName, parseObjectName, tableName } from '../format/object-names.ts';
+import { resolveSnapshot } from '../snapshots/snapshots.ts';
+import { applyReplacementsToNeeds, readReplacements } from './replaced-object-markers.ts';
+
+type ObjectSizes = Pick<ClusterListing, 'markers' | 'chunks' | 'tables'>;
+
+/**
+ * Names the objects that a snapshot needs and that are missing or truncated, or the marker that records a permanent loss. It does not
+ * detect corruption.
+ *
+ * @param listing must have begun after the snapshot was committed
+ * @param corrupt digests of objects that count as missing, because a check found them corrupt
+ * @throws StorageError
+ */
+export async function listMissingObjects(
+  cluster: Cluster,
+  listing: ObjectSizes,
+  id: string,
+  corrupt: ReadonlySet<string> = new Set(),
+): Promise<string[]> {
+  const { markers } = listing;
+  if (
+    markers.incomplete.includes(id) &&
+    (await resolveSnapshot({ cluster, id, markers }, true)).loss !== undefined
+  )
+    return [markerName(cluster.id, 'incomplete', id)];
+  const { needs } = await readPlainRecord(cluster, id);
+  return applyReplacementsToNeeds(needs, await readReplacements(cluster, markers.replaced, { needs }))
+    .needs.filter(
+      ({ kind, digest, size }) =>
+        listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corrupt.has(digest),
+    )
+    .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
+}
+
+/** Whether a restore can do without these objects, because it reads the older version of one that was overwritten or deleted. */
+export async function hasOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
+  for (const name of names) {
+    const versions = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
+    const older = versions && (await ignoreObjectError(versions.list(name)));
+    if (older?.some(({ isCurrent }) => !isCurrent) !== true) return false;
+  }
+  return true;
+}
+
+/**
+ * Whether a listing or a check shows that a snapshot cannot be restored.
+ *
+ * @param corrupt digests of the objects that a check found corrupt
+ * @throws StorageError
+ */
+export async function isSnapshotDamaged(
+  cluster: Cluster,
+  listing: ObjectSizes,
+  corrupt: ReadonlySet<string>,
+  id: string,
+): Promise<boolean> {
+  const missing = await ignoreObjectError(listMissingObjects(cluster, listing, id, corrupt));
+  return missing === undefined || !(await hasOlderVersions(cluster, missing));
+}
