@@ -7,7 +7,7 @@ import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { type World } from './world.ts';
 
-/** Few keys, so that two histories often delete the same key at the same revision. */
+/** There are only a few keys, so that two histories often delete the same key at the same revision. */
 const KEYS = ['a', 'b', 'c', 'd', 'e'].map((name) => `/registry/configmaps/shop/${name}`);
 const REVISION_BUMP = 1000;
 
@@ -153,7 +153,7 @@ function chooseRollback(etcd: EtcdModel, { stepsBack, from }: EventOf<'roll back
   return { type: 'restore snapshot', period, clusterId, bump: from.includes('bump') ? REVISION_BUMP : 0 };
 }
 
-/** The memory of a process cannot be copied, so the follower is frozen, and a new one plays the machine that runs on. */
+/** The memory of a process cannot be copied, so the follower is frozen, and a new follower represents the machine that keeps running. */
 function saveMachine(world: World): void {
   const follower = world.followers.get(0);
   if (follower === undefined || follower.process.isPaused) return;

@@ -9,7 +9,7 @@ const follower = (random: Random): number => random.pick([0, 0, 0, 1]);
 const store = (random: Random): 'primary' | 'copy' => random.pick(['primary', 'primary', 'primary', 'copy']);
 /** A command in the background runs against a slow store, while the next events happen. */
 const inBackground = (random: Random): boolean => random.oneIn(5);
-/** How many operations ago etcd had the state. */
+/** Chooses an earlier state of etcd by the number of operations since then. */
 const stepsBack = (random: Random): number => random.between(0, random.pick([3, 10, 40]));
 const clockErrorSeconds = (random: Random): number =>
   random.pick([-2 * HOUR, -4 * MINUTE, -20, 0, 20, 4 * MINUTE, 2 * HOUR]);
@@ -163,15 +163,15 @@ function createEvent<Type extends keyof Generators>(
   return { type, ...GENERATORS[type][1](random) } as EventOf<Type> & HistoryEvent;
 }
 
-/** A rollback undoes a backup while a follower is away. Independent events meet in this order in fewer than 1 of 1,000 histories. */
+/** Generates a rollback that undoes a backup while a follower is disconnected. Independent events have this order in fewer than 1 of 1,000 histories. */
 function generateUnseenRollback(random: Random): HistoryEvent[] {
   const write = createEvent('write', random);
   // A paused follower still receives the writes in its socket's buffer, unless etcd has closed the connection.
-  const absence: HistoryEvent[] = random.oneIn(2)
+  const disconnection: HistoryEvent[] = random.oneIn(2)
     ? [{ type: 'cut follower from etcd', follower: 0 }]
     : [{ type: 'pause follower', follower: 0 }, createEvent('restart etcd', random)];
   return [
-    ...absence,
+    ...disconnection,
     write,
     createEvent('backup', random),
     { ...createEvent('roll back', random), stepsBack: random.between(1, write.count + 1) },

@@ -5,7 +5,10 @@ const HISTORIES = process.env['ETCD_KLOSET_ROUNDS'] ?? '100000';
 /** Shrinking a failure takes about a minute. */
 const TIMEOUT_MS = (MINUTES + 10) * 60_000;
 /** Rare combinations that once gave a wrong answer. A change to the generator can turn them into other histories. */
-const REGRESSION_SEEDS = [1000391, 2000281, 2000472, 2000475];
+const REGRESSION_SEEDS = [
+  1000391, 2000281, 2000472, 2000475, 2002441, 2002493, 2002608, 2002822, 2003015, 2003108, 2003111, 2003295,
+  2003400, 2003605, 2004233, 2004359, 2004636, 2004883,
+];
 
 describe('random histories', () => {
   it('pass with the seeds that once failed', async () => {

@@ -1,4 +1,4 @@
-/* Keeps the model honest: applies what happened to etcd in some histories to a real etcd, and compares all that the product can observe. */
+/* Validates the model: applies the operations of some histories to a real etcd, and compares everything that the product can observe. */
 import { cp, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { connectEtcd, type EtcdClient, EtcdError } from '@etcd-kloset/etcd';

@@ -38,6 +38,7 @@ for (; histories < total && process.uptime() < 60 * Number(options.minutes); his
   const seed = seedList[histories] ?? seedList[0]! + histories;
   const { violations, log, etcd } = await runHistory(seed, generateHistory(seed, Number(options.events)));
   if (options.log && violations.length === 0) console.log(`seed ${seed}\n${log.join('\n')}`);
+  if (violations.length > 0) console.log(`Seed ${seed} has failed.`);
   if (options.operations) console.log(`operations ${seed} ${JSON.stringify(etcd.operations)}`);
   for (const rule of new Set(violations.map((each) => each.rule)))
     failingSeeds.set(rule, [...(failingSeeds.get(rule) ?? []), seed]);

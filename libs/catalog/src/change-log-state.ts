@@ -1,4 +1,4 @@
-/* What the newest restore point of a cluster is, what lies beyond it, and whether the follower is alive. It needs no owner key. */
+/* Finds the newest restore point of a cluster, the stored changes beyond it, and whether the follower is alive. It needs no owner key. */
 import { describeDisagreement } from '@etcd-kloset/change-log';
 import {
   type Cluster,
@@ -49,7 +49,7 @@ export interface FollowerLiveness {
   readonly upToDateAt: Date;
   /** A running follower stores its next segment by this time, even on an idle cluster. Undefined if the follower was stopped. */
   readonly nextRecordBy: Date | undefined;
-  /** Whether the last segment is a heartbeat. The next one may then be minutes away, although a write would be stored in time. */
+  /** Whether the last segment is a heartbeat. The next one may then follow only after minutes, although a write would be stored in time. */
   readonly isIdle: boolean;
 }
 

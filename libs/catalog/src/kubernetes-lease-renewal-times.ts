@@ -52,13 +52,14 @@ async function readLeaseRenewals(
   const busiest = leases.sort((a, b) => b.version - a.version).slice(0, MAX_LEASES);
   const versions: KeyVersion[] = [];
   for (const { key } of busiest) versions.push(...(await view.versions(key)));
-  const held = versions.filter(({ isDeleted, modRevision }) => !isDeleted && modRevision >= from);
+  const leaseVersions = versions.filter(({ isDeleted, modRevision }) => !isDeleted && modRevision >= from);
   const renewals: Renewal[] = [];
   await view.read(
-    held,
+    leaseVersions,
     (at, value) => {
       const time = Date.parse(readRenewTime(value) ?? '');
-      if (!Number.isNaN(time)) renewals.push({ revision: held[at]!.modRevision, at: new Date(time) });
+      if (!Number.isNaN(time))
+        renewals.push({ revision: leaseVersions[at]!.modRevision, at: new Date(time) });
     },
     signal,
   );

@@ -100,7 +100,8 @@ export async function resolveRestorePoint(
         : revision !== undefined && isLatest
           ? await resolveRevision(named, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
-  const ofSnapshot = isLatest && isPointInTime ? [] : await listSnapshotWarnings(named);
+  const ofSnapshot =
+    isLatest && isPointInTime ? await listHiddenUnreadableRecords(named) : await listSnapshotWarnings(named);
   return {
     ...resolved,
     cluster,
@@ -108,7 +109,7 @@ export async function resolveRestorePoint(
   };
 }
 
-/** @param mayUseOlder whether an older snapshot may stand in for one whose record is corrupt */
+/** @param mayUseOlder whether an older snapshot may replace one whose record is corrupt */
 async function readNamedSummary(
   cluster: Cluster,
   id: string,
@@ -122,6 +123,16 @@ async function readNamedSummary(
     summary: older,
     warnings: [`the record of the latest snapshot, ${id}, cannot be read, so newer writes may be left out`],
   };
+}
+
+/** Warns about unreadable records after the last backup of the cluster. If a file was imported after them, none of them is `latest`. */
+async function listHiddenUnreadableRecords({ cluster, summary }: Named): Promise<string[]> {
+  if (summary.source === 'cluster' && summary.insteadOf === undefined) return [];
+  const { intact, unreadable } = await readSnapshotCatalog(cluster);
+  const live = intact.findLast(({ source, insteadOf }) => source === 'cluster' && insteadOf === undefined);
+  return unreadable
+    .filter(({ id }) => (live?.id ?? '') < id && id < summary.id)
+    .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
 }
 
 /**

@@ -55,6 +55,19 @@ export async function resolveRevision(
     return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
   }
 
+  // If a timeline was separated only by its readers, its first snapshot records up to which revision it continues its parent.
+  const {
+    parent,
+    etcd: { linkedRevision = 0 },
+  } = timeline.snapshots[0]!;
+  const common = earlier.find(({ range }) =>
+    range.snapshots.some((each) => each.id === parent && revision <= Math.min(each.revision, linkedRevision)),
+  );
+  if (current === undefined && common !== undefined)
+    return resolved(common.base, [
+      `revision ${revision} is taken from snapshot ${common.base.id} of an earlier timeline, which the current timeline continues`,
+    ]);
+
   // A backup of another cluster under the same name also starts a timeline, and this store may not hold that backup.
   const firstSnapshots = history.timelines
     .filter((each) => !isImport(each))

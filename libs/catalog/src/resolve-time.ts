@@ -164,8 +164,8 @@ function describeEnding(
       ? `${lastSeen}. If it was written to since, the follower has not stored that yet`
       : undefined;
   }
-  const isWorthIt = timeline.segments.length > 0 || next.first.insteadOf !== undefined;
-  return isWorthIt && +time < next.atMs
+  const isEndingKnown = timeline.segments.length > 0 || next.first.insteadOf !== undefined;
+  return isEndingKnown && +time < next.atMs
     ? `${lastSeen}, and had another history by ${new Date(next.atMs).toISOString()}. Writes in between are not stored`
     : undefined;
 }

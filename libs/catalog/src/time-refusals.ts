@@ -3,6 +3,7 @@ import {
   isObservation,
   listSegmentObjects,
   ignoreObjectError,
+  observedAtMs,
   type SnapshotSummary,
   type StoredHistory,
 } from '@etcd-kloset/kloset';
@@ -43,6 +44,15 @@ export async function refuseTime(unresolved: UnresolvedTime): Promise<PipelineEr
       'moment.ahead',
       `${requested} cannot be restored: ${damage}`,
       '`etcd-kloset check` shows how to repair the change log.',
+    );
+  const misdated = history.timelines
+    .flatMap(({ snapshots }) => snapshots)
+    .findLast((each) => observedAtMs(each) <= +time && +time < Date.parse(each.time));
+  if (misdated !== undefined)
+    return refusal(
+      'moment.no-times',
+      `${requested} cannot be restored, because the clocks disagreed: snapshot ${misdated.id} was taken at ${new Date(observedAtMs(misdated)).toISOString()} by the store's clock, but at ${misdated.time} by its host's clock`,
+      `If the store's clock was right, name snapshot ${misdated.id} without a time.`,
     );
   if (oldestRenewal !== undefined) {
     const from = oldestRenewal.toISOString();

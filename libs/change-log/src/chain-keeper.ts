@@ -63,7 +63,7 @@ export class ChainKeeper {
       return this.chain;
     await this.#state.pending.flush(signal);
     const { clusterId: etcdCluster } = client;
-    // Resuming would meet the same omission again.
+    // If the watch has omitted changes, a resumed watch would omit them again.
     const resume = this.break?.cause === 'omission' ? undefined : await this.#readResumePoint(etcdCluster);
     const stored = resume && (await this.#compareResumePoint(client, resume));
     if (stored instanceof RecentRevisions) {
@@ -101,12 +101,13 @@ export class ChainKeeper {
       return {
         after,
         cause: 'rollback',
-        reason: 'The etcd cluster id has changed: the cluster was restored or replaced.',
+        reason:
+          'The etcd cluster id has changed: the cluster has been restored or replaced, or has lost its data.',
       };
     // The backup of a base snapshot makes its own comparison with the store.
-    const end = timelineNumber === undefined ? undefined : await this.#readHistoryEnd();
+    const end = timelineNumber === undefined ? undefined : await this.#readHistoryEnd(etcdCluster);
     if (
-      end?.etcdCluster === etcdCluster &&
+      end !== undefined &&
       compareCheckpoints(end.checkpoints, received.checkpoints).sharedRevision < end.revision
     ) {
       const stored = await compareWithCluster(client, end, signal);
@@ -114,7 +115,7 @@ export class ChainKeeper {
     }
     const own = await compareWithCluster(client, received, signal);
     if (!(own instanceof RecentRevisions)) return own;
-    return end?.etcdCluster !== etcdCluster || end.timeline === timelineNumber
+    return end === undefined || end.timeline === timelineNumber
       ? undefined
       : { after, cause: 'new timeline', reason: `The store has continued with timeline ${end.timeline}.` };
   }
@@ -130,11 +131,13 @@ export class ChainKeeper {
   }
 
   /** @returns undefined if the store is unavailable */
-  #readHistoryEnd(): Promise<HistoryEnd | undefined> {
-    const reading = this.#inStore(readLatestHistoryEnd).catch((error: unknown) => {
-      if (!isKlosetError(error)) throw error;
-      return undefined;
-    });
+  #readHistoryEnd(etcdCluster: string): Promise<HistoryEnd | undefined> {
+    const reading = this.#inStore((cluster) => readLatestHistoryEnd(cluster, etcdCluster)).catch(
+      (error: unknown) => {
+        if (!isKlosetError(error) || error.code === 'key.ended') throw error;
+        return undefined;
+      },
+    );
     return withTimeoutOr(reading, STORE_WAIT_MS, () => undefined);
   }
 

@@ -22,9 +22,9 @@ export interface ChangeLogGap {
 }
 
 /** A segment whose rows differ from etcd's. */
-interface Differing extends Pick<StoredSegment, 'after' | 'to'> {
+interface DifferingSegment extends Pick<StoredSegment, 'after' | 'to'> {
   /** Whether its last revision matches nevertheless. A rollback cannot explain the difference then. */
-  readonly endsAlike: boolean;
+  readonly hasSameLastRow: boolean;
 }
 
 /** The state that a backup has read from etcd. */
@@ -47,10 +47,10 @@ export async function findDifferingSegments(
   cluster: Cluster,
   { etcdCluster, timeline, time, revision, compactRevision, rows }: ObservedRows,
   signal: AbortSignal | undefined,
-): Promise<readonly Differing[]> {
+): Promise<readonly DifferingSegment[]> {
   const compared: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
     found: number;
-    endsAlike: boolean;
+    hasSameLastRow: boolean;
   })[] = [];
   for await (const head of readSegmentHeaders(
     cluster,
@@ -58,12 +58,13 @@ export async function findDifferingSegments(
     signal,
   )) {
     const { after, to, crc, last } = head;
-    const isHeld =
+    const isComparable =
       head.etcdCluster === etcdCluster &&
       (head.timeline ?? timeline) === timeline &&
       after >= compactRevision &&
       to <= revision;
-    if (isHeld && crc !== undefined) compared.push({ after, to, crc, last, found: 0, endsAlike: false });
+    if (isComparable && crc !== undefined)
+      compared.push({ after, to, crc, last, found: 0, hasSameLastRow: false });
   }
   const first = Math.min(...compared.map(({ after }) => after));
   for (const { f64, u32, bytes, count } of compared.length === 0 ? [] : rows.batches()) {
@@ -75,7 +76,7 @@ export async function findDifferingSegments(
         if (main <= each.after || main > each.to) continue;
         each.found = combineCrc32c(each.found, u32[at + CRC]!, u32[at + LENGTH]!);
         if (main === each.to && u32[at + SUB] === 0)
-          each.endsAlike = bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) === each.last;
+          each.hasSameLastRow = bytes.toString('hex', (at + HASH) * 4, (at + HASH) * 4 + 16) === each.last;
       }
     }
   }

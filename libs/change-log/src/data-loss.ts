@@ -7,17 +7,13 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
-  ignoreObjectError,
   lastWriteTime,
   listClusterObjects,
   planReplay,
   readSegmentsAfter,
-  readSummary,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-
-/** How many snapshots are searched for the first one after the loss, or for a readable one before it. */
-const MAX_SNAPSHOTS_READ = 16;
+import { findFirstSummary, findLastUnambiguousBackup } from './find-backup.ts';
 
 export interface DataLoss {
   /** The first snapshot after the loss, and when it was taken. */
@@ -43,17 +39,9 @@ export async function findDataLoss(
   const { insteadOf, cluster: name } = summary;
   if (insteadOf === undefined) return undefined;
   const { snapshots } = await listClusterObjects(cluster, signal);
-  const findFirst = async (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) => {
-    for (const id of ids.slice(0, MAX_SNAPSHOTS_READ)) {
-      const found = await ignoreObjectError(readSummary(cluster, id), signal);
-      if (found !== undefined && matches(found)) return found;
-    }
-    return undefined;
-  };
-  const before = await findFirst(
-    snapshots.filter((id) => id <= insteadOf).reverse(),
-    (each) => each.insteadOf === undefined && each.source === 'cluster',
-  );
+  const findFirst = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
+    findFirstSummary(cluster, ids, matches, signal);
+  const before = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
   // An imported file does not say which etcd wrote it, so the last backup before it decides.
   const live =
     summary.source === 'cluster'

@@ -4,7 +4,7 @@ import { createLimiter } from '@etcd-kloset/timing';
 import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 import { resourceKind } from './write-activity-counter.ts';
 
-/** Further deletions count as ordinary ones, so that their segment does not wait for long. */
+/** Deletions beyond this limit count as ordinary deletions, so that their segment is not delayed. */
 const MAX_WAITING = 10_000;
 const REQUESTS_AT_ONCE = 4;
 

@@ -5,7 +5,7 @@
  * - A segment is stored only after a base snapshot of its timeline is stored.
  * - A segment holds consecutive revisions. After a gap or a rollback, the follower takes a new snapshot and starts a new chain.
  * - A recorded write time is never earlier than the write.
- * - A running follower stores a segment by the time that its last one names, even if nothing was written.
+ * - A running follower stores its next segment by the deadline that its last segment records, even if nothing was written.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
@@ -107,7 +107,7 @@ async function storeSegments(
       });
     } catch (error) {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
-      // A last heartbeat is not worth a failure.
+      // The follower does not fail at shutdown if only its last heartbeat cannot be stored.
       if (ended.aborted && pending.isEmpty) break;
       if (!isUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);

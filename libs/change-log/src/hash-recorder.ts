@@ -27,7 +27,7 @@ export class HashRecorder {
 
   /**
    * @param revision the last one that was received
-   * @param isUninterrupted whether the watch has run on since this call. Otherwise etcd may have answered about another history.
+   * @param isUninterrupted whether the watch has continued since this call. Otherwise etcd may have answered about another history.
    */
   collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
     if (this.#isCollecting || performance.now() - this.#checkedAt < this.#options.everyMs) return;

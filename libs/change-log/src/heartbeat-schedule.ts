@@ -1,10 +1,10 @@
 /** The watch asks etcd for its revision this often, so a heartbeat cannot be more frequent. */
 const MIN_DELAY_MS = 10_000;
 const MAX_DELAY_MS = 5 * 60_000;
-/** Allows for the next question to etcd, and for the upload. */
+/** This extra time allows for the next request to etcd, and for the upload. */
 const SLACK_MS = 30_000;
 
-/** Decides when the follower of an idle cluster stores a heartbeat: after one interval, and then ever less often. */
+/** Decides when the follower of an idle cluster stores a heartbeat: after one interval, and then at growing intervals. */
 export class HeartbeatSchedule {
   readonly #everyMs: number;
   /** Times of `performance.now()`. */

@@ -1,4 +1,4 @@
-/* Finds the newest thing that the store knows about a cluster's history, with a few requests. Every writer compares etcd with it. */
+/* Finds the end of a cluster's stored history with a few requests. Every writer compares etcd with it. */
 import {
   type Checkpoints,
   type Cluster,

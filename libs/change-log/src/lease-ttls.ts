@@ -3,7 +3,7 @@ import { type SegmentOutline } from '@etcd-kloset/kloset';
 import { emptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
 import { type WatchedRow } from './watch-events-to-rows.ts';
 
-/** A lease that is forgotten here is only requested again. */
+/** The follower remembers this many leases. If it forgets one, it asks etcd for the TTL again. */
 const MAX_REMEMBERED = 10_000;
 /** While this many requests are outstanding, the TTL of further leases stays unknown. */
 const MAX_OUTSTANDING = 256;

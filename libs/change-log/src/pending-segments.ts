@@ -30,7 +30,7 @@ export class PendingSegments {
   #expectedHashes: Promise<void> = Promise.resolve();
   readonly #clock: FollowerClock;
   readonly #heartbeats: HeartbeatSchedule;
-  /** Since when the watch has run, and when it last showed that the open segment is etcd's history. Times are by the store's clock. */
+  /** When the watch began, and when it last confirmed that the open segment is part of etcd's history. Both use the store's clock. */
   #contact: Pick<Liveness, 'connectedAt' | 'seenAt'> = {};
   /** The newest revision that etcd is known to have had, and when. */
   #head: { readonly revision: number; readonly atMs: number } | undefined;
@@ -117,7 +117,7 @@ export class PendingSegments {
     this.#open!.compacted = compacted;
   }
 
-  /** Keeps the open segment open briefly for requested hashes. On a quiet cluster, the next segment may be hours away. */
+  /** Keeps the open segment open briefly for requested hashes. On a quiet cluster, the next segment may be stored much later. */
   expectHashes(recorded: Promise<void>): void {
     this.#expectedHashes = recorded;
   }
@@ -165,8 +165,9 @@ export class PendingSegments {
   /** Closes the open segment even without changes, if that keeps the last time at which an ended watch was up to date. */
   #closeWithLastContact(): void {
     const open = this.#open;
-    const isNews = (open?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
-    if (isNews) this.#close(open!);
+    const hasUnrecordedContact =
+      (open?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
+    if (hasUnrecordedContact) this.#close(open!);
     else this.closeOpenSegment();
     if (this.#open !== undefined) this.#open.liveness = {};
   }

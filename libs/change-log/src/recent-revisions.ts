@@ -6,7 +6,7 @@ import { type ChangeLogGap } from './compare-segments.ts';
 import { type HistoryTail } from './history-end.ts';
 import { convertWatchEventsToRows, type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 
-/** One revision is not enough: two histories can delete the same key at the same revision. */
+/** Several revisions are compared, because two histories can delete the same key at the same revision. */
 export const COMPARED_REVISIONS = 16;
 
 /** The last revisions that a follower has received. */
@@ -59,7 +59,7 @@ export async function readRecentRevisions(
 
 /** Why a follower cannot continue a history. */
 export interface HistoryBreak extends ChangeLogGap {
-  /** `unconfirmed`: etcd is at the same revision, so no write is missing, but it has compacted the rows that could show it. */
+  /** `unconfirmed` means that etcd is at the same revision, but has compacted the rows that could prove that it has the same data. */
   readonly cause: 'rollback' | 'compaction' | 'unconfirmed' | 'omission' | 'new timeline';
 }
 
@@ -89,7 +89,7 @@ export async function compareWithCluster(
     return {
       after,
       cause: 'rollback',
-      reason: `The cluster was restored: its data up to revision ${after} differs from the stored data.`,
+      reason: `The cluster's data up to revision ${after} differs from the stored data: it has been restored, or has lost its data.`,
     };
   // Every history begins with the empty revision 1.
   if (sharedRevision === after || isHashEqual === true || after === 1) return recent;

@@ -12,6 +12,7 @@ import {
   requireCurrentEpoch,
   resolveSnapshot,
 } from '@etcd-kloset/kloset';
+import { findLastBackup } from './find-backup.ts';
 import { describeTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
 import { COMPARED_REVISIONS } from './recent-revisions.ts';
 import { type WatchedRow } from './watch-events-to-rows.ts';
@@ -72,11 +73,29 @@ export async function findResumePoint(
   };
 }
 
-/** @throws StorageError */
-export async function readLatestHistoryEnd(cluster: Cluster): Promise<HistoryEnd | undefined> {
+/**
+ * Finds the end of the stored history of one etcd cluster, even if another cluster has been backed up under the name since.
+ *
+ * @throws KlosetStoreError `key.ended`, because an old key cannot read the newest objects; StorageError
+ */
+export async function readLatestHistoryEnd(
+  cluster: Cluster,
+  etcdCluster: string,
+): Promise<HistoryEnd | undefined> {
+  const begun = new Date();
   const listing = await listClusterObjects(cluster);
+  await requireCurrentEpoch(cluster, {
+    epochs: listing.markers.epoch,
+    begun,
+    now: new Date(),
+    warn: () => undefined,
+  });
   const latest = await findLatestIntact(cluster, listing);
   const summary =
     latest && (latest.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latest.id))));
-  return readHistoryEnd(cluster, summary, listing.snapshots, undefined);
+  const own =
+    summary?.etcd.clusterId === etcdCluster
+      ? summary
+      : await findLastBackup(cluster, listing.snapshots, etcdCluster);
+  return own && readHistoryEnd(cluster, own, listing.snapshots, undefined);
 }

@@ -66,10 +66,10 @@ export async function verifyReplayAgainstRecordedHashes(
       ? undefined
       : hashes.find((each) => each.revision > revision && each.compactRevision <= known)?.revision;
   const extended = after === undefined ? undefined : await replayIfPossible(state, after, segments, signal);
-  const wanted = hashes.filter(
+  const surroundingHashes = hashes.filter(
     (each) => each.revision === before || (extended !== undefined && each.revision === after),
   );
-  const result = await compareHashes(extended ?? state, base, wanted, signal);
+  const result = await compareHashes(extended ?? state, base, surroundingHashes, signal);
   if (result.status === 'mismatch') return result;
   const verifiedUpTo = extended === undefined ? known : revision;
   return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };

@@ -39,14 +39,14 @@ export class ContactMonitor {
     return Math.floor(this.#clock.now() - (performance.now() - lostAt));
   }
 
-  /** Records that the watch begins anew. Its backlog accounts for an earlier loss of contact. */
+  /** Records that a new watch begins. An earlier loss of contact is cleared, because the watcher treats the backlog as late. */
   recordInterruption(): void {
     this.#interruptions++;
     this.#lostAt = undefined;
     this.#lastAnswer = this.#lastTick = performance.now();
   }
 
-  /** Returns a function that tells whether the watch has run on without a pause or a reconnection since this call. */
+  /** Returns a function that tells whether the watch has continued without a pause or a reconnection since this call. */
   watchInterruptions(): () => boolean {
     const before = this.#interruptions;
     return () => {

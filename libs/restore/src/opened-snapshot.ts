@@ -79,16 +79,17 @@ export async function requireUnambiguousName({
   }
   // A nearly empty snapshot is never offered first.
   const choices = 10 * summary.rows.total < (other?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
-  throw new KlosetStoreError(
-    'snapshot.ambiguous',
-    `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${before}`,
-    {
-      advice:
-        `Name the snapshot that you mean: ${choices.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
-        'if another cluster was backed up by mistake, give that one a name of its own.',
-      context: { snapshot: id, insteadOf },
-    },
-  );
+  // An imported file or an unreadable snapshot does not say which etcd it is from.
+  const message =
+    other?.source === 'cluster'
+      ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${before}`
+      : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${before}`;
+  throw new KlosetStoreError('snapshot.ambiguous', message, {
+    advice:
+      `Name the snapshot that you mean: ${choices.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
+      'if another cluster was backed up by mistake, give that one a name of its own.',
+    context: { snapshot: id, insteadOf },
+  });
 }
 
 /** Returns the refusal of {@link requireUnambiguousName} as a warning, for commands that continue anyway. */

@@ -18,7 +18,7 @@ export class HostProcess extends SimulatedProcess {
   /** The watches that this process has open, with the function that receives new states. */
   readonly watchers = new Set<(state: State | undefined) => void>();
   readonly stop = new AbortController();
-  /** A killed process may run on to release its memory, but it reaches nothing any more. */
+  /** A killed process may keep running to release its memory, but it can no longer reach etcd or a store. */
   isKilled = false;
   isCutFromEtcd = false;
   /** The store's time minus the wall clock at the last response. The S3 backend keeps this instead of asking again. */

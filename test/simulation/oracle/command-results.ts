@@ -1,9 +1,9 @@
-/* What the maintenance commands promise. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
+/* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
 import { type CheckResult } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
-import { findRestorableStates, type HeldPiece } from './inventory.ts';
+import { compareAge, findRestorableStates, type Piece, type StoredPiece } from './inventory.ts';
 import { StoreFacts } from './store-facts.ts';
 
 /** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */
@@ -49,7 +49,7 @@ export async function expectWindowKept(
 }
 
 /** A rollback that undoes no stored write need not start a timeline, so the base snapshot may be from an earlier era. */
-function isRestorableInAnyEra({ pieces }: StoreFacts, state: HeldPiece['state']): boolean {
+function isRestorableInAnyEra({ pieces }: StoreFacts, state: StoredPiece['state']): boolean {
   return findRestorableStates(
     pieces.map((piece) => ({ ...piece, era: 0 })),
     0,
@@ -119,7 +119,7 @@ export async function expectCheckResult(
     world.report('check reports damage in an intact store', messages);
 }
 
-/** A repair from a copy brings back the segments that the copy has. */
+/** A repair from a copy restores the segments that the copy has. */
 export async function expectRepaired(
   world: World,
   fromCopy: boolean,
@@ -143,12 +143,23 @@ export async function expectRepaired(
     world.report('repair --from leaves a lost segment', missing.id);
 }
 
+/** A prune deletes the oldest segments up to a later snapshot, and leaves no record. The loss of such a segment looks the same. */
+function looksExpired({ pieces, livePieces }: StoreFacts, lost: Piece): boolean {
+  const isOldest = !livePieces.some(
+    (each) => each.kind === 'segment' && each.era === lost.era && compareAge(each, lost) < 0,
+  );
+  return (
+    isOldest && pieces.some(({ kind, observedAt }) => kind === 'snapshot' && observedAt > lost.observedAt)
+  );
+}
+
 /** Returns the lost objects whose absence keeps an intact later segment from being restored. */
 function findLostSegments(facts: StoreFacts) {
   const { world, store, pieces } = facts;
   return store.storage.written.filter(({ name, damagedAt }) => {
     const lost = world.inventory.pieces.get(name.split('/').at(-1)!);
     if (damagedAt === undefined || store.storage.objects.has(name) || lost?.kind !== 'segment') return false;
+    if (looksExpired(facts, lost)) return false;
     const [now, repaired] = [
       facts.restorableStates(lost.era),
       findRestorableStates([...pieces, { ...lost, isIntact: true }], lost.era),

@@ -1,11 +1,16 @@
 /*
  * Works out which states of the model each store holds, and which of them must be restorable.
  *
- * The product's code only decodes what an object claims to hold, at the moment when it is written. Which state that is comes from what
+ * The product's code only decodes what an object claims to hold, when the object is written. The oracle identifies the state from what
  * the model showed to the writer. No timeline number, time or catalog function of the product is used.
  */
 import { zstdDecompressSync } from 'node:zlib';
-import { decryptRecordSummary, openSegment, parseSnapshotRecord } from '@etcd-kloset/kloset';
+import {
+  decryptRecordSummary,
+  openSegment,
+  parseSnapshotRecord,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { checksumRows } from '../model/encoding.ts';
 import { type State, statesAfter } from '../model/etcd-model.ts';
 import { type StoredObject } from '../model/memory-storage.ts';
@@ -24,13 +29,17 @@ export interface Piece {
   readonly isForeign: boolean;
   /** Whether the store had no other readable snapshot of a running cluster when this snapshot was taken. */
   readonly isFirst?: boolean;
+  /** Whether the backup warned that the name may refer to another cluster, or that etcd has lost its data. */
+  readonly hasWarned?: boolean;
+  /** How far the clock of the backup's host was ahead. */
+  readonly clockErrorMs?: number;
   /** A file whose time says nothing about its content. */
   readonly isUndated: boolean;
   /** The states that a follower with a correct clock received as they were written. */
   readonly timelyStates: readonly State[];
 }
 
-export interface HeldPiece extends Piece {
+export interface StoredPiece extends Piece {
   readonly isIntact: boolean;
 }
 
@@ -77,7 +86,7 @@ export class Inventory {
     }
   }
 
-  /** @param claims of the product, only for the log */
+  /** @param claims what the product recorded about the piece. They are only logged. */
   #add(world: World, piece: Piece | undefined, claims: object): void {
     if (piece === undefined) return;
     const { id, kind, states, state, era } = piece;
@@ -100,11 +109,11 @@ export class Inventory {
   }
 
   /** Lists the pieces whose objects exist, in the order in which etcd had their states. Forgotten snapshots are left out. */
-  list(store: SimulatedStore): HeldPiece[] {
+  list(store: SimulatedStore): StoredPiece[] {
     const { objects } = store.storage;
     const isIntact = (name: string): boolean =>
       objects.has(name) && objects.get(name)!.damagedAt === undefined;
-    const held = new Map<string, HeldPiece>();
+    const found = new Map<string, StoredPiece>();
     for (const object of objects.values()) {
       if (
         objects.has(object.name.replace('/snapshots/', '/forgotten/')) &&
@@ -113,14 +122,14 @@ export class Inventory {
         continue;
       for (const { id, needs } of this.#placements.get(object) ?? []) {
         const piece = this.pieces.get(id);
-        if (piece === undefined || held.get(id)?.isIntact === true) continue;
-        held.set(id, {
+        if (piece === undefined || found.get(id)?.isIntact === true) continue;
+        found.set(id, {
           ...piece,
           isIntact: [object.name, ...needs].every(isIntact) && !this.isRevoked(store, object),
         });
       }
     }
-    return [...held.values()].sort(compareAge);
+    return [...found.values()].sort(compareAge);
   }
 }
 
@@ -131,7 +140,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 function describeSnapshot(
   world: World,
   { writer }: StoredObject,
-  { id, revision }: { id: string; revision: number },
+  { id, revision, insteadOf }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
   const { state, era, at, disk } =
@@ -150,6 +159,8 @@ function describeSnapshot(
     isFirst: !world.inventory
       .list(world.stores.primary)
       .some(({ kind, isIntact, observedAt }) => kind === 'snapshot' && isIntact && observedAt < at),
+    hasWarned: insteadOf !== undefined,
+    clockErrorMs: Math.max(0, writer.clockErrorMs),
     isUndated: file?.isDated === false,
     timelyStates: [],
   };
@@ -197,7 +208,7 @@ function describeSegment(
 }
 
 /** Returns the states of an era that an intact snapshot holds, or that intact segments lead to from one. */
-export function findRestorableStates(pieces: readonly HeldPiece[], era: number): Set<State> {
+export function findRestorableStates(pieces: readonly StoredPiece[], era: number): Set<State> {
   const usable = pieces.filter((piece) => piece.era === era && piece.isIntact && !piece.isForeign);
   const snapshots = usable.filter(({ kind }) => kind === 'snapshot');
   const reachable = new Set(snapshots.map(({ state }) => state));

@@ -26,19 +26,21 @@ interface Expectation {
 /** What must be true for a message to be given, by the cause that it names. */
 const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question) => boolean])[] = [
   [
-    /may refer to two clusters/,
+    /may refer to two clusters:/,
     (facts) => facts.hasForeignBackup || (facts.hasDataLoss && facts.openDataLoss === undefined),
   ],
   [
     /imported file without any keys/,
     ({ pieces }) => pieces.some(({ kind, state }) => kind === 'import' && state.keys.size === 0),
   ],
-  [/lost its data/, (facts) => facts.hasDataLoss],
+  [/two clusters, or etcd may have lost its data/, (facts) => facts.hasForeignBackup || facts.hasDataLoss],
+  [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
     /is (corrupt|damaged)|was lost|lost or corrupt|permanently lost/,
     (facts) => facts.damagedObjects(/./).length > 0,
   ],
+  [/the clocks disagreed/, ({ pieces }) => pieces.some(({ clockErrorMs = 0 }) => clockErrorMs > 0)],
   [/differs from etcd|does not match the hash|hold different data/, () => false],
   [
     /Without continuous backup/,
@@ -122,7 +124,7 @@ function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string):
   if (/may refer to two clusters|lost its data/.test(refusal)) return kind !== '--time';
   if (/imported file without any keys/.test(refusal) && kind === 'latest') return true;
   if (!/^(object|seal|storage)\.|^snapshot\.incomplete/.test(code)) return false;
-  // `latest` alone means one snapshot. For other restore points, an older snapshot can stand in once the damage is known.
+  // `latest` alone means one snapshot. For other restore points, the product must use an older snapshot once the damage is known.
   return kind === 'latest'
     ? facts.damagedObjects(SNAPSHOT_OBJECTS).length > 0
     : facts.hasUncheckedDamage(SNAPSHOT_OBJECTS);
@@ -132,7 +134,7 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
   if (time instanceof Date) return expectAtTime(facts, time.getTime());
   const { pieces, newest, newestRestorable } = facts;
   const isEarlier = (state: State): boolean => facts.hadState(state, 0, scheduler.now);
-  // A file is right if it is at least as new as the rest. So is the only cluster that the store knows.
+  // An imported file is a right answer if it is at least as new as the other pieces, or if the store has no piece of the running cluster.
   const tips = pieces
     .filter(
       (piece) =>
@@ -169,19 +171,21 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
   const ofEra = facts.livePieces.filter((piece) => piece.era === era && piece.isIntact);
   const segments = ofEra.filter(({ kind }) => kind === 'segment');
   const isTimely = segments.some(({ timelyStates }) => timelyStates.includes(disk.state));
+  // If the clocks of a host and the store disagree, the store cannot show which was right. Only the later time is certain.
   const isDated =
     isTimely ||
     ofEra.some(
-      ({ kind, state, observedAt }) =>
-        kind === 'snapshot' && state === disk.state && observedAt < timeMs - PRECISION_MS,
+      ({ kind, state, observedAt, clockErrorMs = 0 }) =>
+        kind === 'snapshot' && state === disk.state && observedAt + clockErrorMs < timeMs - PRECISION_MS,
     );
   const hasNextWrite = segments.some(({ states }) =>
     states.some((state) => state.parent === disk.state && restorable.has(state)),
   );
-  // Nothing says when an era ended, so its last stored write stands for the time up to the next era.
+  // The store does not record when an era ended, so its last stored write is the answer for every time up to the next era.
   const isBeforeDataLoss = facts.openDataLoss?.era === era + 1 && ofEra.at(-1)?.state === disk.state;
   const isUnambiguous =
     !facts.hasForeignBackup &&
+    !(facts.hasDataLoss && facts.wasOvertaken(era)) &&
     !facts.isAfterDataLoss(disk.state, era) &&
     (!facts.hasDataLoss || (facts.openDataLoss?.era ?? -1) > era);
   const mustAnswer =

@@ -1,16 +1,16 @@
 import { isAncestorOrSelf, type Period, type State, stateAt, statesAfter } from '../model/etcd-model.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
-import { findRestorableStates, type HeldPiece, type Piece } from './inventory.ts';
+import { findRestorableStates, type StoredPiece, type Piece } from './inventory.ts';
 
 /** What is true of one store at one time, according to the model. */
 export class StoreFacts {
   readonly world: World;
   readonly store: SimulatedStore;
   /** All pieces in the store, oldest first. */
-  readonly pieces: readonly HeldPiece[];
+  readonly pieces: readonly StoredPiece[];
   /** The pieces that were read from the running cluster. */
-  readonly livePieces: readonly HeldPiece[];
+  readonly livePieces: readonly StoredPiece[];
   readonly #restorable = new Map<number, Set<State>>();
 
   constructor(world: World, store: SimulatedStore) {
@@ -26,7 +26,7 @@ export class StoreFacts {
   }
 
   /** The piece with the newest stored write, whether or not it can be restored. */
-  get newest(): HeldPiece | undefined {
+  get newest(): StoredPiece | undefined {
     return this.livePieces.at(-1);
   }
 
@@ -56,7 +56,15 @@ export class StoreFacts {
 
   /** Whether the other cluster had the name first, as far as the store knew. */
   get hasForeignOwner(): boolean {
-    return this.pieces.some((piece) => piece.isForeign && piece.isFirst);
+    const isFirstForeign = ({ isForeign, isFirst }: Piece): boolean => isForeign && isFirst === true;
+    if (this.pieces.some(isFirstForeign)) return true;
+    // After its first snapshot was forgotten, that cluster keeps the name if the last backup of our cluster has warned about that.
+    const all = [...this.world.inventory.pieces.values()];
+    const first = all.findIndex(isFirstForeign);
+    const ownBackups = all
+      .slice(first + 1)
+      .filter(({ kind, isForeign }) => kind === 'snapshot' && !isForeign);
+    return first !== -1 && ownBackups.at(-1)?.hasWarned !== false;
   }
 
   isOwnerOfName(state: State): boolean {
@@ -67,7 +75,7 @@ export class StoreFacts {
     return this.world.etcd.period.era > 0;
   }
 
-  /** Whether any stored piece has none of the keys that an earlier one began with, or nothing stored can show that it has. */
+  /** Whether a stored piece lacks the first keys of an earlier piece, or shares no key version with anything that was stored before it. */
   get hasDataLoss(): boolean {
     const own = [...this.world.inventory.pieces.values()].filter(({ isForeign }) => !isForeign);
     return own.some(
@@ -77,13 +85,20 @@ export class StoreFacts {
     );
   }
 
-  /** Whether a state lacks the data of a piece from an earlier era. It must then be restored only by an explicit choice. */
+  /** Whether a state lacks the data of a piece or an imported file from an earlier era. It must then be restored only by an explicit choice. */
   isAfterDataLoss(state: State, era: number): boolean {
-    return this.livePieces.some((piece) => piece.era < era && hasLostData(piece.state, state));
+    return [...this.world.inventory.pieces.values()].some(
+      (piece) => !piece.isForeign && piece.era < era && hasLostData(piece.state, state),
+    );
+  }
+
+  /** Whether a snapshot of a later era was stored while the store had no snapshot yet. Its backup could not detect a data loss. */
+  wasOvertaken(era: number): boolean {
+    return this.livePieces.some((piece) => piece.era > era && piece.isFirst === true);
   }
 
   /** The snapshot that shows that the cluster has lost the data of the store's first piece, unless an operator has accepted that. */
-  get openDataLoss(): HeldPiece | undefined {
+  get openDataLoss(): StoredPiece | undefined {
     const snapshots = this.livePieces.filter(({ kind, isIntact }) => kind === 'snapshot' && isIntact);
     const [before, latest] = [snapshots.findLast(({ era }) => era < snapshots.at(-1)!.era), snapshots.at(-1)];
     const first = snapshots.find(({ state }) => hasData(state));
@@ -123,7 +138,7 @@ export class StoreFacts {
   }
 
   /** Whether an intact segment continues from a state that cannot be restored, although a snapshot of an earlier state exists. */
-  hasHoleAfter(base: HeldPiece): boolean {
+  hasHoleAfter(base: StoredPiece): boolean {
     const restorable = this.restorableStates(base.era);
     return this.livePieces.some(
       ({ kind, era, isIntact, state }) =>

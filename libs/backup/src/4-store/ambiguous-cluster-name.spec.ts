@@ -1,9 +1,13 @@
+import { readdir, rm } from 'node:fs/promises';
+import path from 'node:path';
 import { acknowledge, newClusterConfirmation, ownerRing, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
   bindStorageMethods,
-  buildEtcdFile,
+  buildBboltFile,
+  encodeRow,
   makeTestStore,
+  OTHER_BUCKETS,
   ScratchFolder,
   type TestStore,
   type Write,
@@ -38,6 +42,16 @@ const rows = (name: string, from: number, to: number): Write[] =>
     value: 'v'.repeat(50),
   }));
 
+/** The row that a restore with a revision bump leaves. It has no value at all. */
+const BUMP: Write = { main: 1000, key: '', value: '' };
+
+function buildFile(writes: readonly Write[]): Buffer {
+  const key = writes.map((each) =>
+    each === BUMP ? ([encodeRow(each)[0], Buffer.alloc(0)] as const) : encodeRow(each),
+  );
+  return buildBboltFile({ ...OTHER_BUCKETS, key });
+}
+
 interface Backup {
   readonly isNewCluster?: boolean;
   readonly minutesLater?: number;
@@ -56,7 +70,7 @@ async function backUp(
   const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
   const warnings: string[] = [];
   const sink = createLocalSink(cluster, threads);
-  const { draft, loadTable } = await draftFile(cluster, scratch, buildEtcdFile(writes), sink, {
+  const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes), sink, {
     startedAt: time,
     isNewCluster,
     warnings,
@@ -64,6 +78,17 @@ async function backUp(
     facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId } },
   });
   return commitDraft(cluster, draft, (sequence) => sink.storedOf(sequence), { now, loadTable });
+}
+
+const objectPath = (name: string): string => path.join(test.folder, 'clusters', test.cluster.id, name);
+
+/** Stores a snapshot before a data loss and one after it, and deletes the tables of the first. */
+async function loseDataAndTables(): Promise<SnapshotSummary> {
+  const prod = await backUp('a', rows('prod', 10, 200));
+  const tables = await readdir(objectPath('tables'));
+  expect((await backUp('a', rows('new', 5, 20))).insteadOf).toBe(prod.id);
+  for (const table of tables) await rm(objectPath(`tables/${table}`));
+  return prod;
 }
 
 const latest = () => openSnapshot(test.cluster.store, ownerRing(test.bundle), 'latest', 'prod');
@@ -114,6 +139,12 @@ describe('a name that is used for another cluster', () => {
     expect((await backUp('c', rows('again', 10, 120), { minutesLater: 20 })).insteadOf).toBeUndefined();
   });
 
+  it('becomes ambiguous if the old cluster is backed up again after --new-cluster', async () => {
+    await backUp('a', rows('prod', 10, 200));
+    const rebuilt = await backUp('b', rows('rebuilt', 10, 150), { isNewCluster: true });
+    expect((await backUp('a', rows('prod', 10, 210))).insteadOf).toBe(rebuilt.id);
+  });
+
   it('is detected when a cluster restarts empty with the same id after losing its disk', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     const empty = await backUp('a', []);
@@ -130,6 +161,49 @@ describe('a name that is used for another cluster', () => {
     // Each cluster builds on its own previous snapshot.
     expect(clone.rows.new).toBe(10);
     expect((await backUp('a', rows('prod', 10, 225))).insteadOf).toBeUndefined();
+  });
+});
+
+describe('a data loss', () => {
+  it('is reported with the last readable snapshot if the newest one before the loss is missing', async () => {
+    const readable = await backUp('a', rows('prod', 10, 200));
+    const missing = await backUp('a', rows('prod', 10, 210));
+    await backUp('a', []);
+    await rm(objectPath(`snapshots/${missing.id}`));
+    const { warnings } = await backUp('a', rows('new', 2, 8));
+    expect(warnings).toContainEqual(
+      expect.stringMatching(`^etcd lost its data.*etcd-kloset recover ${readable.id} .*--time now`),
+    );
+    expect(warnings.join()).not.toContain('two clusters');
+  });
+
+  it.each([0, 10])(
+    'is detected if only the row of a revision bump is left, with %i new rows',
+    async (count) => {
+      const prod = await backUp('a', [BUMP, ...rows('prod', 1001, 1020)]);
+      expect((await backUp('a', [BUMP, ...rows('new', 1001, 1001 + count)])).insteadOf).toBe(prod.id);
+    },
+  );
+
+  it('is named as a possible cause if no snapshot from before the loss can be read', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await backUp('a', []);
+    await rm(objectPath(`snapshots/${prod.id}`));
+    expect((await backUp('a', rows('new', 2, 8))).warnings.join()).toContain(
+      'or etcd may have lost its data',
+    );
+    await expect(latest()).rejects.toThrow('or etcd may have lost its data');
+  });
+
+  it('is not cleared by a new cluster id while the tables from before the loss are unreadable', async () => {
+    const prod = await loseDataAndTables();
+    expect((await backUp('b', rows('new', 5, 30))).insteadOf).toBe(prod.id);
+    await expect(latest()).rejects.toMatchObject({ code: 'snapshot.ambiguous' });
+  });
+
+  it('is cleared by a restore under a new cluster id while those tables are unreadable', async () => {
+    await loseDataAndTables();
+    expect((await backUp('b', rows('prod', 10, 205))).insteadOf).toBeUndefined();
   });
 });
 

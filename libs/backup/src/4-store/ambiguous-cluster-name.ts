@@ -1,10 +1,14 @@
-import { mapConcurrently } from '@etcd-kloset/timing';
-import { findDataLoss, isSameEtcd, type RowOverlap } from '@etcd-kloset/change-log';
+import {
+  findDataLoss,
+  findLastBackup,
+  findLastUnambiguousBackup,
+  isSameEtcd,
+  type RowOverlap,
+} from '@etcd-kloset/change-log';
 import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
-  isBackdatedId,
   newClusterConfirmation,
   observedAtMs,
   readAcknowledgements,
@@ -24,7 +28,7 @@ import { type CompareRows } from './row-overlap.ts';
  * resolves it with --new-cluster, or the other cluster has not been backed up for a week.
  */
 
-/** How many earlier snapshots are searched for one of a cluster that reappears. */
+/** How many earlier snapshots are searched for one whose rows can be read. */
 const MAX_SNAPSHOTS_SEARCHED = 16;
 /** A cluster that has not been backed up for this long loses its claim to the name. */
 const CLAIM_EXPIRY_MS = 7 * 24 * 60 * 60 * 1000;
@@ -37,7 +41,7 @@ const MIN_SURVIVING_SHARE = 0.01;
 export interface OwnParent extends ReadParent {
   /** The latest snapshot, if another cluster took it after this cluster's last backup. */
   readonly rival?: SnapshotSummary | undefined;
-  /** The latest snapshot, if it is ambiguous and the last unambiguous one is the parent instead. */
+  /** Set if the latest snapshot may belong to another cluster. The parent is then the last snapshot that was not ambiguous. */
   readonly ambiguous?: SnapshotSummary | undefined;
 }
 
@@ -51,21 +55,18 @@ export async function chooseParentFromSameCluster(
   clusterId: string | undefined,
   warn: (sentence: string) => void,
 ): Promise<OwnParent> {
-  const latest = read.snapshot?.summary;
-  const other = latest?.etcd.clusterId;
-  if (latest === undefined || other === undefined || clusterId === undefined || other === clusterId)
-    return read;
+  const newest = read.snapshot?.summary;
+  if (newest === undefined || clusterId === undefined) return read;
+  // An imported file does not say which etcd wrote it, so the last backup decides.
+  const latest =
+    newest.etcd.clusterId === undefined ? await findLastBackup(cluster, read.listing.snapshots) : newest;
+  if (latest === undefined || latest.etcd.clusterId === clusterId) return read;
   if (latest.insteadOf !== undefined) {
     const certain = await readFirstReadableParent(cluster, [{ id: latest.insteadOf }], read, warn);
     return certain.snapshot === undefined ? read : { ...certain, ambiguous: latest };
   }
-  const before = read.listing.snapshots
-    .filter((id) => id < latest.id && !isBackdatedId(id))
-    .slice(-MAX_SNAPSHOTS_SEARCHED);
-  const summaries = await mapConcurrently(before.reverse(), 4, (id) =>
-    ignoreObjectError(readSummary(cluster, id)),
-  );
-  const own = summaries.find((each) => each?.etcd.clusterId === clusterId);
+  const before = read.listing.snapshots.filter((id) => id < latest.id);
+  const own = await findLastBackup(cluster, before, clusterId);
   if (own === undefined) return read;
   const parent = await readFirstReadableParent(cluster, [{ id: own.id }], read, warn);
   return parent.snapshot === undefined ? read : { ...parent, rival: latest };
@@ -93,7 +94,7 @@ export async function findLastUnambiguousSnapshotId(
   { rival, ambiguous, listing }: Pick<OwnParent, 'rival' | 'ambiguous' | 'listing'>,
 ): Promise<string | undefined> {
   const { insteadOf } = previous;
-  /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data stands in for it. */
+  /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data is compared instead. */
   const descendsFrom = async (id: string, summary?: SnapshotSummary): Promise<boolean | undefined> => {
     for (const each of listing.snapshots
       .filter((other) => other <= id)
@@ -118,10 +119,10 @@ export async function findLastUnambiguousSnapshotId(
     (rival && newcomer.isRolledBack ? await descendsFrom(rival.id, rival) : undefined) ??
     (ambiguous === undefined || (await descendsFrom(ambiguous.id, ambiguous)) === false);
   if (rival !== undefined) {
-    // One switch back may be an undone restore. The name is ambiguous only if the two clusters keep alternating.
-    const isByTurns = rival.parent !== undefined && rival.parent < previous.id;
-    if (descends && insteadOf === undefined) return isByTurns ? rival.id : undefined;
-    return (await descendsFrom(rival.id, rival)) === true ? undefined : rival.id;
+    // One switch back may be an undone restore, unless the two clusters keep alternating or have no data in common.
+    const isSwitchBack = descends && insteadOf === undefined;
+    if (isSwitchBack && (await hasSwitchedBack(cluster, rival, previous))) return rival.id;
+    return ((await descendsFrom(rival.id, rival)) ?? isSwitchBack) ? undefined : rival.id;
   }
   if (insteadOf === undefined) return descends ? undefined : previous.id;
   const certain = await ignoreObjectError(readSummary(cluster, insteadOf));
@@ -129,10 +130,53 @@ export async function findLastUnambiguousSnapshotId(
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
   const overlap = certain && (await newcomer.compareRows(certain));
-  // If that snapshot cannot be read, a doubt about an imported file passes only to a snapshot that has the file's rows.
+  // If that snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only if the two share rows.
   const dependsOnFile = overlap === undefined && previous.source === 'file';
   if (dependsOnFile && (await newcomer.compareRows(previous))?.sharedRows === 0) return undefined;
   return overlap !== undefined && isRestoredFrom(newcomer, certain!, overlap) ? undefined : insteadOf;
+}
+
+/**
+ * Returns an earlier backup that was still running when the first snapshot of a name was stored. The two were never compared, so the
+ * next snapshot is compared with both.
+ */
+export async function findOvertakenBackup(
+  cluster: Cluster,
+  previous: SnapshotSummary,
+  snapshotIds: readonly string[],
+): Promise<SnapshotSummary | undefined> {
+  if (previous.parent !== undefined || previous.source !== 'cluster' || previous.copiedFrom !== undefined)
+    return undefined;
+  const earlier = await findLastBackup(
+    cluster,
+    snapshotIds.filter((id) => id < previous.id),
+  );
+  return earlier?.parent === undefined ? earlier : undefined;
+}
+
+/** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `overtaken`, so a lower Raft index shows a rollback in between. */
+export function compareWithOvertakenBackup(
+  cluster: Cluster,
+  newcomer: Newcomer,
+  previous: SnapshotSummary,
+  overtaken: SnapshotSummary,
+  listing: OwnParent['listing'],
+): Promise<string | undefined> {
+  const isRolledBack =
+    newcomer.isRolledBack || (previous.etcd.raftIndex ?? Infinity) < (overtaken.etcd.raftIndex ?? 0);
+  return findLastUnambiguousSnapshotId(cluster, { ...newcomer, isRolledBack }, overtaken, { listing });
+}
+
+/** Whether the rival's backup was a switch back too, so that it built on its own earlier snapshot. */
+async function hasSwitchedBack(
+  cluster: Cluster,
+  { parent, etcd }: SnapshotSummary,
+  previous: SnapshotSummary,
+): Promise<boolean> {
+  if (parent === undefined || parent >= previous.id) return false;
+  // The parent is also older if `previous` was still being taken when the rival's backup began.
+  const summary = await ignoreObjectError(readSummary(cluster, parent));
+  return summary === undefined || summary.etcd.clusterId === etcd.clusterId;
 }
 
 /** A cluster keeps its claim to the name while its follower runs, even without a new snapshot. */
@@ -187,18 +231,20 @@ export async function warnAboutAmbiguousName(
   { cluster, warn }: Observer & { readonly cluster: Cluster },
   { clusterName: name, etcd }: { readonly clusterName: string; readonly etcd: SnapshotSummary['etcd'] },
   certain: string,
+  snapshotIds: readonly string[],
 ): Promise<void> {
-  const earlier = await ignoreObjectError(readSummary(cluster, certain));
-  if (earlier?.source === 'cluster' && isSameEtcd(earlier, { etcd })) {
-    const command = suggestCommand('recover', [certain], { cluster: name, time: 'now' });
+  const earlier = await findLastUnambiguousBackup(cluster, snapshotIds, certain);
+  if (earlier !== undefined && isSameEtcd(earlier, { etcd })) {
+    const command = suggestCommand('recover', [earlier.id], { cluster: name, time: 'now' });
     warn?.(
-      `etcd lost its data: ${name} no longer has the keys of snapshot ${certain}. To recover the last write before the loss, run ` +
+      `etcd lost its data: ${name} no longer has the keys of snapshot ${earlier.id}. To recover the last write before the loss, run ` +
         `\`${command}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
     );
     return;
   }
+  const orLoss = earlier === undefined ? ', or etcd may have lost its data' : '';
   warn?.(
-    `the name ${name} may refer to two clusters: this one, and that of snapshot ${certain}. Both are kept, and \`restore latest\` asks which one you mean. ` +
+    `the name ${name} may refer to two clusters${orLoss}: this snapshot does not continue snapshot ${certain}. Both are kept, and \`restore latest\` asks which one you mean. ` +
       `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,
   );
 }

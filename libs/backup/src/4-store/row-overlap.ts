@@ -16,6 +16,7 @@ import {
   CRC,
   FLAGS,
   FLAG_TOMBSTONE,
+  LENGTH,
   MAIN,
   REVISION_KEY_SIZE,
   ROW_F64,
@@ -41,7 +42,7 @@ export function createRowComparison(
   const results = new Map<string, Promise<RowOverlap | undefined>>();
   const compare: CompareRows = async (snapshot) => {
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
-    const { count: olderRows, last } = countRowsUpTo(rows, snapshot.revision);
+    const { count: olderRows, placeholders, last } = countRowsUpTo(rows, snapshot.revision);
     const sizes = {
       storedRows: isEmpty(snapshot) ? 0 : snapshot.rows.total,
       storedRevision: snapshot.revision,
@@ -49,7 +50,13 @@ export function createRowComparison(
     };
     // Nearly always, the deduplication has just found all of these rows in the parent.
     if (olderRows === 0 || (snapshot.id === parent.summary?.id && sawAll && knownRows === olderRows))
-      return { ...sizes, sharedRows: olderRows, sharedRevision: last, hasDiverged: false };
+      return {
+        ...sizes,
+        olderRows: olderRows - placeholders,
+        sharedRows: olderRows - placeholders,
+        sharedRevision: last,
+        hasDiverged: false,
+      };
     const shared = await ignoreObjectError(findSharedRows(cluster, snapshot, rows, parent, signal), signal);
     return shared && { ...sizes, ...shared };
   };
@@ -66,22 +73,28 @@ function isEmpty({ rows, buckets }: SnapshotSummary): boolean {
   );
 }
 
+/** Whether a row is the one that a revision bump leaves. Any two databases that were bumped to one revision have the same such row. */
+function isPlaceholder(u32: Uint32Array, row: number): boolean {
+  return u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
+}
+
 function countRowsUpTo(
   rows: RowSequence,
   revision: number,
-): { readonly count: number; readonly last: number } {
-  const found = { count: 0, last: 0 };
-  for (const { f64, count } of rows.batches()) {
+): { readonly count: number; readonly placeholders: number; readonly last: number } {
+  const found = { count: 0, placeholders: 0, last: 0 };
+  for (const { f64, u32, count } of rows.batches()) {
     for (let row = 0; row < count; row++) {
       if (f64[row * ROW_F64 + MAIN]! > revision) return found;
       found.last = f64[row * ROW_F64 + MAIN]!;
       found.count++;
+      if (isPlaceholder(u32, row)) found.placeholders++;
     }
   }
   return found;
 }
 
-/** Deletions do not count as shared, because unrelated histories can have the same ones. */
+/** Deletions and placeholders do not count as shared, because unrelated histories can have the same ones. */
 async function findSharedRows(
   cluster: Cluster,
   { id, revision, compactRevision }: SnapshotSummary,
@@ -110,8 +123,11 @@ async function findSharedRows(
       // A member may not have finished a compaction, so an additional old row proves nothing.
       if (!block || order() > 0) found.hasDiverged ||= main > compactRevision;
       else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) found.hasDiverged = true;
-      else if (block.tombstone[index] === 0)
-        [found.sharedRows, found.sharedRevision] = [found.sharedRows + 1, main];
+      else if (block.tombstone[index] === 0) {
+        found.sharedRevision = main;
+        if (isPlaceholder(u32, row)) found.olderRows--;
+        else found.sharedRows++;
+      }
     }
   }
   return found;

@@ -17,7 +17,9 @@ import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
 import {
+  compareWithOvertakenBackup,
   findLastUnambiguousSnapshotId,
+  findOvertakenBackup,
   isNewClusterConfirmed,
   type OwnParent,
   warnAboutAmbiguousName,
@@ -120,7 +122,8 @@ export async function draftRecord(
     // A concurrent backup may have stored a higher revision of the same history.
     const isLinked =
       (link?.linkedRevision ?? 0) > 0 && found.verdict.proof === 'proven' && parent.read.rival === undefined;
-    if (insteadOf !== undefined) await warnAboutAmbiguousName(options, options.facts, insteadOf);
+    if (insteadOf !== undefined)
+      await warnAboutAmbiguousName(options, options.facts, insteadOf, parent.listing.snapshots);
     else if (!isLinked)
       warnIfOtherCluster(options, options.facts, parent.read.rival ?? parent.summary, found);
   }
@@ -192,7 +195,7 @@ async function compareChangeLogWithSnapshot(
   const { cluster, facts, signal } = options;
   const { sequence: rows, revision, compactRevision } = found;
   if (rows === undefined) return;
-  const held = {
+  const observed = {
     etcdCluster: etcd.clusterId,
     timeline: etcd.timeline,
     time: facts.time,
@@ -200,10 +203,10 @@ async function compareChangeLogWithSnapshot(
     compactRevision,
     rows,
   };
-  for (const { after, to, endsAlike } of await findDifferingSegments(cluster, held, signal)) {
+  for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observed, signal)) {
     // Retract only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
-    const isWrong = endsAlike && found.verdict.proof === 'proven';
+    const isWrong = hasSameLastRow && found.verdict.proof === 'proven';
     const reason =
       `the change log from revision ${after + 1} to ${to} differs from the data in etcd` +
       (isWrong
@@ -239,7 +242,8 @@ async function resolveUnambiguousSnapshot(
     return undefined;
   const isContinued =
     link !== undefined && link.linkedRevision > 0 && link.timeline === previous.etcd.timeline;
-  if (isContinued && previous.insteadOf === undefined && parent.read.rival === undefined) return undefined;
+  const overtaken = await findOvertakenBackup(cluster, previous, parent.listing.snapshots);
+  if (isContinued && (previous.insteadOf ?? parent.read.rival ?? overtaken) === undefined) return undefined;
   const compareWithStored: CompareRows = (snapshot) =>
     sequence && end
       ? compareWithSnapshotAndChangeLog(
@@ -259,7 +263,9 @@ async function resolveUnambiguousSnapshot(
     rows,
     compareRows: compareWithStored,
   };
-  const certain = await findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read);
+  const certain =
+    (await findLastUnambiguousSnapshotId(cluster, newcomer, previous, parent.read)) ??
+    (overtaken && (await compareWithOvertakenBackup(cluster, newcomer, previous, overtaken, parent.listing)));
   return certain === undefined || (await isNewClusterConfirmed(cluster, certain)) ? undefined : certain;
 }
 

@@ -295,7 +295,9 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       const other = follow();
       await until(async () => (await listSnapshots([test.cluster])).snapshots.length > before, 'a backup');
       await other.stop();
-      expect(other.said.join('\n')).toMatch(/The cluster was restored.*Taking a full snapshot/);
+      expect(other.said.join('\n')).toMatch(
+        /differs from the stored data: it has been restored, or has lost its data.*Taking a full snapshot/,
+      );
     }
   });
 
@@ -311,7 +313,9 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     await writeTransaction('current');
     const follower = follow();
     await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
-    expect(follower.said.join('\n')).toMatch(/The cluster was restored.*Taking a full snapshot/);
+    expect(follower.said.join('\n')).toMatch(
+      /differs from the stored data: it has been restored, or has lost its data.*Taking a full snapshot/,
+    );
     const { snapshots } = await listSnapshots([test.cluster]);
     expect(snapshots.map(({ summary }) => summary.etcd.timeline)).toEqual([1, 2]);
   });

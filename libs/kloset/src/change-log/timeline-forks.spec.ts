@@ -62,6 +62,19 @@ describe('two segments with the same timeline number and revision', () => {
     expect(await readRestorableSegments()).toEqual([current]);
   });
 
+  it('are both dropped if a later segment continues other rows', async () => {
+    await putTransaction('undone', 1000);
+    await putTransaction('undone', 2000);
+    const seenAt = Date.parse(BASE.time) + 3000;
+    const current = await putSegment(
+      cluster,
+      { etcdCluster: 'a1', timeline: 1, after: 3, to: 4, times: [], before: 1, connectedAt: seenAt, seenAt },
+      encodeRawRows([{ main: 4, key: 'c', value: 'current' }]),
+      new Date(seenAt),
+    );
+    expect(await readRestorableSegments()).toEqual([current]);
+  });
+
   it('are separated if the base snapshot was observed between them', async () => {
     await putTransaction('undone', -1000, 'other');
     const current = await putTransaction('current', 1000);

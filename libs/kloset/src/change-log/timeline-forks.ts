@@ -50,7 +50,7 @@ class PieceList {
     return this;
   }
 
-  /** Returns the pieces that reach a revision. Of the many that end there on an idle cluster, one is enough. */
+  /** Returns the pieces that reach a revision. On an idle cluster many pieces end at that revision, and only the last of them is returned. */
   findReaching(revision: number): HistoryPiece[] {
     const found: HistoryPiece[] = [];
     for (let index = this.pieces.length - 1; (this.#highest[index] ?? -1) >= revision; index--) {
@@ -94,7 +94,7 @@ export async function separateForks(
     // The follower of version 0.2 did not compare etcd with the snapshots that were taken while it was disconnected.
     if (isSegment(piece))
       return piece.connectedAt === undefined ? findDifferingSnapshots(cluster, earlier, piece, signal) : [];
-    // A segment that another continues is judged through that one. Version 0.2 compared snapshots without recording it.
+    // If a later segment continues a segment, only the later one is compared. Version 0.2 compared snapshots without recording it.
     const unseen = earlier.filter(
       (each) =>
         lastRevisionOf(each) > linked &&
@@ -123,7 +123,13 @@ export async function separateForks(
     if (resumed !== undefined) lists.push(...lists.splice(lists.indexOf(resumed.add(piece)), 1));
     else if (!isSegment(piece)) lists.push(new PieceList().add(piece));
     else {
-      const undone = current.extract((each) => conflicts.includes(each) || isBeyondFork(each, piece));
+      // Two followers store the same revisions, and the search for conflicts stops at the first of them.
+      const undone = current.extract(
+        (each) =>
+          conflicts.includes(each) ||
+          isBeyondFork(each, piece) ||
+          (lastRevisionOf(each) === piece.after && contradicts(each, piece)),
+      );
       if (undone.every(isSegment)) current.undone.push(...undone);
       else
         lists.splice(

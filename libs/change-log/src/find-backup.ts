@@ -1,0 +1,65 @@
+/* Searches the most recent snapshots of a name for a backup that a new one can be compared with. */
+import {
+  type Cluster,
+  ignoreObjectError,
+  isBackdatedId,
+  readSummary,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+
+const MAX_SNAPSHOTS_READ = 16;
+
+/**
+ * Returns the snapshot that `insteadOf` names. If that snapshot is unreadable or an imported file, it returns the last readable backup
+ * before it. A later snapshot of the same etcd that lacks this backup's data shows a data loss.
+ *
+ * @param snapshotIds the ids of all snapshots of the cluster, in order
+ * @throws StorageError; the signal's reason
+ */
+export function findLastUnambiguousBackup(
+  cluster: Cluster,
+  snapshotIds: readonly string[],
+  insteadOf: string,
+  signal?: AbortSignal,
+): Promise<SnapshotSummary | undefined> {
+  return findFirstSummary(
+    cluster,
+    snapshotIds.filter((id) => id <= insteadOf).reverse(),
+    (each) => each.insteadOf === undefined && each.source === 'cluster',
+    signal,
+  );
+}
+
+/**
+ * Returns the last readable snapshot that was taken from a running cluster. Only the most recent snapshots are searched.
+ *
+ * @param snapshotIds in order
+ * @param etcdCluster the cluster id that the snapshot must have. Default: any
+ * @throws StorageError
+ */
+export function findLastBackup(
+  cluster: Cluster,
+  snapshotIds: readonly string[],
+  etcdCluster?: string,
+): Promise<SnapshotSummary | undefined> {
+  return findFirstSummary(
+    cluster,
+    snapshotIds.filter((id) => !isBackdatedId(id)).reverse(),
+    ({ etcd }) => etcd.clusterId !== undefined && etcd.clusterId === (etcdCluster ?? etcd.clusterId),
+    undefined,
+  );
+}
+
+/** Returns the first readable summary that matches. It gives up after a few. */
+export async function findFirstSummary(
+  cluster: Cluster,
+  ids: readonly string[],
+  matches: (each: SnapshotSummary) => boolean,
+  signal: AbortSignal | undefined,
+): Promise<SnapshotSummary | undefined> {
+  for (const id of ids.slice(0, MAX_SNAPSHOTS_READ)) {
+    const found = await ignoreObjectError(readSummary(cluster, id), signal);
+    if (found !== undefined && matches(found)) return found;
+  }
+  return undefined;
+}
