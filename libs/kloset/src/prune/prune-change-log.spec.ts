@@ -46,9 +46,9 @@ const follow = (): Promise<string> =>
     clock.now,
   );
 /** Stores only the record of a snapshot, and returns its id. */
-async function record({ isDamaged = false, compactRevision = 0 } = {}): Promise<string> {
+async function record({ isDamaged = false, compactRevision = 0, clusterId = ETCD } = {}): Promise<string> {
   const [id, time] = [newTimestampedId(clock.now), clock.now.toISOString()];
-  const etcd = { clusterId: ETCD, members: [], alarms: [] };
+  const etcd = { clusterId, members: [], alarms: [] };
   await putRecord(
     cluster,
     { id, time, cluster: 'prod', revision: main, compactRevision, proof: 'proven', etcd },
@@ -204,6 +204,19 @@ describe('pruning the change log', () => {
     pass(1);
     await record({ compactRevision: main });
     expect(await listRequiredBases()).toEqual([damaged, holder]);
+  });
+
+  it('keeps the last snapshot of an ended timeline if it has writes that the change log lacks', async () => {
+    const first = await record();
+    pass(1);
+    await follow();
+    main++;
+    pass(1);
+    const last = await record();
+    pass(1);
+    main += 1_000_000_000;
+    await record({ clusterId: '1111111111111111', compactRevision: main });
+    expect(await listRequiredBases()).toEqual([first, last]);
   });
 
   it('keeps the segments after the last intact snapshot before the window', async () => {

@@ -28,7 +28,8 @@ export function canBeBaseSnapshot({
 
 /**
  * Finds the snapshots that retention must keep so that the whole change log stays usable: the first one, the
- * first after each gap, rollback or known damage, and one per day.
+ * first after each gap, rollback or known damage, and one per day. It also finds a timeline's last snapshot if that
+ * has writes that the follower did not store, for example just before etcd lost its data.
  *
  * @param oldestFirst the snapshots that can be a base
  * @param stays whether the retention policy keeps a snapshot anyway
@@ -63,6 +64,9 @@ export async function findRequiredBaseSnapshots(
         if (base === undefined || base.isDamaged === true) bases.add(summary.id);
         else if (isReplayed && until - Date.parse(base.summary.time) > MAX_REPLAY_MS) bases.add(summary.id);
       }
+      const hasLastWrites =
+        next === undefined && segments.length > 0 && segments.every(({ to }) => to < summary.revision);
+      if (hasLastWrites && !stays(summary.id)) bases.add(summary.id);
       if (stays(summary.id) || bases.has(summary.id)) base = { summary };
       const { reached } = unusable.size === 0 ? plan : planReplay(summary, target, segments, unusable);
       if (reached < target) base = undefined;
