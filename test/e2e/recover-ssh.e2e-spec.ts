@@ -150,6 +150,11 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
       stdout: expect.stringContaining('--ssh cp1 --rejoin cp3') as string,
     });
 
+    expect(await recover(...ALL, '--check', '--check-timeout', '1s')).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/FAILED +etcd +cp3 is not a voting member/) as string,
+    });
+
     three.switchOn();
     const rejoin = ['--ssh', 'cp1', '--rejoin', 'cp3', '--yes'];
     expect(await runUntilOutput('step 3 of ', words(...rejoin), environment)).toBe(true);
