@@ -357,6 +357,7 @@ spec:
             runbook: docs/runbook.md#klosetreplicadown
 
         - alert: KlosetMaintenanceNeverRan
+          # kloset_drill_overdue has a sample for each cluster that is to be drilled. Its value does not matter here.
           expr: |
             (max by (job) (up{job="etcd-kloset-store-keeper"}) unless on () kloset_maintenance_timestamp_seconds)
               or (max by (job) (up{job="etcd-kloset-drill-worker"}) and on () kloset_drill_overdue unless on () kloset_drill_passed)
