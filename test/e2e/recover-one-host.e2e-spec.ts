@@ -258,7 +258,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     ]);
     const { stdout } = await recover(snapshot, '--time', 'now', ...cluster);
     expect(await host.get('key 7')).toBe('kept');
-    expect((await recover('--undo', '--dry-run')).stderr).toContain('brings back an etcd that has lost data');
+    expect((await recover('--undo', '--dry-run')).stderr).toContain('returns to an etcd that has lost data');
 
     const forget = ['forget', '--keep-last', '9', ...cluster];
     expect(await runCommand(forget)).toMatchObject({ code: 1 });

@@ -246,7 +246,7 @@ export {
   readMarkers,
   requireIntactMarker,
 } from './markers/markers.ts';
-export { hasOlderVersions, isSnapshotDamaged, listMissingObjects } from './damage/missing-objects.ts';
+export { hasOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
 export { readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
 export {
   type StoredKeyFile,

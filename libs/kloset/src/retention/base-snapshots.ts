@@ -5,7 +5,7 @@ import { planReplay } from '../change-log/replay-plan.ts';
 import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { readTimelines } from '../change-log/timelines.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
-import { isSnapshotDamaged } from '../damage/missing-objects.ts';
+import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 
 /**
  * A restore replays at most a day of changes. The extra hour allows for daily snapshots that are not exactly

@@ -176,7 +176,7 @@ export function listUndoWarnings(
   if (hasAllMembers && oldRevision !== undefined && oldRevision < revision) {
     return [
       `the old data ends at revision ${formatCount(oldRevision)}, before the restore point at ${formatCount(revision)}, ` +
-        'so the undo brings back an etcd that has lost data. To get that data back, recover from a backup again',
+        'so the undo returns to an etcd that has lost data. To restore that data, recover from a backup again',
     ];
   }
   if (undoPlan !== undefined || journal.hadData === false) return [];

@@ -1,8 +1,8 @@
 import { type Cluster, type ClusterListing, readPlainRecord } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { chunkName, markerName, parseObjectName, tableName } from '../format/object-names.ts';
-import { resolveSnapshot } from '../snapshots/snapshots.ts';
-import { applyReplacementsToNeeds, readReplacements } from './replaced-object-markers.ts';
+import { resolveSnapshot } from './snapshots.ts';
+import { applyReplacementsToNeeds, readReplacements } from '../damage/replaced-object-markers.ts';
 
 type ObjectSizes = Pick<ClusterListing, 'markers' | 'chunks' | 'tables'>;
 
