@@ -167,12 +167,10 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     async prepare(site) {
       site.configureStore({ maintenance: { checkWithin: '1d' } });
       await site.backUp();
+      // Only the first check reads all data. A check that follows it at once reads almost nothing new.
+      await flipBit(site.listObjects('chunks')[0]!);
     },
     services: ['store-keeper'],
-    async cause(site) {
-      await flipBit(site.listObjects('chunks')[0]!);
-      await site.call('POST', '/v1/stores/main/maintenance/check');
-    },
     async remedy(site) {
       await flipBit(site.listObjects('chunks')[0]!);
       await site.call('POST', '/v1/stores/main/maintenance/check');
