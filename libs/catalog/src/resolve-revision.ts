@@ -55,7 +55,8 @@ export async function resolveRevision(
     return resolved(certain!.base, [(await findNameAmbiguity({ cluster, summary: doubted }))!]);
   }
 
-  // If a timeline was separated only by its readers, its first snapshot records up to which revision it continues its parent.
+  // The current timeline may share its beginning with an earlier one. Its first snapshot records in `linkedRevision` up to which
+  // revision its rows matched the stored history, so its parent snapshot can serve those revisions.
   const {
     parent,
     etcd: { linkedRevision = 0 },

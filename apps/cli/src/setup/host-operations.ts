@@ -31,7 +31,7 @@ export interface UnitState {
 export function createSetupOperations(context: HostContext) {
   const recovery = createHostOperations(context);
   return {
-    /** This is the lock of `recover`, so neither command changes a host under the other. */
+    /** `setup` and `recover` share this lock, so they never change a host at the same time. */
     lock: (operator: string) => recovery.lock(operator),
     unlock: recovery.unlock,
     inspectInstallation: () => inspectInstallation(context),

@@ -1,7 +1,13 @@
 /* Gives `setup` its hosts: this machine, or those of `--ssh`. The rest of the command treats both alike. */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { runOnAll, unreachableError, type WaitNotices, withSshHosts } from '@etcd-kloset/recover';
+import {
+  describeOperator,
+  runOnAll,
+  unreachableError,
+  type WaitNotices,
+  withSshHosts,
+} from '@etcd-kloset/recover';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type setupOptions } from '../commands/setup.ts';
@@ -34,8 +40,7 @@ export async function withHosts<Result>(
 ): Promise<Result> {
   const { options, environment, report, signal, waits, ask } = session;
   const inspect = async ({ name, run }: Pick<Host, 'name' | 'run'>): Promise<Host> => {
-    if (options.check !== true)
-      await run.lock(`${environment['SUDO_USER'] ?? environment['USER'] ?? 'a user'}@${hostname()}`);
+    if (options.check !== true) await run.lock(describeOperator(environment));
     const installation = await run.inspectInstallation();
     const { files } = installation;
     return {

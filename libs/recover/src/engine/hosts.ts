@@ -1,8 +1,8 @@
 /* Gives the engine its hosts: this machine, or those of `--ssh`. The rest of the engine treats both alike. */
-import { hostname } from 'node:os';
 import path from 'node:path';
 import { formatNameList, UsageError } from '@etcd-kloset/errors';
 import { RecoverError } from '../errors.ts';
+import { describeOperator } from '../host/host-lock.ts';
 import { createHostOperations, type HostOperations } from '../host/host-operations.ts';
 import { type HostFacts } from '../host/inspect-host.ts';
 import { runOnAll } from '../run-on-all.ts';
@@ -96,7 +96,7 @@ async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>
       `${formatNameList(duplicates.map(({ name }) => name))} are the same host.`,
       'Name each host once.',
     );
-  const operator = `${process.env['SUDO_USER'] ?? process.env['USER'] ?? 'a user'}@${hostname()}`;
+  const operator = describeOperator(process.env);
   await runOnAll(session, hosts, ({ run }) => run.lock(operator));
 }
 

@@ -2,6 +2,7 @@
  * Keeps a second `recover` off a host, even while the first only waits for confirmation. The lock is an abstract Unix
  * socket, which the kernel releases however the process ends. It tells everyone who connects who holds it.
  */
+import { hostname } from 'node:os';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
@@ -81,4 +82,9 @@ function lockedError(holder: LockHolder | undefined): RecoverError {
   return new RecoverError('recover.under-way', `${describeHolder(holder)} is running on this host`, {
     advice: 'Nothing was changed. Wait until it has finished, or ask its operator to cancel it.',
   });
+}
+
+/** Names the person who takes a host's lock, for the message that a second operator gets. */
+export function describeOperator(environment: Readonly<Record<string, string | undefined>>): string {
+  return `${environment['SUDO_USER'] ?? environment['USER'] ?? 'a user'}@${hostname()}`;
 }

@@ -59,7 +59,7 @@ async function readArchive(file: string): Promise<ProgramArchive> {
  * @throws RecoverError `recover.no-tool`
  */
 export async function listOwnProgramFiles(): Promise<Map<string, string>> {
-  // All parts of the bundled program are in one folder, and this code is one of them.
+  // The build puts all scripts into one folder, so this module's folder is the program's folder.
   const folder = import.meta.dirname;
   if (!existsSync(path.join(folder, 'etcd-kloset.js'))) {
     throw new RecoverError(
