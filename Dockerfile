@@ -46,12 +46,12 @@ COPY libs/kloset/package.json libs/kloset/
 COPY libs/kubernetes/package.json libs/kubernetes/
 COPY libs/mvcc/package.json libs/mvcc/
 COPY libs/notify/package.json libs/notify/
-COPY libs/pipeline/package.json libs/pipeline/
 COPY libs/platform/package.json libs/platform/
 COPY libs/recover/package.json libs/recover/
 COPY libs/replication/package.json libs/replication/
 COPY libs/restore/package.json libs/restore/
 COPY libs/restore-plan/package.json libs/restore-plan/
+COPY libs/snapshot-io/package.json libs/snapshot-io/
 COPY libs/storage/package.json libs/storage/
 COPY libs/testing/package.json libs/testing/
 COPY libs/timing/package.json libs/timing/

@@ -31,7 +31,7 @@ const testBody =
   "CallExpression:matches([callee.name='it'], [callee.callee.object.name='it'], [callee.property.name='it']) > :function > BlockStatement";
 /** The feature libraries, lowest first. Each one may import only those before it. */
 const features = [
-  'pipeline',
+  'snapshot-io',
   'change-log',
   'restore',
   'backup',
@@ -215,6 +215,10 @@ export default tseslint.config(
             'MemberExpression[object.name=/^(it|test|describe)$/][property.name=/^(skip|only|todo)$/]',
           message:
             'Declare prerequisites with `needs` or `describeWith`, which fail in CI instead of skipping.',
+        },
+        {
+          selector: ':matches(ObjectExpression > SpreadElement, JSXSpreadAttribute) > ObjectExpression',
+          message: 'Write the properties directly. A spread turns off the check for excess properties.',
         },
         {
           selector: `${testBody} > IfStatement ReturnStatement:not(${testBody} :function ReturnStatement)`,

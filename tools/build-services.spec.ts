@@ -38,7 +38,7 @@ describe('the bundle of a service', () => {
       [],
     );
     expect(packages).toContain('fast-safe-stringify');
-    expect(existsSync(path.join(dist, 'pipeline-thread.js'))).toBe(false);
+    expect(existsSync(path.join(dist, 'worker-thread.js'))).toBe(false);
   });
 
   it('rejects an old Node version before it imports any other code', async () => {
@@ -60,7 +60,7 @@ describe('the bundle of a service', () => {
       'threads',
       path.join(root, 'libs/backup/src/spec-support/make-many-chunks.ts'),
     );
-    expect(listExternalPackages([outputs['pipeline-thread.js']!])).toEqual(new Set(['@node-rs/crc32']));
+    expect(listExternalPackages([outputs['worker-thread.js']!])).toEqual(new Set(['@node-rs/crc32']));
     // The thread's heap limit forces garbage collection between chunks. Without the limit, memory grows to 1
     // GiB.
     const { stdout } = await promisify(execFile)(process.execPath, [path.join(dist, 'main.js'), '60']);

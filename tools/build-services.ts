@@ -16,8 +16,8 @@ import { buildConsole } from '../apps/console/build.ts';
 
 const root = path.resolve(import.meta.dirname, '..');
 /** A service that contains this module starts worker threads, and so needs the thread script. */
-const THREAD_LAUNCHER = 'libs/pipeline/src/worker-url.ts';
-const PIPELINE_THREAD = 'libs/pipeline/src/pipeline-thread.ts';
+const THREAD_LAUNCHER = 'libs/snapshot-io/src/worker-url.ts';
+const WORKER_THREAD = 'libs/snapshot-io/src/worker-thread.ts';
 /** The template for `main.js`. */
 const ENTRY_TEMPLATE = path.join(import.meta.dirname, 'service-entry.mjs');
 
@@ -85,13 +85,13 @@ export async function bundleServices(bundles: readonly Bundle[]): Promise<Output
 }
 
 /**
- * Writes `pipeline-thread.js`, the worker thread script, to each folder. It is a separate bundle with only
+ * Writes `worker-thread.js`, the worker thread script, to each folder. It is a separate bundle with only
  * the code that a thread needs, so it starts three times faster.
  */
 export async function bundleThreads(...folders: readonly string[]): Promise<Outputs> {
   if (folders.length === 0) return {};
-  const threads = await bundle({ 'pipeline-thread': path.join(root, PIPELINE_THREAD) }, folders);
-  const written = await Promise.all(folders.map((folder) => threads.write(folder, ['pipeline-thread.js'])));
+  const threads = await bundle({ 'worker-thread': path.join(root, WORKER_THREAD) }, folders);
+  const written = await Promise.all(folders.map((folder) => threads.write(folder, ['worker-thread.js'])));
   return written[0]!;
 }
 

@@ -61,9 +61,9 @@ export const httpWithoutFetch: Plugin = {
 export async function bundleProgram(folder: string, more: Record<string, string> = {}): Promise<void> {
   await removePreviousBuild(folder);
   const program = await runEsbuild({ 'etcd-kloset': 'apps/cli/src/main.ts', ...more }, folder);
-  // `worker-url.ts` in libs/pipeline finds the thread script by this name. As a separate bundle, it starts
+  // `worker-url.ts` in libs/snapshot-io finds the thread script by this name. As a separate bundle, it starts
   // three times faster.
-  const thread = await runEsbuild({ 'pipeline-thread': 'libs/pipeline/src/pipeline-thread.ts' }, folder);
+  const thread = await runEsbuild({ 'worker-thread': 'libs/snapshot-io/src/worker-thread.ts' }, folder);
   const packages = findBundledPackages([program, thread], root);
   await writeFile(path.join(folder, LICENCES), formatLicences(packages));
 }

@@ -100,9 +100,13 @@ async function declareClusters(): Promise<void> {
         data: { 'tls.key': randomBytes(3300).toString('base64') },
       });
     await client.create(`${GROUP}/namespaces/${namespace}/backuptargets`, {
-      ...{ apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupTarget', metadata: { name: 'etcd' } },
+      apiVersion: 'etcd-kloset.io/v1alpha1',
+      kind: 'BackupTarget',
+      metadata: { name: 'etcd' },
       spec: {
-        ...{ store: 'main', endpoints: tenant.endpoints, tls: { ca: entry, cert: entry, key: entry } },
+        store: 'main',
+        endpoints: tenant.endpoints,
+        tls: { ca: entry, cert: entry, key: entry },
         schedule: { cron: '17 * * * *', paused: true },
         attach: ATTACHED.map((secretName) => ({ secretName })),
       },

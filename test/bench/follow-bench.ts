@@ -28,10 +28,13 @@ async function followManyClusters(): Promise<void> {
   const etcds = await Promise.all(Array.from({ length: count }, () => EtcdCluster.start()));
   const names = Array.from({ length: clusters }, (_, index) => `cluster-${index}`);
   const clusterDefinition = (index: number) => ({
-    ...{ store: 'main', endpoints: [...etcds[index % count]!.endpoints], follow: '1m' },
+    store: 'main',
+    endpoints: [...etcds[index % count]!.endpoints],
+    follow: '1m',
   });
   const system = await TestSystem.start({
-    ...{ redisServer, stores: ['main'] },
+    redisServer,
+    stores: ['main'],
     redisOptions: { args: ['--appendfsync', 'everysec'] },
     configuration: {
       clusters: Object.fromEntries(names.map((name, index) => [name, clusterDefinition(index)])),

@@ -33,7 +33,8 @@ await followCluster({
   inStore: (work) => work(opened),
   connection: { endpoints },
   backUp: () => Promise.reject(new Error('the change log has a gap')),
-  ...{ everyMs, signal: ending.signal },
+  everyMs,
+  signal: ending.signal,
   note: () => report(0),
   onStored: ({ revision }) => report(revision),
 });

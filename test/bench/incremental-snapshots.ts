@@ -66,7 +66,11 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       const [served, begun, before] = [readEtcdCpuMs(), performance.now(), process.cpuUsage()];
       const connection = { endpoints: etcd.endpoints };
       const summary = await backupCluster({
-        ...{ store: at.store, ring: at.owner, cluster, connection, fullEveryMs },
+        store: at.store,
+        ring: at.owner,
+        cluster,
+        connection,
+        fullEveryMs,
         warn: (sentence) => console.log(`  warning: ${sentence}`),
         stageDone: (stage, ms) => stages.push(`${stage} ${Math.round(ms)} ms`),
       });

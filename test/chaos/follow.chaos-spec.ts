@@ -50,12 +50,16 @@ await describeWith(
       writer = await etcd.client();
       toEtcd = await TcpProxy.start(Number(etcd.members[0]!.address.split(':')[1]));
       system = await TestSystem.start({
-        ...{ redisServer, stores: ['main'], redisOptions: { args: ['--appendfsync', 'everysec'] } },
+        redisServer,
+        stores: ['main'],
+        redisOptions: { args: ['--appendfsync', 'everysec'] },
         configuration: {
           clusters: {
             prod: {
-              ...{ store: 'main', endpoints: [`http://127.0.0.1:${toEtcd.port}`] },
-              ...{ onlyEndpoints: true, follow: '10s' },
+              store: 'main',
+              endpoints: [`http://127.0.0.1:${toEtcd.port}`],
+              onlyEndpoints: true,
+              follow: '10s',
             },
           },
           limits: { drain: '2s', storeGiveUp: '5s' },
@@ -207,7 +211,8 @@ await describeWith(
       const reported = await gaps();
       for (const { after, before } of missing) {
         expect({ after, before, reported }).toEqual({
-          ...{ after, before },
+          after,
+          before,
           reported: expect.arrayContaining([expect.objectContaining({ after })]) as unknown,
         });
       }

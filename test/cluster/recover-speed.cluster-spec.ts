@@ -24,7 +24,9 @@ async function fill(cluster: TestCluster): Promise<void> {
   await cluster.kubectl('create namespace ballast');
   while ((await readSize()) < MEGABYTES * 1e6) {
     const items = Array.from({ length: PER_LIST }, () => ({
-      ...{ apiVersion: 'v1', kind: 'ConfigMap', metadata: { generateName: 'data-' } },
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { generateName: 'data-' },
       data: { text: randomBytes(50_000).toString('hex') },
     }));
     const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });

@@ -13,9 +13,13 @@ afterAll(() => hosts?.remove());
 async function installEtcd(host: Host, all: readonly Host[]): Promise<void> {
   const peerUrl = ({ address }: Host): string => `http://${address}:2380`;
   const settings = {
-    ...{ NAME: host.name, DATA_DIR: '/var/lib/etcd', ELECTION_TIMEOUT: 3000 },
-    ...{ LISTEN_PEER_URLS: peerUrl(host), INITIAL_ADVERTISE_PEER_URLS: peerUrl(host) },
-    ...{ LISTEN_CLIENT_URLS: 'http://0.0.0.0:2379', ADVERTISE_CLIENT_URLS: `http://${host.address}:2379` },
+    NAME: host.name,
+    DATA_DIR: '/var/lib/etcd',
+    ELECTION_TIMEOUT: 3000,
+    LISTEN_PEER_URLS: peerUrl(host),
+    INITIAL_ADVERTISE_PEER_URLS: peerUrl(host),
+    LISTEN_CLIENT_URLS: 'http://0.0.0.0:2379',
+    ADVERTISE_CLIENT_URLS: `http://${host.address}:2379`,
     INITIAL_CLUSTER: all.map((each) => `${each.name}=${peerUrl(each)}`).join(','),
   };
   await host.writeFile(

@@ -99,7 +99,8 @@ describe('a RestoreRun', () => {
       await runs.plan('no-certificate', { snapshot }, { statefulSet: 'etcd', tls: { ca: TLS['ca'] } }),
     );
     expect(await runs.finish('no-certificate')).toMatchObject({
-      ...{ phase: 'Failed', outcome: 'Unchanged' },
+      phase: 'Failed',
+      outcome: 'Unchanged',
       error: { code: 'restore-run.job-failed', message: expect.stringContaining('certificate') as string },
     });
     expect(await hosted.describeMembers()).toEqual(before);

@@ -114,8 +114,11 @@ await describeWith(
         at('controller.yaml'),
         stringify({
           controller: {
-            ...{ apiUrl: system.apiUrl, apiKeyFile: at('api-key'), kubeconfigFile: at('kubeconfig') },
-            ...{ namespace: NAMESPACE, secrets: SHARDS },
+            apiUrl: system.apiUrl,
+            apiKeyFile: at('api-key'),
+            kubeconfigFile: at('kubeconfig'),
+            namespace: NAMESPACE,
+            secrets: SHARDS,
             clusters: { hq: {}, berlin: { kubeconfigFile: at('berlin') } },
             discover: DISCOVER,
             rules: [
@@ -194,7 +197,10 @@ await describeWith(
         [
           { name: 'admin', role: 'admin', hash: admin },
           {
-            ...{ name: 'controller', role: 'admin', hash: controller, secretsFolder: 'declared' },
+            name: 'controller',
+            role: 'admin',
+            hash: controller,
+            secretsFolder: 'declared',
             clusters: { 'etcd-kloset.io/declared-by': 'controller' },
           },
         ],
@@ -235,9 +241,13 @@ await describeWith(
     ): Promise<void> {
       const secretName = 'etcd-client';
       await client.create(`${resourcePath('backuptargets', namespace)}?fieldValidation=Strict`, {
-        ...{ apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupTarget', metadata: { name } },
+        apiVersion: 'etcd-kloset.io/v1alpha1',
+        kind: 'BackupTarget',
+        metadata: { name },
         spec: {
-          ...{ store: 'main', endpoints: tenant.endpoints, objectiveSeconds: 7200 },
+          store: 'main',
+          endpoints: tenant.endpoints,
+          objectiveSeconds: 7200,
           tls: { ca: { secretName }, cert: { secretName }, key: { secretName } },
           schedule: { cron: '17 3 1 1 *' },
           ...more,
@@ -249,7 +259,9 @@ await describeWith(
     async function createBackupRun(name: string, spec: object): Promise<string> {
       const runs = resourcePath('backupruns', 'shop-1');
       await kube.client.create(`${runs}?fieldValidation=Strict`, {
-        ...{ apiVersion: 'etcd-kloset.io/v1alpha1', kind: 'BackupRun', metadata: { name } },
+        apiVersion: 'etcd-kloset.io/v1alpha1',
+        kind: 'BackupRun',
+        metadata: { name },
         spec,
       });
       return `${runs}/${name}`;
@@ -348,13 +360,16 @@ await describeWith(
       expect(missing.message).toContain('etcd-client');
       await addSecret('shop-1');
       await kube.client.create('/api/v1/namespaces/shop-1/secrets', {
-        ...{ metadata: { name: 'web-pki', labels: { 'cluster.x-k8s.io/cluster-name': 'web' } } },
-        ...{ type: 'cluster.x-k8s.io/secret', data: { 'tls.key': randomBytes(3000).toString('base64') } },
+        metadata: { name: 'web-pki', labels: { 'cluster.x-k8s.io/cluster-name': 'web' } },
+        type: 'cluster.x-k8s.io/secret',
+        data: { 'tls.key': randomBytes(3000).toString('base64') },
       });
       const ready = await untilCondition(first, 'Ready', 'Reached');
       expect(ready.message).toContain('are not backed up: none.');
       expect(await readClusterView(WEB)).toMatchObject({
-        ...{ store: 'main', objectiveSeconds: 7200, schedule: { paused: false } },
+        store: 'main',
+        objectiveSeconds: 7200,
+        schedule: { paused: false },
         labels: { team: 'shop', 'etcd-kloset.io/declared-by': 'controller' },
         storedCredentials: { fields: ['ca', 'cert', 'key'] },
       });
@@ -534,7 +549,9 @@ await describeWith(
       const set = (name: string, more: object = {}) => ({
         metadata: { name, labels: { ...labels, ...more } },
         spec: {
-          ...{ serviceName: name, replicas: 3, selector: { matchLabels: labels } },
+          serviceName: name,
+          replicas: 3,
+          selector: { matchLabels: labels },
           template: { metadata: { labels }, spec: { containers } },
         },
       });
@@ -546,9 +563,12 @@ await describeWith(
       });
       const certificate = reference('tls.crt');
       const dataStore = {
-        ...{ apiVersion: 'kamaji.clastix.io/v1alpha1', kind: 'DataStore', metadata: { name: 'shared' } },
+        apiVersion: 'kamaji.clastix.io/v1alpha1',
+        kind: 'DataStore',
+        metadata: { name: 'shared' },
         spec: {
-          ...{ driver: 'etcd', endpoints: tenant.endpoints.map((url) => url.replace('https://', '')) },
+          driver: 'etcd',
+          endpoints: tenant.endpoints.map((url) => url.replace('https://', '')),
           tlsConfig: {
             certificateAuthority: { certificate: reference('ca.crt') },
             clientCertificate: { certificate, privateKey: reference('tls.key') },

@@ -79,7 +79,8 @@ await describeWith(
       const file = path.join(cluster.folder, 'encryption.json');
       await writeFile(file, configuration);
       kube = await KubeApiserver.start(apiserver, {
-        ...{ etcd: cluster.endpoints, controllers },
+        etcd: cluster.endpoints,
+        controllers,
         flags: ['--encryption-provider-config', file],
       });
       await kube.client.create(...WIDGET_DEFINITION);
@@ -265,7 +266,9 @@ await describeWith(
       };
       await apply([
         {
-          ...{ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'disk' } },
+          apiVersion: 'v1',
+          kind: 'PersistentVolume',
+          metadata: { name: 'disk' },
           spec: {
             ...common,
             capacity: size,

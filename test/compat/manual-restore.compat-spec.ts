@@ -68,9 +68,15 @@ await describeWith(
         owner,
       );
       env = {
-        ...{ ...owner, HOME: etcd.folder, KUBECONFIG: kube.kubeconfig, KUBECTL: programs['kubectl'] },
+        ...owner,
+        HOME: etcd.folder,
+        KUBECONFIG: kube.kubeconfig,
+        KUBECTL: programs['kubectl'],
         PATH: [at('bin'), path.dirname(tools.etcd), process.env['PATH']].join(':'),
-        ...{ SET: 'etcd', COUNT: '2', FOLDER: 'data', SNAPSHOT: snapshot },
+        SET: 'etcd',
+        COUNT: '2',
+        FOLDER: 'data',
+        SNAPSHOT: snapshot,
       };
     });
     afterAll(async () => {
@@ -90,7 +96,9 @@ await describeWith(
       await kube.client.create(sets, {
         metadata: { name: 'etcd' },
         spec: {
-          ...{ replicas: 2, serviceName: 'peers', selector: { matchLabels: labels } },
+          replicas: 2,
+          serviceName: 'peers',
+          selector: { matchLabels: labels },
           template: { metadata: { labels }, spec: { ...POD, ...pod } },
           volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: CLAIM }],
           ...fields,
@@ -105,7 +113,9 @@ await describeWith(
       const listPods = async () => (await kube.client.list(`/api/v1/namespaces/${namespace}/pods`)).items;
       const cwd = await mkdtemp(path.join(volumes, 'work-'));
       return {
-        ...{ namespace, inVolume, listPods },
+        namespace,
+        inVolume,
+        listPods,
         /** Runs the script, and returns its error output, or undefined if it succeeded. */
         restore: (variables: NodeJS.ProcessEnv = {}): Promise<string | undefined> =>
           run('sh', ['-c', SCRIPT], {

@@ -73,7 +73,10 @@ for (const release of BEFORE) {
       const client = await etcd.client();
       const backUp = () =>
         backupCluster({
-          ...{ store: at.store, ring: at.owner, cluster: 'light', fullEveryMs: 86_400_000 },
+          store: at.store,
+          ring: at.owner,
+          cluster: 'light',
+          fullEveryMs: 86_400_000,
           connection: { endpoints: etcd.endpoints },
         });
       for (let i = 0; i < 100; i++) await client.put(`key-${i}`, `value ${i}`);

@@ -17,7 +17,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { importFile, type ImportOptions } from '@etcd-kloset/backup';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { openSnapshot, readAttachments, restoreToFile } from '@etcd-kloset/restore';
 import { createStoreDamager, type StoreDamager } from './support/damage.ts';
 import { writeEtcdFile, type EtcdWrite } from './support/etcd-file.ts';

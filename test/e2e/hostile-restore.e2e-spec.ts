@@ -11,7 +11,7 @@ import {
   type TableSection,
 } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
 import { writeEtcdFile, type EtcdWrite } from './support/etcd-file.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';

@@ -33,7 +33,8 @@ await describeWith(requireEtcd(), 'a TLS cluster in which one member serves with
         endpoints,
         tls: { caFile: cluster.certificates!.ca },
         auth: { user: ROOT.name, password: ROOT.password },
-        ...{ dialTimeoutMs: 60_000, commandTimeoutMs: 60_000 },
+        dialTimeoutMs: 60_000,
+        commandTimeoutMs: 60_000,
       },
       warn: (sentence) => warnings.push(sentence),
     });

@@ -44,7 +44,8 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
           member,
           initialCluster,
           {
-            ...{ tools, reaper },
+            tools,
+            reaper,
             flags: ['--election-timeout=1000'],
           },
         ),

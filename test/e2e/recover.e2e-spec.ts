@@ -78,7 +78,8 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
         member,
         urls.slice(0, at + 1).join(','),
         {
-          ...{ tools, reaper },
+          tools,
+          reaper,
           flags: at === 0 ? [] : ['--initial-cluster-state=existing'],
         },
       );

@@ -114,9 +114,13 @@ await describeWith(
       const env = {
         ...unitEnvironment(service, folder, at('cache')),
         ETCD_KLOSET_WRITER_KEY_FILE: at('writer.key'),
-        ...{ ETCD_KLOSET_STORE: at('store'), ETCD_KLOSET_CLUSTER: 'prod' },
-        ...{ ETCDCTL_ENDPOINTS: cluster.endpoints[0]!, ETCDCTL_CACERT: cluster.certificates!.ca },
-        ...{ ETCDCTL_CERT: cert, ETCDCTL_KEY: key, PATH: process.env['PATH']! },
+        ETCD_KLOSET_STORE: at('store'),
+        ETCD_KLOSET_CLUSTER: 'prod',
+        ETCDCTL_ENDPOINTS: cluster.endpoints[0]!,
+        ETCDCTL_CACERT: cluster.certificates!.ca,
+        ETCDCTL_CERT: cert,
+        ETCDCTL_KEY: key,
+        PATH: process.env['PATH']!,
       };
       const words = [process.execPath, program, 'backup', '--require-proof', '--json'];
       const backUpAs = async (user: number): Promise<string> =>

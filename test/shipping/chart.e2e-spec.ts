@@ -246,8 +246,12 @@ await describeWith(
         ]),
       );
       expect(keysOf).toEqual({
-        ...{ api: ['keys', 'clusters'], 'snapshot-worker': ['keys', 'clusters'], 'chunk-worker': ['keys'] },
-        ...{ 'storage-writer': [], 'store-keeper': ['keeper'], 'drill-worker': ['owner'] },
+        api: ['keys', 'clusters'],
+        'snapshot-worker': ['keys', 'clusters'],
+        'chunk-worker': ['keys'],
+        'storage-writer': [],
+        'store-keeper': ['keeper'],
+        'drill-worker': ['owner'],
         follower: ['keys', 'clusters'],
       });
       expect(everything.some(({ metadata }) => /keeper|drill|follower/.test(metadata.name))).toBe(false);

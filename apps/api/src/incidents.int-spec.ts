@@ -87,8 +87,12 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     const { items, truncated } = await search();
     expect([items.map(({ key }) => key), truncated]).toEqual([DELETED.toReversed(), false]);
     expect(items.find(({ key }) => key === DEPLOYMENT)).toMatchObject({
-      ...{ group: 'apps', resource: 'deployments', namespace: 'shop', name: 'web' },
-      ...{ snapshot, deletedRevision: beforeDeletion + 1 + DELETED.indexOf(DEPLOYMENT) },
+      group: 'apps',
+      resource: 'deployments',
+      namespace: 'shop',
+      name: 'web',
+      snapshot,
+      deletedRevision: beforeDeletion + 1 + DELETED.indexOf(DEPLOYMENT),
     });
     expect(await searchKeys({ routine: 'true' })).toEqual([POD, ...DELETED.toReversed()]);
     expect(await searchKeys({ until: '1h ago' })).toEqual([]);

@@ -28,10 +28,12 @@ function object(kind: string, name: string, more: object): string {
 }
 
 const WIDGETS = JSON.stringify({
-  ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
   metadata: { name: 'widgets.example.com' },
   spec: {
-    ...{ group: 'example.com', names: { plural: 'widgets', kind: 'Widget', shortNames: ['wd'] } },
+    group: 'example.com',
+    names: { plural: 'widgets', kind: 'Widget', shortNames: ['wd'] },
     versions: [{ name: 'v1', served: true, storage: true, subresources: { status: {} } }],
   },
 });
@@ -160,8 +162,12 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
       object: { kind: 'ConfigMap', data: { colour: 'blue' } },
     });
     expect((await reported()).at(-1)).toEqual({
-      ...{ cluster: 'prod', store: 'main', snapshot, requestedBy: 'reader' },
-      ...{ keys: [WEB], masked: true },
+      cluster: 'prod',
+      store: 'main',
+      snapshot,
+      requestedBy: 'reader',
+      keys: [WEB],
+      masked: true,
     });
     const named = await call(api, 'readKeyValue', 200, asked({ key: 'cm/web', namespace: 'shop' }));
     expect(named.body).toEqual(body);
@@ -310,7 +316,9 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     const answer = await fetch(`${api.url}/v1/snapshots/${snapshot}/manifest?${query}`, { headers });
     expect(answer.headers.get('content-type')).toContain('application/yaml');
     expect(parse(await answer.text())).toEqual({
-      ...{ apiVersion: 'v1', kind: 'ConfigMap', data: { colour: 'blue' } },
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      data: { colour: 'blue' },
       metadata: { name: 'web', namespace: 'shop' },
     });
     // Its CRD has a status subresource, so the status is removed.
@@ -449,7 +457,11 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     };
     const [web, end] = await diff(`beforeRevision=${first}&prefix=${WEB}`);
     expect(web).toMatchObject({
-      ...{ change: 'changed', key: WEB, resource: 'configmaps', namespace: 'shop', name: 'web' },
+      change: 'changed',
+      key: WEB,
+      resource: 'configmaps',
+      namespace: 'shop',
+      name: 'web',
       before: { object: { data: { colour: 'red' } } },
       after: { object: { data: { colour: 'blue' } } },
     });
@@ -461,8 +473,13 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     const before = await reported();
     const [keyOnly] = await diff(`beforeRevision=${first}&prefix=${WEB}&keysOnly=true`);
     expect(keyOnly).toEqual({
-      ...{ change: 'changed', key: WEB, group: null, resource: 'configmaps' },
-      ...{ namespace: 'shop', name: 'web', lookAfter: null },
+      change: 'changed',
+      key: WEB,
+      group: null,
+      resource: 'configmaps',
+      namespace: 'shop',
+      name: 'web',
+      lookAfter: null,
     });
     expect(await reported()).toEqual(before);
 
@@ -491,7 +508,8 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     expect([now, then]).toMatchObject([{ after: body.time }, { snapshot, revision: first - 1 }]);
     expect(now!.snapshot > snapshot).toBe(true);
     const value = await call(api, 'readKeyValue', 200, {
-      ...{ key: 'secrets-reader', params: { snapshot: now!.snapshot } },
+      key: 'secrets-reader',
+      params: { snapshot: now!.snapshot },
       query: { key: DB, revision: now!.revision, showSecrets: 'true' },
     });
     expect(value.body.object).toMatchObject({ data: { password: 'b3RoZXI=' } });

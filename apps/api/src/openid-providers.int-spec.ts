@@ -40,7 +40,8 @@ await describeWith(requireRedis(), 'signing in at a provider that behaves like',
     const [port] = await freePorts(1);
     const groups = ['ops', 'example.net', ADA.email].map((group) => ({ group, role: 'admin' as const }));
     api = await startTestApi({
-      ...{ redisUrl: redis.url, stores: {} },
+      redisUrl: redis.url,
+      stores: {},
       config: {
         api: {
           listen: { host: '127.0.0.1', port: port! },

@@ -32,8 +32,11 @@ type OpenId = NonNullable<NonNullable<ConfigurationInput['api']>['openid']>;
 
 const ADMINS: OpenId['groups'][number] = { group: 'admins', role: 'admin' };
 const SHOP: OpenId['groups'][number] = {
-  ...{ group: 'shop', role: 'reader', clusters: { team: 'red' } },
-  ...{ keyPrefixes: ['/registry/'], showSecrets: true },
+  group: 'shop',
+  role: 'reader',
+  clusters: { team: 'red' },
+  keyPrefixes: ['/registry/'],
+  showSecrets: true,
 };
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
@@ -108,15 +111,20 @@ await describeWith(tools, 'a browser that signs in with OpenID Connect', ([progr
 
   const start = (openid: Partial<OpenId> = {}): Promise<TestApi> =>
     startTestApi({
-      ...{ redisUrl: redis.url, stores: { main: store } },
+      redisUrl: redis.url,
+      stores: { main: store },
       config: {
         definitions: files.definitions,
         clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints], labels: { team: 'red' } } },
         api: {
           publicUrl,
           openid: {
-            ...{ name: 'Example', issuer, clientId: 'kloset', clientSecretFile, groups: [ADMINS, SHOP] },
-            ...{ scopes: ['email', 'profile', 'groups'] },
+            name: 'Example',
+            issuer,
+            clientId: 'kloset',
+            clientSecretFile,
+            groups: [ADMINS, SHOP],
+            scopes: ['email', 'profile', 'groups'],
             ...openid,
           },
         },

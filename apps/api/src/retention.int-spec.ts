@@ -78,7 +78,12 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       query: { limit: 3 },
     });
     expect(body).toMatchObject({
-      ...{ cluster: 'prod', store: 'main', rules: { keepLast: 2 }, stays: 2, goes: 3, newest: ids[4] },
+      cluster: 'prod',
+      store: 'main',
+      rules: { keepLast: 2 },
+      stays: 2,
+      goes: 3,
+      newest: ids[4],
       items: [
         { id: ids[4], keep: true, reasons: expect.arrayContaining(['newest', 'last']) as string[] },
         { id: ids[3], keep: true, reasons: ['last'] },
@@ -130,7 +135,10 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     const error = { code: 'retention.collapse', message: 'Most keys are gone.' };
     await recordRun(api.boot.redis, 'main', 'prune', {
       ...times,
-      ...{ forgotten: 3, removed: 3, freed: amount, waiting: [] },
+      forgotten: 3,
+      removed: 3,
+      freed: amount,
+      waiting: [],
       stopped: [{ cluster: 'prod', what: 'forget', error }],
     });
     const clusters = [{ cluster: 'prod', problems: 1, snapshots: 5, at }];

@@ -161,8 +161,13 @@ await describeWith(requireRedis(), 'schedules', (program) => {
     const request = scheduledRequestId('again', due);
     const { redis } = api.boot;
     await writeRequestState(redis, {
-      ...{ state: 'accepted', request, cluster: 'again', store: 'main' },
-      ...{ at: due.toISOString(), backup: request, joined: false },
+      state: 'accepted',
+      request,
+      cluster: 'again',
+      store: 'main',
+      at: due.toISOString(),
+      backup: request,
+      joined: false,
     });
     const queue = openQueue(redis, 'requests');
     const data = { version: 1, request: TICK_REQUEST, cluster: 'again', trigger: 'schedule' } as const;

@@ -25,7 +25,8 @@ await describeWith(requireRedis(), 'a browser that is signed in with a key', (pr
 
   const start = (more: Partial<TestApiOptions> = {}): Promise<TestApi> =>
     startTestApi({
-      ...{ redisUrl: redis.url, stores: { main: store } },
+      redisUrl: redis.url,
+      stores: { main: store },
       ...more,
       config: { definitions: files.definitions, ...more.config },
     });

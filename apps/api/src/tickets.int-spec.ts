@@ -48,7 +48,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     snapshot = 'latest',
     key: KeyName = 'operator',
   ): CallOptions => ({
-    ...{ key, params: { snapshot }, query: { cluster: 'shop', ...query } },
+    key,
+    params: { snapshot },
+    query: { cluster: 'shop', ...query },
   });
   const issue = async (body: object, key: KeyName = 'operator'): Promise<string> =>
     (await call(api, 'createTicket', 200, { key, params: { snapshot: ids.shop }, body })).body.ticket;
@@ -198,7 +200,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     expect((await call(api, 'readRestorePlan', 200, plan(query))).body.snapshot).toBe(ids.sold);
     await call(api, 'readRestorePlan', 404, plan(query, 'latest', 'red-operator'));
     const { body } = await call(api, 'createTicket', 200, {
-      ...{ key: 'red-operator', params: { snapshot: 'latest' }, body: query },
+      key: 'red-operator',
+      params: { snapshot: 'latest' },
+      body: query,
     });
     expect((await download(body.ticket)).ok).toBe(false);
   });

@@ -14,7 +14,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type KeyRing, releaseBuffer } from '@etcd-kloset/kloset';
 import { chunkMac, encryptionTarget } from '@etcd-kloset/backup';
-import { PipelineThreads, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
+import { WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
 import {
   type Metrics,
   outageError,
@@ -27,7 +27,7 @@ import { type Job } from 'bullmq';
 /** The threads that all jobs of this process share. */
 export interface SharedThreads {
   /** Returns the thread pool, and replaces it first if one of its threads has died. */
-  get(): PipelineThreads;
+  get(): WorkerThreads;
   close(): Promise<void>;
 }
 
@@ -146,12 +146,12 @@ async function abandonAttempt({ staging }: SealContext, { chunk }: SealJob): Pro
 
 /** @param most the number of threads; each job uses one */
 export function createSharedThreadPool(most: number): SharedThreads {
-  let threads = new PipelineThreads(most, 1);
+  let threads = new WorkerThreads(most, 1);
   return {
     get: () => {
       if (threads.failure !== undefined) {
         void threads.close();
-        threads = new PipelineThreads(most, 1);
+        threads = new WorkerThreads(most, 1);
       }
       return threads;
     },

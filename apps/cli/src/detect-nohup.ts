@@ -1,6 +1,6 @@
 import { closeSync, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { NOHUP_VARIABLE } from '@etcd-kloset/pipeline';
+import { NOHUP_VARIABLE } from '@etcd-kloset/snapshot-io';
 
 /**
  * Whether this process was started with `nohup`. Node resets the ignored signal before any script runs, so other

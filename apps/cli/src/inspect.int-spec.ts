@@ -23,7 +23,8 @@ const ENCRYPTED = JSON.parse(
 const ACCOUNT = '/registry/serviceaccounts/shop/web';
 
 const DEFINITION = JSON.stringify({
-  ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' },
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
   metadata: { name: 'widgets.example.com' },
   spec: { group: 'example.com', scope: 'Namespaced', names: { plural: 'widgets', kind: 'Widget' } },
 });
@@ -88,7 +89,8 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       for (const name of ['a', 'b']) await client.delete(`/registry/configmaps/bare/${name}`);
       await client.put('/registry/minions/edge-1', object('Node', 'edge-1', { labels: { disk: 'ssd' } }));
       const [volume, claim] = [{ claimRef: { name: 'data' } }, { volumeName: 'pvc-1' }].map((spec) => ({
-        ...{ apiVersion: 'v1', metadata: { name: 'data' } },
+        apiVersion: 'v1',
+        metadata: { name: 'data' },
         spec,
       }));
       await client.put(

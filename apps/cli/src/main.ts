@@ -1,7 +1,7 @@
 import { enableCompileCache } from 'node:module';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { NOHUP_VARIABLE } from '@etcd-kloset/pipeline';
+import { NOHUP_VARIABLE } from '@etcd-kloset/snapshot-io';
 import { CliError } from './cli-error.ts';
 import { failureExitCode } from './commands/all-commands.ts';
 import { isUnderNohup } from './detect-nohup.ts';

@@ -67,7 +67,10 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
       await putSegment(
         clusterByName(store, ring, 'prod'),
         {
-          ...{ etcdCluster: client.clusterId, timeline: 1, after: first.revision, to },
+          etcdCluster: client.clusterId,
+          timeline: 1,
+          after: first.revision,
+          to,
           times: written.map(({ revision, at }) => [revision, Math.floor(at.getTime() / 1000)]),
           writeTimes: encodeWriteTimes(written.map(({ revision, at }) => [revision, at.getTime()])),
         },
@@ -192,8 +195,12 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     const time = last.at.toISOString();
     const revisions = { from: written[0]!.revision, to: last.revision };
     expect(followed).toMatchObject({
-      ...{ snapshot: first.snapshot, after: first.time, time, ...revisions },
-      ...{ written: 4, deleted: 1 },
+      snapshot: first.snapshot,
+      after: first.time,
+      time,
+      ...revisions,
+      written: 4,
+      deleted: 1,
     });
     expect(others).toMatchObject([{ after: time, from: last.revision + 1, written: 1, deleted: 0 }]);
   });
@@ -202,7 +209,8 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     const log = (key: string) =>
       program.json<readonly Record<string, unknown>[]>(['log', key, ...owner(), '--cluster', 'prod']);
     const followed = written.map(({ revision, at }) => ({
-      ...{ revision, snapshot: first.snapshot },
+      revision,
+      snapshot: first.snapshot,
       written: at.toISOString(),
     }));
     const four = { revision: written.at(-1)!.revision + 1, written: null };

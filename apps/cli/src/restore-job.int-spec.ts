@@ -73,9 +73,15 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
     ticket = 'whole',
   ): Promise<string> =>
     runJob({
-      ...{ task: 'fill-volume', source: describeSource(ticket), etcd: { endpoints: shared.endpoints } },
-      ...{ name: 'one', initialCluster: 'one=http://127.0.0.1:2380', initialClusterToken: 'restore-1' },
-      ...{ bumpRevision: 1e9, shareFiles: false, ...change },
+      task: 'fill-volume',
+      source: describeSource(ticket),
+      etcd: { endpoints: shared.endpoints },
+      name: 'one',
+      initialCluster: 'one=http://127.0.0.1:2380',
+      initialClusterToken: 'restore-1',
+      bumpRevision: 1e9,
+      shareFiles: false,
+      ...change,
     });
 
   describe('fill-volume', () => {
@@ -216,8 +222,11 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
   describe('replace-prefix', () => {
     const replace = (mode: 'check' | 'write' | 'undo', ticket = 'whole'): Promise<string> =>
       runJob({
-        ...{ task: 'replace-prefix', source: describeSource(ticket), etcd: { endpoints: shared.endpoints } },
-        ...{ prefix: '/a/', mode },
+        task: 'replace-prefix',
+        source: describeSource(ticket),
+        etcd: { endpoints: shared.endpoints },
+        prefix: '/a/',
+        mode,
       });
     const NEIGHBOURS = ['/a0', 'new', '/b/other', 'new'];
     let before: string[];

@@ -92,7 +92,9 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
     const file = path.join(folder, 'tenant-a.db');
     const wanted = ['latest', '--prefix', A, '--revision', `${revision}`];
     expect(await program.json(['restore', ...wanted, ...owner, '--output', file])).toMatchObject({
-      ...{ prefix: A, keys: KEYS, restoredRevision: Number(revision) },
+      prefix: A,
+      keys: KEYS,
+      restoredRevision: Number(revision),
     });
     const restored = await RestoredEtcd.fromFile(tools, file);
     try {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { version as versionInRecords } from '@etcd-kloset/pipeline';
+import { version as versionInRecords } from '@etcd-kloset/snapshot-io';
 import { version } from './version.ts';
 
 it('the packages, the program and its snapshot records have the same version', () => {

@@ -53,7 +53,8 @@ describe('a controller with several management clusters', () => {
     const config = configurationFrom({
       controller: {
         apiUrl: `http://127.0.0.1:${(api.address() as AddressInfo).port}`,
-        ...{ apiKeyFile: at('api-key'), secrets: [] },
+        apiKeyFile: at('api-key'),
+        secrets: [],
         kubeconfigFile: writeKubeconfig('home', { token: 'first' }),
         clusters: {
           helper: { kubeconfigFile: writeKubeconfig('helper', { exec: { command: 'false' } }) },

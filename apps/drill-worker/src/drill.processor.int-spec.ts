@@ -47,7 +47,9 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       await client.put('/a', 'before');
       await client.put('/a', 'b');
       backup = await backupCluster({
-        ...{ store: made.store, ring: made.ring, cluster: 'prod' },
+        store: made.store,
+        ring: made.ring,
+        cluster: 'prod',
         connection: { endpoints: cluster.endpoints },
       });
     } finally {
@@ -91,7 +93,9 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
 
   it('restores the latest snapshot on its own, and reports the recovery time', async () => {
     expect(await reported('drill.passed')).toEqual({
-      ...{ cluster: 'prod', store: 'main', snapshot: backup.id },
+      cluster: 'prod',
+      store: 'main',
+      snapshot: backup.id,
       recoveryMs: expect.any(Number) as number,
     });
     expect(

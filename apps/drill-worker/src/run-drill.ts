@@ -59,7 +59,10 @@ export async function drillCluster(
   const { snapshot, passed, recoveryMs } = result;
   const error = passed ? undefined : toJobFailure(result.failure);
   const run: DrillRun = {
-    ...{ cluster: of.cluster, snapshot, passed, at: new Date().toISOString() },
+    cluster: of.cluster,
+    snapshot,
+    passed,
+    at: new Date().toISOString(),
     ...(recoveryMs === undefined ? {} : { recoveryMs }),
     ...(error === undefined ? {} : { error }),
   };

@@ -112,7 +112,10 @@ export function startContinuousBackup(
 
   return keepRunning({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
-      ...{ connection: loadEtcdConnection, inStore: withClusterInStore, memoryBudget: room, signal },
+      connection: loadEtcdConnection,
+      inStore: withClusterInStore,
+      memoryBudget: room,
+      signal,
       backUp: (revision) => backupLimiter(() => takeBaseSnapshot(revision, signal)),
       everyMs: cluster.followSeconds! * 1000,
       limitConcurrency: resumeLimiters[store],

@@ -98,15 +98,28 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     return openWorker(boot.redis, REQUESTS_QUEUE, async ({ data: { request, cluster } }) => {
       const place = { cluster, store: 'main', backup: request };
       await writeRequestState(boot.redis, {
-        ...{ ...place, request, state: 'accepted', at: new Date().toISOString(), joined: false },
+        ...place,
+        request,
+        state: 'accepted',
+        at: new Date().toISOString(),
+        joined: false,
       });
       await emitOnce(boot.redis, 'backup.requested', { ...place, request, trigger: 'queue', joined: false });
       const begun = Date.now();
       const { id, revision, proof, rows, bytes } = await backupCluster({
-        ...{ store: made.store, ring: made.ring, cluster, connection: { endpoints: etcd.endpoints } },
+        store: made.store,
+        ring: made.ring,
+        cluster,
+        connection: { endpoints: etcd.endpoints },
       });
       await emitOutcome(boot.redis, request, {
-        ...{ cluster, store: 'main', snapshot: id, revision, proof, rows, warnings: [] },
+        cluster,
+        store: 'main',
+        snapshot: id,
+        revision,
+        proof,
+        rows,
+        warnings: [],
         bytes: { stream: bytes.stream, added: 0 },
         chunks: { new: 0, total: 0 },
         durationMs: Date.now() - begun,

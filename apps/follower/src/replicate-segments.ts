@@ -20,7 +20,9 @@ export function createSegmentReplicator(
     } catch (error) {
       if (!away.has(to))
         log.warn('Could not replicate a change-log segment. It will be copied with the next snapshot.', {
-          ...{ cluster: name, store: to, from: store },
+          cluster: name,
+          store: to,
+          from: store,
           error,
         });
       away.add(to);

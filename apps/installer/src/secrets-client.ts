@@ -46,7 +46,11 @@ export async function openPodSecrets(env: NodeJS.ProcessEnv): Promise<Secrets> {
   ): Promise<string | undefined> {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = {
-        ...{ host, port, ca, method, signal: AbortSignal.timeout(TIMEOUT_MS) },
+        host,
+        port,
+        ca,
+        method,
+        signal: AbortSignal.timeout(TIMEOUT_MS),
         path: `/api/v1/namespaces/${namespace}/secrets${method === 'POST' ? '' : `/${name}`}`,
         headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
       };

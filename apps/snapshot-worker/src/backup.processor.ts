@@ -33,7 +33,13 @@ export class BackupProcessor extends QueueProcessor {
     this.#copies = openCopyQueues(boot);
     this.#context = {
       copies: this.#copies,
-      ...{ config, log, metrics, redis, registry, stores, telemetry },
+      config,
+      log,
+      metrics,
+      redis,
+      registry,
+      stores,
+      telemetry,
       staging: new Staging(redis, stagingLimits(config)),
       chunks: openQueue(redis, CHUNKS_QUEUE, {
         telemetry: telemetry.bullmq,

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Cluster, createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
 import { chunkMac, encryptionTarget } from '@etcd-kloset/backup';
-import { type ChunkJob, crc32c, PipelineThreads } from '@etcd-kloset/pipeline';
+import { type ChunkJob, crc32c, WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { createRemoteSink, type RemoteSinkOptions } from './chunk-sinks.ts';
 
@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
   let staging: Staging;
   let folder: string;
   let spool: number;
-  const threads = new PipelineThreads(1);
+  const threads = new WorkerThreads(1);
   let stop: AbortController;
   const attempts: { backup: string; attempt: string }[] = [];
 

@@ -1,7 +1,7 @@
 import { type ChunkRef, type SealJob, type Staging, type StoredChunk } from '@etcd-kloset/jobs/internal';
 import { type Cluster, releaseBuffer } from '@etcd-kloset/kloset';
 import { verifyChunkMac, type ChunkSink, createLocalSink } from '@etcd-kloset/backup';
-import { type ChunkJob, type PipelineThreads, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
+import { type ChunkJob, type WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
 import { type ProgressReporter } from './progress.ts';
 
 /** Limits the chunks that are being packed or wait for staging space. Each takes several megabytes. */
@@ -14,7 +14,7 @@ export interface RemoteSinkOptions {
   readonly store: string;
   readonly cluster: Cluster;
   /** The threads that have the spool file open. */
-  readonly threads: PipelineThreads;
+  readonly threads: WorkerThreads;
   /** Queues the encryption job for a chunk that has just been staged. */
   readonly addSealJob: (job: SealJob) => Promise<unknown>;
   /**
@@ -103,7 +103,7 @@ async function stageAndQueueChunk(
  */
 export function createInProcessSink(
   cluster: Cluster,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   progress: Pick<ProgressReporter, 'cut' | 'stored'>,
 ): ChunkSink {
   const sink = createLocalSink(cluster, threads);

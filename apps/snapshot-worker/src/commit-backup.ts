@@ -15,7 +15,13 @@ import {
   encodeDraft,
   type SnapshotDraft,
 } from '@etcd-kloset/backup';
-import { decryptStaged, PipelineError, encryptStaged, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
+import {
+  decryptStaged,
+  SnapshotOperationError,
+  encryptStaged,
+  stagingAad,
+  stagingKey,
+} from '@etcd-kloset/snapshot-io';
 import { activeTraceparent, inSpan } from '@etcd-kloset/platform';
 import { type BackupRun } from './context.ts';
 import { reportCommit } from './progress.ts';
@@ -63,8 +69,8 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
   });
 }
 
-function notVerifiedError({ snapshot, proof, proofReason }: BackupResult): PipelineError {
-  return new PipelineError(
+function notVerifiedError({ snapshot, proof, proofReason }: BackupResult): SnapshotOperationError {
+  return new SnapshotOperationError(
     'backup.not-proven',
     `Snapshot ${snapshot} is stored, but ${proof}: ${proofReason ?? 'no reason is known'}.`,
     {
@@ -104,7 +110,7 @@ export async function stageDraft(
   await staging.putDraft({ backup, attempt: attempt! }, store, bytes, signal);
 }
 
-/** @throws JobsError `staging.lost`; PipelineError `staging.does-not-open`, `draft.unreadable` */
+/** @throws JobsError `staging.lost`; SnapshotOperationError `staging.does-not-open`, `draft.unreadable` */
 async function loadDraft({ staging, job }: BackupRun, cluster: Cluster): Promise<SnapshotDraft> {
   const { backup, attempt } = job.data;
   const bytes = attempt === undefined ? undefined : await staging.getDraft({ backup, attempt });

@@ -4,7 +4,7 @@ import {
   emitEvent,
   type StoredChunk,
 } from '@etcd-kloset/jobs/internal';
-import { type Progress } from '@etcd-kloset/pipeline';
+import { type Progress } from '@etcd-kloset/snapshot-io';
 import { type BackupRun } from './context.ts';
 
 const REPORT_INTERVAL_MS = 1000;

@@ -93,7 +93,10 @@ const MAX_LOGGED_PROBLEMS = 20;
 function logProblems(log: Context['log'], store: string, cluster: string, { problems }: CheckResult): void {
   for (const { object, problem, message, neededBy } of problems.slice(0, MAX_LOGGED_PROBLEMS)) {
     log.error('An object in a store is corrupt or missing.', {
-      ...{ store, cluster, object, problem },
+      store,
+      cluster,
+      object,
+      problem,
       snapshots: neededBy.length,
       reason: message,
       advice: 'Run `etcd-kloset repair` to see the options. The next backup stores the affected data again.',

@@ -113,9 +113,14 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     for (let ago = count - 1; ago >= 0; ago--) {
       const time = new Date(Date.now() - ago * HOUR_MS - 60_000);
       const summary = sampleSummary({
-        ...{ id: newTimestampedId(time), cluster, time: time.toISOString(), parent: ids.at(-1) },
+        id: newTimestampedId(time),
+        cluster,
+        time: time.toISOString(),
+        parent: ids.at(-1),
         // The snapshot references no objects.
-        ...{ rows: { total: 0, new: 0 }, buckets: [], chunks: { new: 0, total: 0 } },
+        rows: { total: 0, new: 0 },
+        buckets: [],
+        chunks: { new: 0, total: 0 },
         ...changes(count - 1 - ago),
       });
       const name = snapshotName(id, summary.id);
@@ -157,7 +162,9 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     by = api,
   ): Promise<string | undefined> {
     const about = {
-      ...{ folder: made.ring.clusterIdOf(cluster), snapshot, requestedAt: new Date().toISOString() },
+      folder: made.ring.clusterIdOf(cluster),
+      snapshot,
+      requestedAt: new Date().toISOString(),
     };
     const signature = signOrder(by, { ...about, store: made.bundle.store, task });
     const job: Order = { cluster, ...about, signature };

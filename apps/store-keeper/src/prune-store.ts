@@ -106,7 +106,8 @@ export async function pruneStore(context: Context, store: string, signal: AbortS
   for (const { cluster, warnings } of clusters)
     for (const reason of warnings)
       context.log.warn('Pruning reported a warning for a cluster.', {
-        ...{ store, cluster: names.get(cluster) ?? cluster },
+        store,
+        cluster: names.get(cluster) ?? cluster,
         reason,
       });
   await emitPruneEvents(

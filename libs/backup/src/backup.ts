@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { createLocalSink } from './4-store/chunk-sink.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
 import { withDraft, type BackupOptions } from './draft-snapshot.ts';
@@ -9,7 +9,7 @@ import { withDraft, type BackupOptions } from './draft-snapshot.ts';
  * them against the members' hashes, and returns once the store lists every object.
  * A snapshot with `proof: 'mismatch'` or `'unproven'` is stored too. The caller decides whether that is a
  * failure.
- * @throws EtcdError, PipelineError, KlosetStoreError, StorageError; the signal's reason
+ * @throws EtcdError, SnapshotOperationError, KlosetStoreError, StorageError; the signal's reason
  */
 export async function backupCluster(options: BackupOptions): Promise<SnapshotSummary> {
   return withDraft(
@@ -24,10 +24,10 @@ export async function backupCluster(options: BackupOptions): Promise<SnapshotSum
   );
 }
 
-/** @throws PipelineError `backup.not-proven` unless the snapshot is verified. */
+/** @throws SnapshotOperationError `backup.not-proven` unless the snapshot is verified. */
 export function requireProof(summary: SnapshotSummary): void {
   if (summary.proof === 'proven') return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'backup.not-proven',
     `snapshot ${summary.id} is stored, but its proof is "${summary.proof}": ${summary.proofReason ?? 'no reason is known'}`,
     {

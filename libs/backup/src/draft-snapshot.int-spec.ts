@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { checkStore, clusterByName, readSummary, type Store } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, requireEtcd, type EtcdClient } from '@etcd-kloset/testing';
-import { makeTestStore, listOpenFiles, type TestStore } from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import { makeTestStore, listOpenFiles, type TestStore } from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
 import { createStagingSink, type StagedSink } from './spec-support/staged-sink.ts';
 import { backupCluster } from './backup.ts';
@@ -17,9 +17,9 @@ await describeWith(requireEtcd('3.5'), 'the draft of a real cluster', () => {
   let client: EtcdClient;
   let test: TestStore;
   let spoolFolder: string;
-  let workers: PipelineThreads;
+  let workers: WorkerThreads;
   beforeAll(async () => {
-    workers = new PipelineThreads(1);
+    workers = new WorkerThreads(1);
     spoolFolder = await mkdtemp(path.join(tmpdir(), 'draft-spool-'));
     test = await makeTestStore();
     cluster = await EtcdCluster.start({ members: 3 });

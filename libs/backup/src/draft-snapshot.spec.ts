@@ -8,8 +8,8 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { unprovenVerdict } from './3-prove/compare-hashes.ts';
 import { draftFile } from './spec-support/drafted-file.ts';
 import { createStagingSink, type StagedSink } from './spec-support/staged-sink.ts';
@@ -20,13 +20,13 @@ import { type MakeDraftOptions } from './stream-to-draft.ts';
 
 let scratch: ScratchFolder;
 /** `packers` have access to the spool file. `workers` encrypt what they packed. */
-let packers: PipelineThreads;
-let workers: PipelineThreads;
+let packers: WorkerThreads;
+let workers: WorkerThreads;
 let test: TestStore;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  packers = new PipelineThreads(1);
-  workers = new PipelineThreads(1);
+  packers = new WorkerThreads(1);
+  workers = new WorkerThreads(1);
 });
 beforeEach(async () => (test = await makeTestStore()));
 afterEach(() => test.remove());

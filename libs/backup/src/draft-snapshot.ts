@@ -20,10 +20,10 @@ import {
   abortableCluster,
   preferAbortReason,
   type Observer,
-  PipelineThreads,
+  WorkerThreads,
   requireSaneClock,
   timeStage,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { type AttachOptions, readAttachedFiles } from './attachments/read-attachments.ts';
 import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snapshot.ts';
 import { readChanges } from './incremental/read-changes.ts';
@@ -76,10 +76,7 @@ export interface BackupOptions extends Observer, AttachOptions {
 }
 
 /** Creates a sink. `threads` can read the spool file until the draft is complete. */
-export type MakeSink<Sink extends ChunkSink = ChunkSink> = (
-  threads: PipelineThreads,
-  cluster: Cluster,
-) => Sink;
+export type MakeSink<Sink extends ChunkSink = ChunkSink> = (threads: WorkerThreads, cluster: Cluster) => Sink;
 
 export interface DraftOptions extends BackupOptions {
   /** Called once, after the stream has been received. */
@@ -90,7 +87,7 @@ export interface DraftOptions extends BackupOptions {
  * Runs a backup without its commit: reads a live cluster and passes the new rows to a sink, which builds and
  * stores the chunks. Small objects (buckets, attachments, full tables) are stored here. The snapshot is
  * invisible until `commitDraft` commits the draft, in this process or another.
- * @throws EtcdError, PipelineError, KlosetStoreError, StorageError; errors of the sink; the signal's reason
+ * @throws EtcdError, SnapshotOperationError, KlosetStoreError, StorageError; errors of the sink; the signal's reason
  */
 export async function draftSnapshot(options: DraftOptions): Promise<SnapshotDraft> {
   return withDraft(options, options.makeSink, ({ draft }) => Promise.resolve(draft));
@@ -192,7 +189,15 @@ async function beginBackup(
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
   toClose.push(() => client.close());
   const recorded = {
-    ...{ progress, note, warn, stageDone, warnings, attachments, startedAt, isFollowed, onGap },
+    progress,
+    note,
+    warn,
+    stageDone,
+    warnings,
+    attachments,
+    startedAt,
+    isFollowed,
+    onGap,
     clockOffset: isSane,
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
@@ -209,7 +214,14 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   if (fullEveryMs === undefined || isNewCluster === true || proof !== 'all') return undefined;
   const [cluster, parent] = await Promise.all([opening.cluster, opening.parent, opening.isSane]);
   const changes = await readChanges({
-    ...{ ...recorded, client, cluster, parent, fullEveryMs, spoolFolder, now, signal },
+    ...recorded,
+    client,
+    cluster,
+    parent,
+    fullEveryMs,
+    spoolFolder,
+    now,
+    signal,
     makeThreads: createBackupThreads,
   });
   if (changes === undefined) return undefined;
@@ -233,7 +245,10 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   const { spoolFolder, proof: scope = 'all' } = options;
   let asking: PendingHashes | undefined;
   const taken = await spoolSnapshotStream({
-    ...{ ...recorded, client, now, signal },
+    ...recorded,
+    client,
+    now,
+    signal,
     idKey,
     folder: spoolFolder,
     maxBytes: options.spoolBytes,
@@ -254,7 +269,12 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   const cluster = await opening.cluster;
   const sink = makeSink(threads, cluster);
   const drafted = await makeDraft({
-    ...{ ...recorded, cluster, intake, sink, parent, spoolFolder },
+    ...recorded,
+    cluster,
+    intake,
+    sink,
+    parent,
+    spoolFolder,
     isBasis: options.fullEveryMs !== undefined,
     isNewCluster: options.isNewCluster,
     facts: {
@@ -311,6 +331,6 @@ async function openCluster({ store, ring, cluster, signal }: BackupOptions): Pro
 }
 
 /** Creates the worker threads for one backup. */
-export function createBackupThreads(): PipelineThreads {
-  return new PipelineThreads(Math.max(2, Math.min(4, availableParallelism())));
+export function createBackupThreads(): WorkerThreads {
+  return new WorkerThreads(Math.max(2, Math.min(4, availableParallelism())));
 }

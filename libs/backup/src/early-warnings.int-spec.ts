@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { describeWith, EtcdCluster, requireEtcd, testedEtcdVersions } from '@etcd-kloset/testing';
 import { backupCluster } from './backup.ts';
 

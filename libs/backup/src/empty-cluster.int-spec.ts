@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from './backup.ts';
 import { type BackupOptions } from './draft-snapshot.ts';
 

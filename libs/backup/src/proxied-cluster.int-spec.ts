@@ -5,7 +5,7 @@ import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, freePorts, requireEtcd, run, TcpProxy } from '@etcd-kloset/testing';
 import { followCluster } from '@etcd-kloset/change-log';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from './backup.ts';
 
 await describeWith(requireEtcd(), 'a cluster whose members cannot be reached directly', (tools) => {

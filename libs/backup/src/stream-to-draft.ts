@@ -8,7 +8,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
-import { type DecodedFile, timeStage } from '@etcd-kloset/pipeline';
+import { type DecodedFile, timeStage } from '@etcd-kloset/snapshot-io';
 import { estimateLargestPrefixes } from './1-take/largest-prefixes.ts';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';

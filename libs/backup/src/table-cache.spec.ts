@@ -6,7 +6,7 @@ import {
   OTHER_BUCKETS,
   encodeRow,
   ScratchFolder,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { FULL_TABLE_ROWS } from './4-store/store-tables.ts';
 import { importFile } from './import/import-file.ts';
 

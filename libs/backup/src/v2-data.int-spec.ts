@@ -6,7 +6,7 @@ import {
   run,
   testedEtcdVersions,
 } from '@etcd-kloset/testing';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from './backup.ts';
 
 for (const version of testedEtcdVersions()) {

@@ -23,8 +23,8 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { selectReusableParentChunks, readParent } from './4-store/parent-snapshot.ts';
 import { commitSnapshotRecord } from './5-commit/commit.ts';
 import { SimulatedCluster } from './spec-support/simulated-cluster.ts';
@@ -51,7 +51,7 @@ export interface Day {
 }
 
 let scratch: ScratchFolder;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 let storage: CountingStorage;
 let test: TestStore;
 const clock: TestClock = { now: new Date(BEGIN) };
@@ -59,7 +59,7 @@ const days: Day[] = [];
 
 beforeAll(async () => {
   scratch = new ScratchFolder();
-  threads = new PipelineThreads(1);
+  threads = new WorkerThreads(1);
   const folder = path.join(scratch.folder, 'store');
   mkdirSync(folder);
   storage = countingStorage(withTestClock(await openStorage(folder), clock));

@@ -8,7 +8,7 @@ import {
   readTimelines,
   resolveSnapshot,
 } from '@etcd-kloset/kloset';
-import { type Verification } from '@etcd-kloset/pipeline';
+import { type Verification } from '@etcd-kloset/snapshot-io';
 import { type SnapshotCatalog } from './restore-point-catalog.ts';
 
 /** The result of verifying the change log after a snapshot. Checks and drills store it in their signed reports. */

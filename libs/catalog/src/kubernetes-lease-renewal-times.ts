@@ -1,7 +1,7 @@
 import { type KeyEntry, type KeyVersion, viewSnapshot } from '@etcd-kloset/inspect';
 import { type Cluster, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { decodeObject, type Json } from '@etcd-kloset/kubernetes';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { openSnapshot, revisionRange } from '@etcd-kloset/restore';
 import { type RevisionAtTime } from './revision-at-time.ts';
 

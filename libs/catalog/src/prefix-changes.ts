@@ -7,7 +7,7 @@ import {
   type SnapshotSummary,
   createTableLoader,
 } from '@etcd-kloset/kloset';
-import { abortableCluster, forEachKeyRow, startsWith } from '@etcd-kloset/pipeline';
+import { abortableCluster, forEachKeyRow, startsWith } from '@etcd-kloset/snapshot-io';
 
 /** The changes to the keys with a prefix during one period. */
 export interface PrefixChanges {

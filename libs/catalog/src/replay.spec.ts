@@ -12,7 +12,7 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import {
   deriveSnapshotAtRevision,
   chunksOfSnapshot,
@@ -20,7 +20,7 @@ import {
   planThaw,
   restoreToFile,
 } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { replayChangeLog } from '@etcd-kloset/change-log';
 import { listRestoreRanges } from './restore-ranges.ts';
 

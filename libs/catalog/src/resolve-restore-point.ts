@@ -71,7 +71,7 @@ export async function findNamedSnapshot(
   }
 }
 
-/** @throws PipelineError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason */
+/** @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason */
 export async function resolveRestorePoint(
   opened: Opened,
   request: RestorePointRequest,

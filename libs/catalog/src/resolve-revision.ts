@@ -7,7 +7,7 @@ import {
   type Timeline,
 } from '@etcd-kloset/kloset';
 import { isSameEtcd } from '@etcd-kloset/change-log';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { findNameAmbiguity, requireUnambiguousName } from '@etcd-kloset/restore';
 import {
   describeDoubtAboutOrder,
@@ -85,7 +85,7 @@ export async function resolveRevision(
         etcd.clusterId === latest.etcd.clusterId && (etcd.timeline ?? 0) > (latest.etcd.timeline ?? Infinity),
     );
   if (earlier.length > 0 && (current === undefined || !isCertain)) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'moment.ambiguous',
       current === undefined
         ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`

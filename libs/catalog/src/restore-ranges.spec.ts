@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { jest } from '@jest/globals';
-import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { chooseBaseSnapshot, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
 
 /** When a revision was written. */
@@ -23,7 +23,10 @@ const taken = (
   { clusterId = 'c1', ...more }: Partial<SnapshotSummary> & { readonly clusterId?: string | undefined } = {},
 ): SnapshotSummary =>
   sampleSummary({
-    ...{ id, compactRevision, revision, time: writtenAt(revision).toISOString() },
+    id,
+    compactRevision,
+    revision,
+    time: writtenAt(revision).toISOString(),
     etcd: { clusterId, members: [], alarms: [] },
     ...more,
   });

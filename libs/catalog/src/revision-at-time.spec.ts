@@ -1,5 +1,5 @@
 import { encodeWriteTimes, type SegmentOutline, type WriteTime } from '@etcd-kloset/kloset';
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { findRevisionAtTime } from './revision-at-time.ts';
 
 const START = 1_800_000_000_000;

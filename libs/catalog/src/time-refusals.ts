@@ -7,7 +7,7 @@ import {
   type SnapshotSummary,
   type StoredHistory,
 } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline } from './current-timeline.ts';
 import { type Named } from './resolve-restore-point.ts';
@@ -26,14 +26,19 @@ interface UnresolvedTime {
   readonly oldestRenewal: Date | undefined;
 }
 
-export async function refuseTime(unresolved: UnresolvedTime): Promise<PipelineError> {
+export async function refuseTime(unresolved: UnresolvedTime): Promise<SnapshotOperationError> {
   const { named, time, history, holder, oldestRenewal } = unresolved;
   const { cluster, summary, isLatest } = named;
   const requested = time.toISOString();
   const context = { snapshot: (holder ?? summary).id, time: requested };
   const nearest = describeNearestRestorePoint(unresolved);
-  const refusal = (code: PipelineError['code'], message: string, advice: string, more = {}): PipelineError =>
-    new PipelineError(code, message, {
+  const refusal = (
+    code: SnapshotOperationError['code'],
+    message: string,
+    advice: string,
+    more = {},
+  ): SnapshotOperationError =>
+    new SnapshotOperationError(code, message, {
       advice: `${nearest} ${advice}`.trim(),
       context: { ...context, ...more },
     });

@@ -5,7 +5,7 @@ import {
   type MassDeletion,
   type MassDeletionPolicy,
 } from '@etcd-kloset/kloset';
-import { shellCommand } from '@etcd-kloset/pipeline';
+import { shellCommand } from '@etcd-kloset/snapshot-io';
 import { isImport } from './current-timeline.ts';
 import { type RestorePointCatalog, type RestorePoints } from './restore-point-catalog.ts';
 import { rangeEndTime } from './restore-ranges.ts';
@@ -84,7 +84,11 @@ function describeRange(range: RestorePoints): TimelineSummary['ranges'][number] 
   // A snapshot of an idle cluster is later than the last write.
   const ends = [rangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
   return {
-    ...{ timeline: timeline.number, from, to, begins: snapshots[0]!.time, ends },
+    timeline: timeline.number,
+    from,
+    to,
+    begins: snapshots[0]!.time,
+    ends,
     verifiedUntil: verifiedSnapshot?.time ?? verifiedWrite?.time.toISOString(),
   };
 }

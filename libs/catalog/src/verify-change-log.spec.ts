@@ -4,7 +4,7 @@ import { importFile } from '@etcd-kloset/backup';
 import { replayChangeLog, verifyChangeLog, verifyReplayAgainstRecordedHashes } from '@etcd-kloset/change-log';
 import { putSegment, readSegmentsAfter, type RecordedHash } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
-import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import {
   encodeRow,
   buildEtcdFile,
@@ -12,7 +12,7 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot } from '@etcd-kloset/restore';
 
 const ETCD = 'cdf818194e3a8c32';
@@ -99,7 +99,8 @@ describe("verifying the change log against etcd's hashes", () => {
   it('names the member that disagrees, and the last revision on which all members agreed', async () => {
     await put(BASE, 50, [hashAt(40), hashAt(50), hashAt(50, 'm2', FORGED)]);
     expect(await verifyChangeLog(snapshot, await readSegments(), {})).toEqual({
-      ...{ status: 'mismatch', verifiedUpTo: 40 },
+      status: 'mismatch',
+      verifiedUpTo: 40,
       reason: 'the change log does not match the hash of etcd member m2 at revision 50',
     });
   });

@@ -7,7 +7,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type EtcdClient } from '@etcd-kloset/etcd';
 import { type Cluster, compareCheckpoints } from '@etcd-kloset/kloset';
-import { PipelineError, requireSaneClock } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError, requireSaneClock } from '@etcd-kloset/snapshot-io';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type FollowOptions } from './follow-options.ts';
 import { type FollowerClock } from './follower-clock.ts';
@@ -181,7 +181,7 @@ export class ChainKeeper {
       const { etcd, revision: reached } = await this.#options.backUp(revision);
       // The snapshot of an empty cluster has revision 0.
       if (etcd.clusterId === etcdCluster && Math.max(1, reached) >= revision) return etcd.timeline ?? 1;
-      throw new PipelineError(
+      throw new SnapshotOperationError(
         'backup.behind',
         `the full snapshot has revision ${reached}, but the cluster was already at revision ${revision}`,
         { retryable: true },

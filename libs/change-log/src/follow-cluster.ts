@@ -10,7 +10,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, putSegment, recheckEpochBeforeCommit } from '@etcd-kloset/kloset';
-import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/pipeline';
+import { KNOWN_PREFIXES, kubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type FollowerState } from './chain-keeper.ts';
 import { ClusterWatcher } from './cluster-watcher.ts';
 import { type FollowOptions, RETRY_MS } from './follow-options.ts';

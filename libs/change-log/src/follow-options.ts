@@ -1,6 +1,6 @@
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { type Cluster, type SnapshotSummary, type SegmentActivity } from '@etcd-kloset/kloset';
-import { type Observer } from '@etcd-kloset/pipeline';
+import { type Observer } from '@etcd-kloset/snapshot-io';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { type SharedMemoryBudget } from './memory-budget.ts';
 import { type StoredUntil } from './stored-until-tracker.ts';

@@ -1,6 +1,6 @@
 import { STORE_FILE } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
-import { clockOffset } from '@etcd-kloset/pipeline';
+import { clockOffset } from '@etcd-kloset/snapshot-io';
 
 /** The store's clock and the monotonic clock never drift apart by this much between two uploads. */
 const JUMP_MS = 5000;

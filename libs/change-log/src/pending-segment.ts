@@ -16,7 +16,7 @@ import {
   emptyFields,
   parseCanonicalKeyValue,
 } from '@etcd-kloset/mvcc';
-import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/pipeline';
+import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 import { ActivityCounter } from './write-activity-counter.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type WatchedRows } from './watch-events-to-rows.ts';

@@ -1,5 +1,5 @@
 import { crc32c } from '@etcd-kloset/mvcc';
-import { encodeRow } from '@etcd-kloset/pipeline/testing';
+import { encodeRow } from '@etcd-kloset/snapshot-io/testing';
 import { type WatchedRows } from './watch-events-to-rows.ts';
 import { SharedMemoryBudget } from './memory-budget.ts';
 import { type Arrival, type PendingSegment } from './pending-segment.ts';
@@ -38,12 +38,10 @@ describe('pending segments', () => {
     pending.closeOpenSegment();
     expect(await take()!.buildHeader()).toMatchObject({ etcdCluster: 'c', after: 10, to: 11, times: [] });
     expect(await take()!.buildHeader()).toMatchObject({
-      ...{
-        etcdCluster: 'c',
-        after: 11,
-        to: 15,
-        before: crc32c(Buffer.concat(encodeRow({ main: 11, key: 'a', value: 'value' }))),
-      },
+      etcdCluster: 'c',
+      after: 11,
+      to: 15,
+      before: crc32c(Buffer.concat(encodeRow({ main: 11, key: 'a', value: 'value' }))),
       times: [
         [13, 101],
         [15, 103],

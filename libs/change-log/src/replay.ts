@@ -23,7 +23,7 @@ import {
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
-import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { withSegmentChunks } from './serve-chunks-from-segments.ts';
 
 /** A state that was built by replaying the change log on a snapshot. */
@@ -47,7 +47,7 @@ interface ReplayOptions {
  *
  * The result reads like an ordinary snapshot: its storage serves the segments as chunks, with tables that are built here.
  *
- * @throws PipelineError `moment.ahead`; KlosetStoreError
+ * @throws SnapshotOperationError `moment.ahead`; KlosetStoreError
  */
 export async function replayChangeLog(
   snapshot: OpenedSnapshot,
@@ -226,7 +226,7 @@ function missingRevisionsError(
   revision: number,
   { reached, gapEnd, retractedBy }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
-): PipelineError {
+): SnapshotOperationError {
   const [from, to] = [reached + 1, Math.min(revision, gapEnd)];
   const missing = from === to ? `revision ${from} is missing` : `revisions ${from} to ${to} are missing`;
   const damaged = corrupt.find((each) => each.after <= reached && reached < each.to);
@@ -234,7 +234,7 @@ function missingRevisionsError(
     damaged === undefined
       ? ''
       : `The object ${changeLogObjectName(folder.id, damaged.rows.object)} is corrupt. `;
-  return new PipelineError(
+  return new SnapshotOperationError(
     'moment.ahead',
     `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missing}`,
     {

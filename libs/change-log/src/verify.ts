@@ -36,10 +36,10 @@ import {
   createEventLoopYielder,
   runWithYields,
   type OpenedSnapshot,
-  PipelineError,
+  SnapshotOperationError,
   RowChunks,
   type Verification,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { replayChangeLog } from './replay.ts';
 
 const NO_KEY = new Uint8Array(0);
@@ -135,7 +135,7 @@ async function replayIfPossible(
   try {
     return (await replayChangeLog(from, revision, { segments, signal })).state;
   } catch (error) {
-    if (error instanceof PipelineError && error.code === 'moment.ahead') return undefined;
+    if (error instanceof SnapshotOperationError && error.code === 'moment.ahead') return undefined;
     throw error;
   }
 }

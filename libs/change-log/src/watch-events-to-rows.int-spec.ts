@@ -8,7 +8,7 @@ import {
   type EtcdClient as Writer,
 } from '@etcd-kloset/testing';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Row, walkBuckets } from '@etcd-kloset/pipeline/testing';
+import { type Row, walkBuckets } from '@etcd-kloset/snapshot-io/testing';
 import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 
 /** The shortest lease TTL that these members grant, in seconds. */

@@ -1,6 +1,6 @@
 import { type WatchedRevision } from '@etcd-kloset/etcd';
 import { createKeyHasher, writeKeyValue } from '@etcd-kloset/mvcc';
-import { encodeRow } from '@etcd-kloset/pipeline/testing';
+import { encodeRow } from '@etcd-kloset/snapshot-io/testing';
 import { convertWatchEventsToRows, type WatchedRows } from './watch-events-to-rows.ts';
 
 interface Change {

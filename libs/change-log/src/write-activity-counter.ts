@@ -1,6 +1,6 @@
 import { isRoutinelyDeletedKind, LEASED_KEYS, type SegmentActivity } from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes/object-key';
-import { KNOWN_PREFIXES } from '@etcd-kloset/pipeline';
+import { KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 
 /** Keeps a header small. Further kinds are counted with the keys that have no kind. */
 const MAX_ENTRIES = 256;

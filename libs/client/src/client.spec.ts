@@ -23,23 +23,34 @@ describe('an API call', () => {
 
   it('throws an ApiProblem with the error code and advice', async () => {
     const problem = {
-      ...{ type: 'urn:etcd-kloset:problem:http.too-many', title: 'Too many at once', status: 429 },
-      ...{ code: 'http.too-many', detail: 'These are more.', advice: 'Wait.', instance: 'urn:uuid:x' },
+      type: 'urn:etcd-kloset:problem:http.too-many',
+      title: 'Too many at once',
+      status: 429,
+      code: 'http.too-many',
+      detail: 'These are more.',
+      advice: 'Wait.',
+      instance: 'urn:uuid:x',
     };
     const headers = { 'content-type': 'application/problem+json', 'retry-after': '7' };
     const { client } = createTestClient(json(problem, { status: 429, headers }));
     const call = bodyOf(client.GET('/v1/stores'));
     await expect(call).rejects.toThrow(ApiProblem);
     await expect(call).rejects.toMatchObject({
-      ...{ message: 'These are more.', status: 429, code: 'http.too-many', advice: 'Wait.' },
-      ...{ retryAfterSeconds: 7, problem },
+      message: 'These are more.',
+      status: 429,
+      code: 'http.too-many',
+      advice: 'Wait.',
+      retryAfterSeconds: 7,
+      problem,
     });
   });
 
   it('reports an error response that did not come from the API', async () => {
     const { client } = createTestClient(new Response('<h1>Bad gateway</h1>', { status: 502 }));
     await expect(bodyOf(client.GET('/v1/stores'))).rejects.toMatchObject({
-      ...{ name: 'ApiProblem', status: 502, code: undefined },
+      name: 'ApiProblem',
+      status: 502,
+      code: undefined,
       message: 'The request did not reach the API: a proxy or another server responded with status 502.',
     });
   });

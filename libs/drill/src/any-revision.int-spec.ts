@@ -18,13 +18,13 @@ import {
   computeExpectedHashKV,
   restoreToFile,
 } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   makeTestStore,
   RandomWrites,
   createSeededRandom,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { followCluster } from '@etcd-kloset/change-log';
 import { disableAuthAndReadRows } from './verify-restored-data.ts';
 
@@ -70,7 +70,9 @@ for (const version of testedEtcdVersions()) {
         snapshot = await openSnapshot(cluster.store, ring, id);
         const ending = new AbortController();
         const following = followCluster({
-          ...{ connection, everyMs: EVERY_MS, signal: ending.signal },
+          connection,
+          everyMs: EVERY_MS,
+          signal: ending.signal,
           inStore: (work) => work(cluster),
           backUp: () => Promise.reject(new Error('the follower has missed something')),
         });

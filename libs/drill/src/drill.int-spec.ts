@@ -40,7 +40,7 @@ import {
   ScratchFolder,
   type TestStore,
   walkBuckets,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { drillSnapshot, type DrillOptions } from './drill.ts';
 import { findDrillTools } from './find-etcd-programs.ts';
 import { listDrillReports } from './drill-report.ts';
@@ -117,7 +117,11 @@ for (const version of testedEtcdVersions()) {
       const revision = proven.revision - 5;
       const options = { revision, record: false };
       expect(await runDrill(proven.id, options)).toMatchObject({
-        ...{ passed: true, failure: undefined, confirmedBy: 'rows', proof: 'unproven', revision },
+        passed: true,
+        failure: undefined,
+        confirmedBy: 'rows',
+        proof: 'unproven',
+        revision,
       });
       const ahead = runDrill(proven.id, { ...options, revision: proven.revision + 1 });
       await expect(ahead).rejects.toMatchObject({ code: 'moment.ahead' });

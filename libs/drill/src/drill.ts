@@ -18,11 +18,11 @@ import {
   preferAbortReason,
   type Observer,
   type OpenedSnapshot,
-  PipelineError,
-  type PipelineErrorCode,
+  SnapshotOperationError,
+  type SnapshotOperationErrorCode,
   version,
   type Verification,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import {
   deriveSnapshotAtRevision,
   findNameAmbiguity,
@@ -97,7 +97,7 @@ export interface DrillResult {
  *
  * @param id the snapshot id
  * @returns a result even if the snapshot is bad or the probe fails
- * @throws errors that prevent a drill: PipelineError `drill.unfit-etcd`, `drill.no-space`,
+ * @throws errors that prevent a drill: SnapshotOperationError `drill.unfit-etcd`, `drill.no-space`,
  * `restore.output-full`, and `moment.*` for an unavailable revision; KlosetStoreError `key.*`; StorageError;
  * the signal's reason
  */
@@ -272,7 +272,7 @@ async function verifyChangeLogAfter(
   const result = await verifyChangeLog(snapshot, segments, { onlyNewest: true, signal });
   if (result.status !== 'unverified') found.changeLog = result;
   if (result.status !== 'mismatch') return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'drill.not-equal',
     `snapshot ${snapshot.summary.id} can be restored, but ${result.reason!}`,
     {
@@ -340,7 +340,7 @@ async function queryEtcdAtRevision(
   let answer = await reader.hashKV(0);
   const revision = wanted ?? answer.revision;
   if (answer.revision < revision) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'drill.not-equal',
       `etcd started at revision ${answer.revision}, but snapshot ${id} is at revision ${revision}`,
       { advice: 'Use another snapshot, and run `etcd-kloset check --read-data`.', context: { snapshot: id } },
@@ -402,15 +402,15 @@ function warnIfKeysVanished(
   return before;
 }
 
-function unverifiableOpaqueSnapshotError(id: string): PipelineError {
-  return new PipelineError(
+function unverifiableOpaqueSnapshotError(id: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'drill.not-confirmed',
     `etcd serves snapshot ${id}, but its data cannot be verified: it is an opaque snapshot, stored without decoding`,
     { advice: 'Use --probe to check for keys that you know.', context: { snapshot: id } },
   );
 }
 
-const DRILL_FAILURE_CODES: readonly PipelineErrorCode[] = [
+const DRILL_FAILURE_CODES: readonly SnapshotOperationErrorCode[] = [
   'restore.not-equal',
   'restore.etcdutl-failed',
   'drill.etcd-failed',
@@ -421,7 +421,7 @@ const DRILL_FAILURE_CODES: readonly PipelineErrorCode[] = [
 
 /** Whether an error means that the drill failed, as opposed to that it could not be run. */
 function isDrillFailure(error: unknown): error is KlosetError {
-  if (error instanceof PipelineError) return DRILL_FAILURE_CODES.includes(error.code);
+  if (error instanceof SnapshotOperationError) return DRILL_FAILURE_CODES.includes(error.code);
   if (error instanceof KlosetStoreError) return /^(object|seal)\./.test(error.code);
   return error instanceof EtcdError || error instanceof BoltError;
 }

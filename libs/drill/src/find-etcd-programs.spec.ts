@@ -1,6 +1,6 @@
 import { chmodSync } from 'node:fs';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { findDrillTools, requireCompatibleEtcd } from './find-etcd-programs.ts';
 
 describe('the programs of a drill', () => {

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import {
   compareMinors,
   findProgram,
@@ -25,7 +25,7 @@ export interface DrillTools {
  * an older tool can still list the members of the real cluster, and a newer etcd would contact them.
  *
  * @param given paths or names; a program that is not given is searched for on PATH
- * @throws PipelineError `drill.no-etcd`, `drill.unfit-etcd`, `restore.no-etcdutl`, `restore.etcdutl-failed`
+ * @throws SnapshotOperationError `drill.no-etcd`, `drill.unfit-etcd`, `restore.no-etcdutl`, `restore.etcdutl-failed`
  */
 export async function findDrillTools(
   given: { readonly etcd?: string | undefined; readonly etcdutl?: string | undefined } = {},
@@ -35,14 +35,14 @@ export async function findDrillTools(
   const restore = await findRestoreTool(given.etcdutl, signal);
   if (compareMinors(parseMinorVersion(etcd.version)!, parseMinorVersion(restore.version)!) === 0)
     return { restore, etcd };
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'drill.unfit-etcd',
     `etcd ${etcd.version} (${etcd.path}) and ${restore.program} ${restore.version} (${restore.path}) are from different releases`,
     { advice: 'Specify programs from the same release with --etcd and --etcdutl.' },
   );
 }
 
-/** @throws PipelineError `drill.unfit-etcd` if the snapshot is from a newer release than the drill's etcd */
+/** @throws SnapshotOperationError `drill.unfit-etcd` if the snapshot is from a newer release than the drill's etcd */
 export function requireCompatibleEtcd(
   { etcd: { version, storageVersion } }: Pick<SnapshotSummary, 'etcd'>,
   { etcd }: DrillTools,
@@ -50,7 +50,7 @@ export function requireCompatibleEtcd(
   const source = parseMinorVersion(version) ?? parseMinorVersion(storageVersion);
   const own = parseMinorVersion(etcd.version)!;
   if (source === undefined || compareMinors(source, own) <= 0) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'drill.unfit-etcd',
     `the snapshot is from etcd ${formatMinorVersion(source)}, but etcd ${etcd.version} (${etcd.path}) is older`,
     { advice: `Specify etcd and etcdutl ${formatMinorVersion(source)} with --etcd and --etcdutl.` },
@@ -69,7 +69,7 @@ async function findEtcd(
   try {
     versionOutput = (await runTool(path, ['--version'], signal)).stdout;
   } catch (error) {
-    if (!(error instanceof PipelineError)) throw error;
+    if (!(error instanceof SnapshotOperationError)) throw error;
     throw noEtcdError(`${path} does not identify itself as etcd`, error);
   }
   const version = /^etcd Version: (\S+)$/m.exec(versionOutput)?.[1];
@@ -77,8 +77,8 @@ async function findEtcd(
   throw noEtcdError(`${path} does not identify itself as etcd`);
 }
 
-function noEtcdError(message: string, cause?: unknown): PipelineError {
-  return new PipelineError('drill.no-etcd', message, {
+function noEtcdError(message: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('drill.no-etcd', message, {
     advice:
       'Install the etcd release that your cluster runs, or specify its path with --etcd. A drill starts it on the restored data.',
     cause,

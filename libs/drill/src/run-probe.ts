@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type DrillWorkspace } from './workspace.ts';
 import { withoutEtcdVariables } from './throwaway-etcd.ts';
 
@@ -23,7 +23,7 @@ const MAX_OUTPUT = 4_000;
  * they would point etcd's tools at another cluster.
  *
  * @param variables additional environment variables
- * @throws PipelineError `drill.probe-failed`, with the probe's output in `context.output`; the signal's
+ * @throws SnapshotOperationError `drill.probe-failed`, with the probe's output in `context.output`; the signal's
  * reason
  */
 export async function runProbe(
@@ -79,7 +79,7 @@ export async function runProbe(
   signal?.throwIfAborted();
   const isStopped = stopped.signal.aborted;
   if (how === undefined && !isStopped) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'drill.probe-failed',
     `the probe ${isStopped ? `did not finish within ${timeoutMs / 1000} s` : how}`,
     {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError } from '@etcd-kloset/etcd';
-import { PipelineError, surviveHangup } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError, surviveHangup } from '@etcd-kloset/snapshot-io';
 import { type EtcdReader } from './etcd-reader.ts';
 import { type DrillWorkspace } from './workspace.ts';
 
@@ -46,7 +46,7 @@ export function generateMemberName(): string {
 }
 
 /**
- * @throws PipelineError `drill.etcd-failed` or `drill.no-space` with etcd's last error; the signal's reason
+ * @throws SnapshotOperationError `drill.etcd-failed` or `drill.no-space` with etcd's last error; the signal's reason
  */
 export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<ThrowawayEtcd> {
   for (let left = PORTS - 1; ; left--) {
@@ -120,7 +120,10 @@ function spawnEtcd(
   return { child, endpoint, ended, end: () => end, readStderr: () => stderrText };
 }
 
-function exitError({ end, readStderr }: Running, { program }: ThrowawayOptions): PipelineError | undefined {
+function exitError(
+  { end, readStderr }: Running,
+  { program }: ThrowawayOptions,
+): SnapshotOperationError | undefined {
   const how = end();
   return how === undefined
     ? undefined
@@ -196,13 +199,13 @@ function extractLastError(stderrText: string): string {
   return [readLogField('msg') ?? line, readLogField('error')].filter((each) => each !== undefined).join(': ');
 }
 
-function etcdFailedError(how: string, words: string): PipelineError {
+function etcdFailedError(how: string, words: string): SnapshotOperationError {
   const message = `${how}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`;
   return /no space left on device/i.test(words)
-    ? new PipelineError('drill.no-space', message, {
+    ? new SnapshotOperationError('drill.no-space', message, {
         advice: 'Choose a folder on a larger disk with --temp-dir.',
       })
-    : new PipelineError('drill.etcd-failed', message, {
+    : new SnapshotOperationError('drill.etcd-failed', message, {
         advice: 'Use another snapshot, and run `etcd-kloset check --read-data`.',
       });
 }

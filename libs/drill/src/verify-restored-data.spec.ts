@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { buildEtcdFile, ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import {
   verifyRestoredData,
   type EtcdAnswer,
@@ -35,16 +35,28 @@ describe('the answers of a restored etcd', () => {
   });
 
   const etcd = (more: Partial<EtcdAnswer> = {}): EtcdAnswer => ({
-    ...{ revision: REVISION, compactRevision: 0, hash, keys: 1 },
+    revision: REVISION,
+    compactRevision: 0,
+    hash,
+    keys: 1,
     ...more,
   });
   const answer = (more: Partial<SnapshotSummary['hashKV'][number]> = {}) => ({
-    ...{ member: 'm1', memberId: '1', revision: REVISION, compactRevision: 0, hash },
-    ...{ equal: true, source: true },
+    member: 'm1',
+    memberId: '1',
+    revision: REVISION,
+    compactRevision: 0,
+    hash,
+    equal: true,
+    source: true,
     ...more,
   });
   const snapshot = (more: Partial<Facts> = {}): Facts => ({
-    ...{ id: 'x', encoding: 'rows', revision: REVISION, proof: 'proven', hashKV: [answer()] },
+    id: 'x',
+    encoding: 'rows',
+    revision: REVISION,
+    proof: 'proven',
+    hashKV: [answer()],
     ...more,
   });
 

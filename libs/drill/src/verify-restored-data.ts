@@ -25,7 +25,7 @@ import {
   SUB,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder, runWithYields, PipelineError } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, runWithYields, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /** What the restored etcd reports about its data. */
 export interface EtcdAnswer {
@@ -57,7 +57,7 @@ export function comparableRevision({ encoding, revision, hashKV }: Facts): numbe
  *
  * @param rows undefined for an opaque snapshot
  * @returns undefined if there is nothing to compare with
- * @throws PipelineError `drill.not-equal`
+ * @throws SnapshotOperationError `drill.not-equal`
  */
 export async function verifyRestoredData(
   summary: Facts,
@@ -114,8 +114,8 @@ async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): 
     );
 }
 
-function inconsistentSnapshotError({ id }: Pick<Facts, 'id'>, how: string): PipelineError {
-  return new PipelineError('drill.not-equal', `snapshot ${id} is inconsistent: ${how}`, {
+function inconsistentSnapshotError({ id }: Pick<Facts, 'id'>, how: string): SnapshotOperationError {
+  return new SnapshotOperationError('drill.not-equal', `snapshot ${id} is inconsistent: ${how}`, {
     advice:
       'Use another snapshot, and run `etcd-kloset check --read-data`. The snapshot may have been forged with a stolen writer key.',
     context: { snapshot: id },

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { createDrillWorkspace } from './workspace.ts';
 
 describe('the folder of a drill', () => {

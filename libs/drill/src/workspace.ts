@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { rm, statfs } from 'node:fs/promises';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { createPlaintextFolder, removeLeftovers } from '@etcd-kloset/restore';
 
 const PREFIX = 'etcd-kloset-drill-';
@@ -35,7 +35,7 @@ rm -rf -- "$1" || { sleep 1; rm -rf -- "$1"; }
 /**
  * @param parent an existing folder
  * @param warn receives a warning for each folder of another drill that may still be running elsewhere
- * @throws PipelineError `drill.no-space`, `restore.data-dir-failed`
+ * @throws SnapshotOperationError `drill.no-space`, `restore.data-dir-failed`
  */
 export async function createDrillWorkspace(
   parent: string,
@@ -87,8 +87,8 @@ async function makeFolder(
     return await createPlaintextFolder(parent, PREFIX);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    if (cause instanceof PipelineError) throw cause;
-    throw new PipelineError('restore.data-dir-failed', `cannot run a drill in ${parent} (${code})`, {
+    if (cause instanceof SnapshotOperationError) throw cause;
+    throw new SnapshotOperationError('restore.data-dir-failed', `cannot run a drill in ${parent} (${code})`, {
       advice: 'Choose another folder for temporary files with --temp-dir.',
       cause,
     });
@@ -100,7 +100,7 @@ async function requireFreeSpace(folder: string, needed: number, most: number): P
   const free = Math.min(bavail * bsize, most);
   if (free >= needed) return;
   const inMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString('en')} MB`;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'drill.no-space',
     `${folder} has ${inMegabytes(free)} left, but the drill needs ${inMegabytes(needed)}`,
     {

@@ -241,7 +241,11 @@ describe('etcd that a unit starts with docker run', () => {
     expect(await found(unit(command))).toMatchObject({
       missing: [],
       member: {
-        ...{ kind: 'systemd', unit: 'etcd.service', name: 'db-1', version: '3.5.16', dataDir: '/srv/etcd/a' },
+        kind: 'systemd',
+        unit: 'etcd.service',
+        name: 'db-1',
+        version: '3.5.16',
+        dataDir: '/srv/etcd/a',
         peerUrls: ['https://10.0.0.1:2380'],
         peerFlags: ['--peer-cert-file=/etc/etcd/pki/peer.crt'],
         owner: { uid: 1001, gid: 1001 },

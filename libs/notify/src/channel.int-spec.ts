@@ -79,7 +79,9 @@ describe('a notification over HTTP', () => {
     expect(received[0]!.headers['content-type']).toBe('application/json; charset=utf-8');
     expect(bodies()).toEqual([
       {
-        ...{ text: title, mrkdwn: false, unfurl_links: false },
+        text: title,
+        mrkdwn: false,
+        unfurl_links: false,
         blocks: [
           plain(title),
           plain('No member answered.\nCheck the firewall.'),
@@ -124,7 +126,8 @@ describe('a notification over HTTP', () => {
     await channel.sendTest('ada');
     const [trigger, resolve, test, endOfTest] = bodies() as { dedup_key: string }[];
     expect(trigger).toMatchObject({
-      ...{ routing_key: 'R0UT1NG', event_action: 'trigger' },
+      routing_key: 'R0UT1NG',
+      event_action: 'trigger',
       payload: {
         summary: `Drill failed (cluster "${NAME}").`,
         source: NAME,
@@ -222,8 +225,11 @@ describe('an e-mail', () => {
   async function listen(options: SMTPServerOptions = {}): Promise<string> {
     mails = [];
     server = new SMTPServer({
-      ...{ key: readFileSync(certificates.server.key), cert: readFileSync(certificates.server.cert) },
-      ...{ authOptional: true, disableReverseLookup: true, closeTimeout: 100 },
+      key: readFileSync(certificates.server.key),
+      cert: readFileSync(certificates.server.cert),
+      authOptional: true,
+      disableReverseLookup: true,
+      closeTimeout: 100,
       onAuth: ({ username, password }, _session, done) =>
         done(password === 'hush' ? null : reject(535), { user: username }),
       onData(stream, { secure, user, envelope }, done) {
@@ -240,7 +246,10 @@ describe('an e-mail', () => {
   }
   const mailer = (url: string, email: object = {}, more: object = {}): Channel =>
     open({
-      ...{ format: 'email', url, caFile: certificates.ca, ...more },
+      format: 'email',
+      url,
+      caFile: certificates.ca,
+      ...more,
       email: { from: 'Backups <kloset@example.net>', to: ['a@example.net', 'b@example.net'], ...email },
     });
 

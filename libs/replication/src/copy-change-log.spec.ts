@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
-import { bindStorageMethods, putSnapshot } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, putSnapshot } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyChangeLog } from './copy-change-log.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';

@@ -23,7 +23,7 @@ import {
   wouldBeIgnored,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
-import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
+import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 
 export interface ChangeLogCopyOptions {
   /** Only counts what would be copied. Default: false. */

@@ -1,4 +1,4 @@
-import { putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
+import { putSnapshot, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { planCopy } from './plan-copy.ts';

@@ -6,7 +6,7 @@ import {
   type NeededObject,
   type Store,
 } from '@etcd-kloset/kloset';
-import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
+import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import {
   copyClusterConfigObjects,
   copyRecord,

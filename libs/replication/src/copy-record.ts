@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { isStorageError } from '@etcd-kloset/storage';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /** A snapshot record as stored, with its unencrypted list of needed objects. */
 interface EncryptedRecord {
@@ -41,7 +41,7 @@ export async function readEncryptedRecord(
  * Stores the record in the target, unless a listing showed that it exists. An existing record must be
  * identical.
  *
- * @throws PipelineError `copy.target-damaged`, `copy.other-record`
+ * @throws SnapshotOperationError `copy.target-damaged`, `copy.other-record`
  */
 export async function copyRecord(
   to: Store,
@@ -57,7 +57,7 @@ export async function copyRecord(
   throw corruptRecordError(theirs, name, to) ?? conflictingRecordError(name, to);
 }
 
-function corruptRecordError(bytes: Uint8Array, name: string, to: Store): PipelineError | undefined {
+function corruptRecordError(bytes: Uint8Array, name: string, to: Store): SnapshotOperationError | undefined {
   try {
     parseSnapshotRecord(bytes, name);
     return undefined;
@@ -71,8 +71,8 @@ function corruptRecordError(bytes: Uint8Array, name: string, to: Store): Pipelin
  * The error for a corrupt object in the target. It is not replaced, so that copying needs no permission to
  * delete.
  */
-export function corruptTargetError(name: string, to: Store, cause?: unknown): PipelineError {
-  return new PipelineError(
+export function corruptTargetError(name: string, to: Store, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError(
     'copy.target-damaged',
     `${name} already exists in ${to.storage.url} and is corrupt there`,
     {
@@ -83,8 +83,8 @@ export function corruptTargetError(name: string, to: Store, cause?: unknown): Pi
   );
 }
 
-function conflictingRecordError(name: string, to: Store): PipelineError {
-  return new PipelineError(
+function conflictingRecordError(name: string, to: Store): SnapshotOperationError {
+  return new SnapshotOperationError(
     'copy.other-record',
     `${name} already exists in ${to.storage.url} and differs from the record to be copied`,
     {

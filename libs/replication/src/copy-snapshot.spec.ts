@@ -17,7 +17,7 @@ import {
   makeTestStore,
   putSnapshot,
   type PutSnapshot,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copySnapshot, type CopyProgress } from './copy-snapshot.ts';
 

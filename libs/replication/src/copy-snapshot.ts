@@ -1,5 +1,5 @@
 import { renewFolderFiles, type Store } from '@etcd-kloset/kloset';
-import { abortableStore, preferAbortReason } from '@etcd-kloset/pipeline';
+import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
 import { copyChangeLog } from './copy-change-log.ts';
 import {
@@ -57,7 +57,7 @@ interface SnapshotPlace {
  * stored last, and the copy counts only when a listing of the target shows all objects. The cluster's change
  * log is copied too.
  *
- * @throws PipelineError `copy.other-keys`, `copy.target-damaged`, `copy.other-record`; KlosetStoreError
+ * @throws SnapshotOperationError `copy.other-keys`, `copy.target-damaged`, `copy.other-record`; KlosetStoreError
  * `object.missing`, `object.rotten` and others for problems in the source, `store.incomplete`; StorageError;
  * the signal's reason
  */

@@ -10,7 +10,7 @@ import {
   STORE_FILE,
   encryptMasterKeys,
 } from '@etcd-kloset/kloset';
-import { bindStorageMethods, makeTestStore } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, makeTestStore } from '@etcd-kloset/snapshot-io/testing';
 import { type CopiedStores, makeCopiedStores, readAllObjects } from './spec-support/copied-stores.ts';
 import { copyKeyFiles, createStoreWithCopiedKeys } from './key-files.ts';
 

@@ -17,7 +17,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
-import { abortableStore, preferAbortReason, PipelineError } from '@etcd-kloset/pipeline';
+import { abortableStore, preferAbortReason, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 interface CopiedKeyFiles {
   /** The names of the copied key files, without their folder. */
@@ -35,7 +35,7 @@ interface CopiedKeyFiles {
  *
  * @param which `all` key files, or only those of later `epochs`. These are never removed, so they may be
  * copied in both directions.
- * @throws PipelineError `copy.other-keys`; StorageError; the signal's reason
+ * @throws SnapshotOperationError `copy.other-keys`; StorageError; the signal's reason
  */
 export async function copyKeyFiles(
   from: Store,
@@ -162,10 +162,10 @@ export function haveSameKeys(one: Pick<Store, 'id'>, other: Pick<Store, 'id'>): 
   return one.id === other.id;
 }
 
-/** @throws PipelineError `copy.other-keys` */
+/** @throws SnapshotOperationError `copy.other-keys` */
 export function requireSameKeys(from: Store, to: Store): void {
   if (haveSameKeys(from, to)) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'copy.other-keys',
     `${from.storage.url} is store ${from.id} and ${to.storage.url} is store ${to.id}: they have different keys, ` +
       'so objects of one cannot be decrypted in the other',

@@ -7,7 +7,7 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
-import { abortableStore, preferAbortReason, PipelineError } from '@etcd-kloset/pipeline';
+import { abortableStore, preferAbortReason, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { readEncryptedRecord } from './copy-record.ts';
 import { requireSameKeys } from './key-files.ts';
 import { findRequiredObjects, readLossMarkers } from './required-objects.ts';
@@ -43,7 +43,7 @@ export interface CopyPlan {
 /**
  * Reads the records of the snapshots and determines what must be copied. It writes nothing.
  *
- * @throws PipelineError `copy.other-keys`; StorageError; the signal's reason. Errors of a single snapshot are
+ * @throws SnapshotOperationError `copy.other-keys`; StorageError; the signal's reason. Errors of a single snapshot are
  * listed in the plan instead.
  */
 export async function planCopy(
@@ -134,7 +134,7 @@ export function rethrowUnlessSnapshotError(error: unknown): void {
   const isOfSnapshot =
     (error instanceof KlosetStoreError &&
       /^(object|seal)\.|^store\.newer-format$|^snapshot\.incomplete$/.test(error.code)) ||
-    (error instanceof PipelineError && /^copy\.|^restore\./.test(error.code)) ||
+    (error instanceof SnapshotOperationError && /^copy\.|^restore\./.test(error.code)) ||
     (isStorageError(error) && error.code === 'storage.frozen');
   if (!isOfSnapshot) throw error;
 }

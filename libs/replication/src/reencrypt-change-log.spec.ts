@@ -12,7 +12,7 @@ import {
   readSegment,
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
-import { makeTestStore, encodeRow, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, encodeRow, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { reencryptChangeLog } from './reencrypt-change-log.ts';
 
 describe('the change log in a store with other keys', () => {

@@ -14,7 +14,7 @@ import {
   timeOfId,
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
-import { abortableCluster, preferAbortReason } from '@etcd-kloset/pipeline';
+import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
 
 const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: StoredSegment) => rows.size };

@@ -1,5 +1,5 @@
 import { backupCluster } from '@etcd-kloset/backup';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { reencryptSnapshot } from './reencrypt-snapshot.ts';
@@ -17,7 +17,10 @@ await describeWith(requireEtcd('3.5'), 'a re-encrypted copy of an incremental sn
     const client = await etcd.client();
     const backUp = () =>
       backupCluster({
-        ...{ store: source.cluster.store, ring: source.ring, cluster: 'prod', fullEveryMs: 86_400_000 },
+        store: source.cluster.store,
+        ring: source.ring,
+        cluster: 'prod',
+        fullEveryMs: 86_400_000,
         connection: { endpoints: etcd.endpoints },
       });
     for (let i = 0; i < 20; i++) await client.put(`/k/${i}`, 'old');

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { createCredentialRing, issueWriterCredential, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { importFile } from '@etcd-kloset/backup';
 import { openSnapshot, readAttachments, restoreToFile } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   buildBboltFile,
   buildEtcdFile,
@@ -12,7 +12,7 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { reencryptSnapshot, type ReencryptOptions } from './reencrypt-snapshot.ts';
 
 const writes = (count: number): Write[] =>

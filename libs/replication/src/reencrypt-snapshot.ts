@@ -6,11 +6,11 @@ import {
   preferAbortReason,
   type Observer,
   type OpenedSnapshot,
-  PipelineError,
-  PipelineThreads,
+  SnapshotOperationError,
+  WorkerThreads,
   requireSaneClock,
   throttleProgress,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import {
   confirmExistingSnapshot,
   createBackupThreads,
@@ -42,7 +42,7 @@ export interface ReencryptOptions extends Observer {
  *
  * A snapshot that the target already has is left unchanged.
  *
- * @throws PipelineError `copy.not-equal`, `restore.not-equal`, `backup.spool-full`; KlosetStoreError;
+ * @throws SnapshotOperationError `copy.not-equal`, `restore.not-equal`, `backup.spool-full`; KlosetStoreError;
  * StorageError; the signal's reason
  */
 export async function reencryptSnapshot(options: ReencryptOptions): Promise<SnapshotSummary> {
@@ -125,10 +125,10 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
 async function ingestRestoredSnapshot(
   { spoolFolder, signal, ...observer }: ReencryptOptions,
   snapshot: OpenedSnapshot,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   idKey: Uint8Array,
 ): Promise<Intake> {
-  const openers = new PipelineThreads(2, 1);
+  const openers = new WorkerThreads(2, 1);
   let intake: StreamIntake | undefined;
   try {
     const restored = await unlessAborted(planRestoredFile(snapshot, openers), signal);
@@ -159,7 +159,7 @@ async function ingestRestoredSnapshot(
  * and differ from each that did not.
  *
  * @param rows undefined if the file could not be decoded
- * @throws PipelineError `copy.not-equal`
+ * @throws SnapshotOperationError `copy.not-equal`
  */
 export function deriveCopyVerdict(source: SnapshotSummary, rows: RowSequence | undefined): Verdict {
   const isOpaque = source.encoding === 'opaque';
@@ -189,7 +189,7 @@ function requireSameHashes(source: SnapshotSummary, rows: RowSequence): void {
 
 /**
  * @param sha256 the checksum of the restored file without its trailer
- * @throws PipelineError `copy.not-equal`
+ * @throws SnapshotOperationError `copy.not-equal`
  */
 export function requireSameContent(source: SnapshotSummary, copy: SnapshotSummary, sha256: string): void {
   const compared = ['encoding', 'revision', 'compactRevision', 'pageSize', 'statusHash', 'buckets'] as const;
@@ -206,8 +206,8 @@ export function requireSameContent(source: SnapshotSummary, copy: SnapshotSummar
   }
 }
 
-function copyMismatchError(snapshot: string, how: string): PipelineError {
-  return new PipelineError(
+function copyMismatchError(snapshot: string, how: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'copy.not-equal',
     `the copy of snapshot ${snapshot} differs from the original: ${how}`,
     {

@@ -1,6 +1,6 @@
 import { chunkName, markerName, putMarker, type Store } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
-import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { copySnapshot } from './copy-snapshot.ts';

@@ -1,6 +1,6 @@
 import { type HashAnswer } from '@etcd-kloset/kloset';
 import { hashKV, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
-import { buildEtcdFile, sampleSummary, scanInSlices, ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, sampleSummary, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { deriveCopyVerdict, requireSameContent } from './reencrypt-snapshot.ts';
 
 const REVISION = 29;

@@ -22,7 +22,7 @@ export interface TargetObjects {
    */
   look(needs: readonly NeededObject[]): Promise<void>;
   /**
-   * @throws PipelineError `copy.target-damaged` if the object has the wrong size and is not marked as lost
+   * @throws SnapshotOperationError `copy.target-damaged` if the object has the wrong size and is not marked as lost
    */
   has(need: NeededObject): boolean;
   /**
@@ -100,7 +100,7 @@ const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: { readon
  * @param isDispensable selects objects that may be skipped if they cannot be copied, because they are known to be
  * lost or the target has a replacement
  * @returns the skipped objects
- * @throws PipelineError `copy.target-damaged`; KlosetStoreError `object.missing`, `object.rotten`,
+ * @throws SnapshotOperationError `copy.target-damaged`; KlosetStoreError `object.missing`, `object.rotten`,
  * `object.malformed`; StorageError
  */
 export async function copyObjects(

@@ -1,5 +1,5 @@
 /* Decides whether cold storage keeps a restore from starting. Each interface only says how its user retrieves the chunks. */
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { chunksOfSnapshot, isThawComplete, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 
 export interface ColdStorageVerdict {

@@ -1,6 +1,6 @@
 import { type NewestWrite, type RevisionAtTime, type TargetTime } from '@etcd-kloset/catalog';
 import { formatCount, formatTime, plural } from '@etcd-kloset/errors';
-import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 
 const VERIFICATION_LABELS = {
   verified: 'verified',

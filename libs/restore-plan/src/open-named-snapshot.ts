@@ -10,7 +10,7 @@ import {
   resolveSnapshot,
   type Store,
 } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { openSnapshot, requireUnambiguousName } from '@etcd-kloset/restore';
 
 /**

@@ -4,7 +4,7 @@
  */
 import { narrowToPrefix } from '@etcd-kloset/inspect';
 import { isObjectError, KlosetStoreError } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, type Verification } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import {
   type AuthenticationPlan,
   type AuthenticationRequest,
@@ -53,7 +53,7 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
  * Plans a restore. It needs the owner key, and chunks that are not in cold storage. The plan's warnings and notes begin with those of
  * the selected point.
  *
- * @throws PipelineError `moment.compacted`, `moment.ahead`, `look.no-such-key`, `restore.opaque`, `restore.bad-bump`,
+ * @throws SnapshotOperationError `moment.compacted`, `moment.ahead`, `look.no-such-key`, `restore.opaque`, `restore.bad-bump`,
  * `restore.not-equal`; KlosetStoreError; StorageError; the signal's reason
  */
 export async function planRestore(

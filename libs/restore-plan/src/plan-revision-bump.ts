@@ -1,4 +1,4 @@
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type BumpChoices,
   computeSafeBump,
@@ -25,7 +25,7 @@ export interface RevisionBump {
   readonly warnings: readonly string[];
 }
 
-/** @throws PipelineError `restore.bad-bump`; StorageError; the signal's reason */
+/** @throws SnapshotOperationError `restore.bad-bump`; StorageError; the signal's reason */
 export async function planRevisionBump(
   snapshot: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
   choices: RevisionBumpChoices,

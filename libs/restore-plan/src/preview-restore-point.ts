@@ -5,7 +5,7 @@ import {
   type RestorePointCatalog,
 } from '@etcd-kloset/catalog';
 import { readSummary } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { determineVerificationStatus } from '@etcd-kloset/restore';
 import { warnIfUnverified } from './open-named-snapshot.ts';
 import { type RestoreRequest } from './select-restore-point.ts';
@@ -23,7 +23,7 @@ export interface RestorePointPreview {
  * Describes a restore point without the owner key. Up to the base snapshot's revision, its verification is that of `planRestore`. A
  * later revision cannot be replayed without the key, so it counts as verified only if the store has recorded its verification.
  *
- * @throws PipelineError `moment.none` for a revision that cannot be restored; KlosetStoreError; StorageError
+ * @throws SnapshotOperationError `moment.none` for a revision that cannot be restored; KlosetStoreError; StorageError
  */
 export async function previewRestorePoint(
   point: RestorePoint,
@@ -51,7 +51,7 @@ export async function previewRestorePoint(
   );
   if (range === undefined) {
     const message = `Revision ${revision} of ${summary.cluster} cannot be restored from snapshot ${snapshot}.`;
-    throw new PipelineError('moment.none', message, {
+    throw new SnapshotOperationError('moment.none', message, {
       advice: 'Choose a snapshot, or a point that the change log covers.',
     });
   }

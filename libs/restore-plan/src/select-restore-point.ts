@@ -17,7 +17,7 @@ import {
   readSummary,
   type Store,
 } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import {
   describeDeletedBackups,
@@ -60,7 +60,7 @@ export interface SelectedPoint {
   /**
    * Builds the state at the restore point, once. It needs the owner key to replay the change log, but reads no chunk of the snapshot.
    *
-   * @throws PipelineError `moment.compacted`, `moment.ahead`; KlosetStoreError
+   * @throws SnapshotOperationError `moment.compacted`, `moment.ahead`; KlosetStoreError
    */
   readonly openState: () => Promise<OpenedSnapshot>;
 }
@@ -68,7 +68,7 @@ export interface SelectedPoint {
 /**
  * Resolves a request with the catalog. Only a time outside the change log needs the owner key.
  *
- * @throws PipelineError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason
+ * @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason
  */
 export async function selectRestorePoint(
   opened: { readonly store: Store; readonly ring: KeyRing },

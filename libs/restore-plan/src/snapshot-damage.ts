@@ -1,7 +1,7 @@
 /* Decides what the missing objects of a snapshot mean for one restore, which may not need all of them. */
 import { findMissingObjectsWarning } from '@etcd-kloset/catalog';
 import { type ClusterListing, ignoreObjectError, readChunk, readTable } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { chunksOfSnapshot } from '@etcd-kloset/restore';
 
 /** The objects of a snapshot that the listing of its store lacks, or shows with a wrong size. */

@@ -1,6 +1,6 @@
 import { type PlainBucketRow, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { REVISION_KEY_SIZE, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /*
  * Reproduces what `etcdutl snapshot restore --bump-revision N --mark-compacted` does to a database (etcd
@@ -14,14 +14,18 @@ const SCHEDULED = Buffer.from('scheduledCompactRev');
  * Returns the revision of the added row. Like etcdutl, it counts from the last row, even if a compaction has
  * removed later rows.
  *
- * @throws PipelineError `restore.bad-bump`
+ * @throws SnapshotOperationError `restore.bad-bump`
  */
 export function bumpedRevision(lastMain: number, bumpRevision: number): number {
   if (Number.isSafeInteger(bumpRevision) && bumpRevision > 0 && Number.isSafeInteger(lastMain + bumpRevision))
     return lastMain + bumpRevision;
-  throw new PipelineError('restore.bad-bump', `revision ${lastMain} cannot be bumped by ${bumpRevision}`, {
-    advice: 'Specify a positive whole number. The etcd documentation recommends 1000000000.',
-  });
+  throw new SnapshotOperationError(
+    'restore.bad-bump',
+    `revision ${lastMain} cannot be bumped by ${bumpRevision}`,
+    {
+      advice: 'Specify a positive whole number. The etcd documentation recommends 1000000000.',
+    },
+  );
 }
 
 /** The row that a bump adds: a revision with an empty value. */
@@ -45,16 +49,20 @@ export function withScheduledCompaction(
 }
 
 /** The error for a database without the bucket `meta`. etcd would not start from such a file. */
-export function missingMetaError(): PipelineError {
-  return new PipelineError('restore.bad-bump', 'the database has no bucket "meta" to mark a compaction in', {
-    advice: 'Restore it without a bump, and check whether it is an etcd database.',
-  });
+export function missingMetaError(): SnapshotOperationError {
+  return new SnapshotOperationError(
+    'restore.bad-bump',
+    'the database has no bucket "meta" to mark a compaction in',
+    {
+      advice: 'Restore it without a bump, and check whether it is an etcd database.',
+    },
+  );
 }
 
-/** @throws PipelineError `restore.opaque` */
+/** @throws SnapshotOperationError `restore.opaque` */
 export function requireBumpable({ id, encoding }: Pick<SnapshotSummary, 'id' | 'encoding'>): void {
   if (encoding === 'rows') return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'restore.opaque',
     `the revision of snapshot ${id} cannot be bumped in the file: it is an opaque snapshot, stored without decoding`,
     {

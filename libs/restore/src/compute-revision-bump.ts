@@ -1,5 +1,5 @@
 import { findHighestRevision } from '@etcd-kloset/kloset';
-import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { computeClusterId, parseInitialCluster } from './data-dir/initial-cluster.ts';
 
 /** etcd's own advice for restoring Kubernetes (etcd documentation, "Disaster recovery"). */

@@ -1,5 +1,5 @@
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { newClusterToken } from './data-dir/initial-cluster.ts';
 import { buildGenericEtcdutlCommand, buildEtcdutlCommands } from './etcdutl-commands.ts';
 

@@ -1,4 +1,4 @@
-import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, shellCommand } from '@etcd-kloset/snapshot-io';
 import { type InitialCluster } from './data-dir/initial-cluster.ts';
 import { restoreArguments } from './data-dir/restore-to-data-dir.ts';
 import { resolveRevisionBump } from './data-dir/plan-data-dir.ts';

@@ -8,7 +8,7 @@ import {
   rowMismatchError,
 } from '@etcd-kloset/kloset';
 import { REVISION_KEY_SIZE, StatusHash, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
-import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { AUTH_BUCKETS } from './authentication/auth-state.ts';
 import {
   bumpedRevision,
@@ -45,7 +45,7 @@ interface FileLayout {
  * @param others all buckets except `key`, as they were backed up
  * @param leases replacement rows for the bucket `lease`, or undefined to keep the backed-up ones
  * @param bumpRevision see `FileOptions`
- * @throws KlosetStoreError, PipelineError `restore.not-equal`, `restore.bad-bump`
+ * @throws KlosetStoreError, SnapshotOperationError `restore.not-equal`, `restore.bad-bump`
  */
 export async function planFileLayout(
   snapshot: OpenedSnapshot,
@@ -151,8 +151,8 @@ async function totalKeyRows(
   return { ...found, crc: rows.value() };
 }
 
-export function restoreMismatchError(snapshot: string, how: string): PipelineError {
-  return new PipelineError(
+export function restoreMismatchError(snapshot: string, how: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'restore.not-equal',
     `snapshot ${snapshot} does not match what was backed up: ${how}`,
     {

@@ -19,9 +19,9 @@ import {
   type DigestedStream,
   type OpenedChunk,
   type OpenedSnapshot,
-  PipelineError,
+  SnapshotOperationError,
   RowChunks,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { requireBumpable } from './bump-revision.ts';
 import { isKeyBucket, planFileLayout, restoreMismatchError } from './file-layout.ts';
 import { isLeaseBucket, type GuessedLease } from './lease-rows.ts';
@@ -54,7 +54,7 @@ export interface RestoredFile {
    * The last part is the SHA-256 that `etcdutl` requires, and is yielded only after all other bytes have been
    * verified.
    *
-   * @throws KlosetStoreError, PipelineError `restore.not-equal`
+   * @throws KlosetStoreError, SnapshotOperationError `restore.not-equal`
    */
   parts(): AsyncGenerator<Buffer, RestoredDigest>;
 }
@@ -67,7 +67,7 @@ interface RestoredDigest {
 /**
  * Plans the restored file from the snapshot's tables. The rows are downloaded only when `parts` is iterated.
  *
- * @throws KlosetStoreError, PipelineError `restore.not-equal`, `restore.opaque`, `restore.bad-bump`
+ * @throws KlosetStoreError, SnapshotOperationError `restore.not-equal`, `restore.opaque`, `restore.bad-bump`
  */
 export async function planRestoredFile(
   snapshot: OpenedSnapshot,
@@ -76,7 +76,7 @@ export async function planRestoredFile(
 ): Promise<RestoredFile> {
   if (bumpRevision !== 0) requireBumpable(snapshot.summary);
   if (snapshot.summary.encoding === 'opaque' && (snapshot.loss?.rows ?? 0) > 0) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.opaque',
       `snapshot ${snapshot.summary.id} is an opaque file with missing parts, so it cannot be restored as a database`,
       { advice: 'Choose another snapshot.', context: { snapshot: snapshot.summary.id } },

@@ -18,7 +18,11 @@ import {
   type StoredSegment,
   timeOfId,
 } from '@etcd-kloset/kloset';
-import { createEventLoopYielder, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import {
+  createEventLoopYielder,
+  type OpenedSnapshot,
+  SnapshotOperationError,
+} from '@etcd-kloset/snapshot-io';
 import {
   collectLeaseTtls,
   findDataLoss,
@@ -141,7 +145,7 @@ export function revisionRange({
   return { from: encoding === 'rows' ? Math.max(1, compactRevision) : to, to };
 }
 
-/** @throws PipelineError `moment.compacted`, `moment.ahead` */
+/** @throws SnapshotOperationError `moment.compacted`, `moment.ahead` */
 export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: number): void {
   const { from, to } = revisionRange(summary);
   if (revision >= from && revision <= to) return;
@@ -153,7 +157,7 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
       : isBefore
         ? 'etcd had compacted it when the snapshot was taken'
         : 'the snapshot was taken before that revision';
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     isBefore ? 'moment.compacted' : 'moment.ahead',
     `snapshot ${id} does not hold revision ${revision}: ${why}`,
     {
@@ -173,7 +177,7 @@ function needsReplay(summary: SnapshotSummary, revision: number): boolean {
 /**
  * Returns a snapshot that holds a revision: the given one, with the change log replayed if necessary.
  *
- * @throws PipelineError `moment.compacted`, `moment.ahead`; KlosetStoreError
+ * @throws SnapshotOperationError `moment.compacted`, `moment.ahead`; KlosetStoreError
  */
 export async function extendToRevision(
   snapshot: OpenedSnapshot,
@@ -190,7 +194,7 @@ export async function extendToRevision(
  * Returns the state at a revision as a snapshot of its own, which has only the rows up to that revision.
  * Users, roles, alarms and attachments stay as they are in the base snapshot.
  *
- * @throws PipelineError `moment.compacted`, `moment.ahead`; KlosetStoreError
+ * @throws SnapshotOperationError `moment.compacted`, `moment.ahead`; KlosetStoreError
  */
 export async function deriveSnapshotAtRevision(
   snapshot: OpenedSnapshot,

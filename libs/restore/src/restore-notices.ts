@@ -1,5 +1,5 @@
 import { describeLoss } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, PipelineError, type Verification } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError, type Verification } from '@etcd-kloset/snapshot-io';
 import { type GuessedLease } from './lease-rows.ts';
 import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-alarms.ts';
 
@@ -96,11 +96,11 @@ export function describeVerification(
 /**
  * Refuses to download data that contradicts etcd's hashes, because a download cannot carry a warning.
  *
- * @throws PipelineError `restore.not-equal`
+ * @throws SnapshotOperationError `restore.not-equal`
  */
 export function requireNoMismatch(verification: Verification | undefined, revision: number): void {
   if (verification?.status !== 'mismatch') return;
-  throw new PipelineError('restore.not-equal', describeVerification(verification, revision), {
+  throw new SnapshotOperationError('restore.not-equal', describeVerification(verification, revision), {
     advice: '`etcd-kloset restore` writes this restore point with a warning, if you need it anyway.',
   });
 }

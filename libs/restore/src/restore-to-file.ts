@@ -5,11 +5,11 @@ import {
   type ChunkWork,
   type Observer,
   type OpenedSnapshot,
-  PipelineError,
+  SnapshotOperationError,
   throttleProgress,
   withHashingThread,
   type Verification,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { PipelinedFileWriter } from './pipelined-file-writer.ts';
 import { leaseWarning, describeVerification, determineVerificationStatus } from './restore-notices.ts';
 import { type FileOptions, planRestoredFile } from './generate-restored-file.ts';
@@ -45,7 +45,7 @@ type RestoreToFileOptions = Observer & FileOptions & { readonly signal?: AbortSi
  * Writes a snapshot to a file for `etcdutl snapshot restore`. The file gets its name only when it is
  * complete, verified and flushed. A failure leaves nothing behind.
  *
- * @throws PipelineError `restore.output-exists`, `restore.output-full`, `restore.output-failed`,
+ * @throws SnapshotOperationError `restore.output-exists`, `restore.output-full`, `restore.output-failed`,
  * `restore.not-equal`, `restore.opaque`, `restore.bad-bump`; KlosetStoreError
  */
 export function restoreToFile(
@@ -124,7 +124,7 @@ function raiseMmapThreshold(): void {
 /**
  * Checks that the output does not exist. Callers use it to fail early, before expensive preparation.
  *
- * @throws PipelineError `restore.output-exists`, `restore.output-failed`
+ * @throws SnapshotOperationError `restore.output-exists`, `restore.output-failed`
  */
 export async function requireFreeOutput(file: string): Promise<void> {
   const found = await stat(file).catch((error: unknown) => {
@@ -157,7 +157,7 @@ function outputError(file: string, error: unknown): unknown {
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
-      return new PipelineError('restore.output-full', `there is not enough disk space for ${file}`, {
+      return new SnapshotOperationError('restore.output-full', `there is not enough disk space for ${file}`, {
         advice: 'Free some space, or write to another file system.',
         cause: error,
       });
@@ -170,7 +170,7 @@ function outputError(file: string, error: unknown): unknown {
     case 'EISDIR':
     case 'EIO':
     case 'EPERM':
-      return new PipelineError('restore.output-failed', `${file} cannot be written (${code})`, {
+      return new SnapshotOperationError('restore.output-failed', `${file} cannot be written (${code})`, {
         advice: 'Check that its folder exists and that you may write to it.',
         cause: error,
       });
@@ -179,8 +179,8 @@ function outputError(file: string, error: unknown): unknown {
   }
 }
 
-function outputExistsError(file: string): PipelineError {
-  return new PipelineError('restore.output-exists', `${file} already exists and was not changed`, {
+function outputExistsError(file: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.output-exists', `${file} already exists and was not changed`, {
     advice: 'Choose another name, or move the existing file.',
   });
 }

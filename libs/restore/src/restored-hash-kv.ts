@@ -23,10 +23,10 @@ import {
   createChunkReader,
   runWithYields,
   type OpenedSnapshot,
-  PipelineError,
-  PipelineThreads,
+  SnapshotOperationError,
+  WorkerThreads,
   RowChunks,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { bumpedRevision, bumpedRow } from './bump-revision.ts';
 
 interface RestoredHashKV {
@@ -45,7 +45,7 @@ interface RestoredHashKV {
  * It needs only the tables and the keys in the chunks. Values are not decrypted.
  *
  * @param bumpRevision the bump that was applied in the file or by `etcdutl`, or 0
- * @throws KlosetStoreError; PipelineError `restore.opaque`, `restore.bad-bump`; the signal's reason
+ * @throws KlosetStoreError; SnapshotOperationError `restore.opaque`, `restore.bad-bump`; the signal's reason
  */
 export async function computeExpectedHashKV(
   snapshot: OpenedSnapshot,
@@ -55,7 +55,7 @@ export async function computeExpectedHashKV(
   const { summary } = snapshot;
   if (summary.encoding === 'opaque') throw opaqueSnapshotError(summary.id);
   const log = new RowLog({ openSpill: () => openPrivateFile(tmpdir()) });
-  const threads = new PipelineThreads(2, 1);
+  const threads = new WorkerThreads(2, 1);
   try {
     const seed = randomBytes(16);
     const lastMain = await gatherRows(snapshot, threads, seed, log, signal);
@@ -78,7 +78,7 @@ export async function computeExpectedHashKV(
 /** @returns the main revision of the last row */
 async function gatherRows(
   snapshot: OpenedSnapshot,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   seed: Uint8Array,
   log: RowLog,
   signal: AbortSignal | undefined,
@@ -128,8 +128,8 @@ function addBumpedRow(log: RowLog, revision: number, seed: Uint8Array): void {
   batch.u32[u + KEY_HIGH] = hasher.high;
 }
 
-function opaqueSnapshotError(snapshot: string): PipelineError {
-  return new PipelineError(
+function opaqueSnapshotError(snapshot: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'restore.opaque',
     `the expected hash of an etcd restored from snapshot ${snapshot} is unknown: it is an opaque snapshot, stored without decoding`,
     {

@@ -8,7 +8,7 @@ import {
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
-import { abortableCluster, forEachKeyRow, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { abortableCluster, forEachKeyRow, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { readSmallBuckets } from './data-dir/read-members-and-alarms.ts';
 import { type GuessedLease, isLeaseBucket, KeyLeases, type LeaseRows } from './lease-rows.ts';
 

@@ -4,8 +4,8 @@ import {
   abortableCluster,
   preferAbortReason,
   type OpenedSnapshot,
-  PipelineThreads,
-} from '@etcd-kloset/pipeline';
+  WorkerThreads,
+} from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision, openSnapshot } from './opened-snapshot.ts';
 import { type FileOptions, planRestoredFile, type RestoredFile } from './generate-restored-file.ts';
 import { requireNoMismatch } from './restore-notices.ts';
@@ -22,7 +22,7 @@ export interface SnapshotStream {
    * The file's bytes in order. They can be iterated once, and the receiver owns each part. The last part is
    * yielded only after all others have been verified, and `etcdutl` rejects a file without it.
    *
-   * @throws KlosetStoreError, PipelineError `restore.not-equal`; the signal's reason
+   * @throws KlosetStoreError, SnapshotOperationError `restore.not-equal`; the signal's reason
    */
   readonly parts: AsyncIterable<Uint8Array>;
   /** Releases the threads. It is required if `parts` is not read to its end, and is always safe to call. */
@@ -42,7 +42,7 @@ export interface StreamOptions extends FileOptions {
  *
  * @param reference `latest`, an id or an id prefix
  * @param cluster the cluster name; optional if the store has only one cluster
- * @throws KlosetStoreError `snapshot.not-found`, `key.needs-owner`, …; PipelineError `restore.opaque`,
+ * @throws KlosetStoreError `snapshot.not-found`, `key.needs-owner`, …; SnapshotOperationError `restore.opaque`,
  * `restore.bad-bump`, `moment.compacted`, `moment.ahead`; the errors of `partOf`; the signal's reason
  */
 export async function streamSnapshot(
@@ -68,7 +68,7 @@ export async function streamOpenedSnapshot(
   signal?: AbortSignal,
   options: FileOptions = {},
 ): Promise<SnapshotStream> {
-  const threads = new PipelineThreads(2, 1);
+  const threads = new WorkerThreads(2, 1);
   const onAbort = (): void => void close();
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {

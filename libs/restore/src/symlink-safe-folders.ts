@@ -1,20 +1,20 @@
 import { constants, existsSync } from 'node:fs';
 import { lchown, lstat, open, readdir, rmdir, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /**
  * Holds a folder open and passes `work` a path that keeps referring to it, even if the folder is moved or
  * replaced by a symbolic link. This lets root work safely in a folder owned by a service, which could
  * otherwise redirect it.
  *
- * @throws PipelineError `restore.data-dir-failed` for a symbolic link or a file; NodeJS.ErrnoException
+ * @throws SnapshotOperationError `restore.data-dir-failed` for a symbolic link or a file; NodeJS.ErrnoException
  */
 export async function withOpenFolder<T>(folder: string, work: (place: string) => Promise<T>): Promise<T> {
   const flags = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
   const handle = await open(folder, flags).catch((cause: unknown) => {
     if (!['ELOOP', 'ENOTDIR'].includes((cause as NodeJS.ErrnoException).code ?? '')) throw cause;
-    throw new PipelineError('restore.data-dir-failed', `${folder} is not a folder`, {
+    throw new SnapshotOperationError('restore.data-dir-failed', `${folder} is not a folder`, {
       advice: 'Find out what put a file or a symbolic link there.',
       cause,
     });

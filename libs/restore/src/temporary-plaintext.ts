@@ -7,7 +7,7 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { lstat, mkdir, readdir } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import path from 'node:path';
-import { type Observer } from '@etcd-kloset/pipeline';
+import { type Observer } from '@etcd-kloset/snapshot-io';
 import { removeTree } from './symlink-safe-folders.ts';
 
 /** The machine or container, the process id, the process's start, and a random part. */

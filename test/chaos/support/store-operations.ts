@@ -36,10 +36,15 @@ const MOST_ROUNDS = 10;
 export function backupOperation(two: TwoStores, endpoints: readonly string[]): Operation {
   const [side] = two.sides;
   return {
-    ...{ what: 'backup', text: 'backup', at: 0 },
+    what: 'backup',
+    text: 'backup',
+    at: 0,
     run: async ([store], isAlone) => {
       const { id, revision } = await backupCluster({
-        ...{ store, ring: two.ring, cluster: 'prod', connection: { endpoints } },
+        store,
+        ring: two.ring,
+        cluster: 'prod',
+        connection: { endpoints },
         now: () => two.clock.now,
       });
       assertInvariant(
@@ -56,7 +61,9 @@ export function backupOperation(two: TwoStores, endpoints: readonly string[]): O
 export function copyOperation(two: TwoStores, to: Place, only?: string): Operation {
   const from = otherStoreIndex(to);
   return {
-    ...{ what: 'copy', text: `copy ${only ?? 'all'} from ${'AB'[from]!}`, at: to },
+    what: 'copy',
+    text: `copy ${only ?? 'all'} from ${'AB'[from]!}`,
+    at: to,
     run: async (stores, isAlone, onWait) => {
       const [source, target] = [two.sides[from], two.sides[to]];
       const cluster = two.cluster(source.store);
@@ -96,7 +103,9 @@ export function copyOperation(two: TwoStores, to: Place, only?: string): Operati
 
 export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules): Operation {
   return {
-    ...{ what: 'forget', text: `forget ${JSON.stringify(rules)} in ${'AB'[at]!}`, at },
+    what: 'forget',
+    text: `forget ${JSON.stringify(rules)} in ${'AB'[at]!}`,
+    at,
     run: async (stores, isAlone) => {
       const cluster = two.cluster(stores[at]);
       const plan = await planForget(cluster, { rules });
@@ -112,7 +121,9 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
 
 export function forgetById(two: TwoStores, at: Place, id: string): Operation {
   return {
-    ...{ what: 'forget', text: `forget ${id} in ${'AB'[at]!}`, at },
+    what: 'forget',
+    text: `forget ${id} in ${'AB'[at]!}`,
+    at,
     run: async (stores) => {
       try {
         await forgetSnapshot(two.cluster(stores[at]), id, two.clock.now);
@@ -126,7 +137,9 @@ export function forgetById(two: TwoStores, at: Place, id: string): Operation {
 
 export function undoForget(two: TwoStores, at: Place, id: string): Operation {
   return {
-    ...{ what: 'undo', text: `forget --undo ${id} in ${'AB'[at]!}`, at },
+    what: 'undo',
+    text: `forget --undo ${id} in ${'AB'[at]!}`,
+    at,
     run: async (stores, _, onWait) => {
       await unforget(two.cluster(stores[at]), id, { onWait });
       two.sides[at].snapshots.get(id)!.isForgotten = false;
@@ -138,7 +151,9 @@ export function pinOrUnpin(two: TwoStores, at: Place, id: string): Operation {
   const known = two.sides[at].snapshots.get(id)!;
   const isPinned = !known.isPinned;
   return {
-    ...{ what: 'pin', text: `${isPinned ? 'pin' : 'unpin'} ${id} in ${'AB'[at]!}`, at },
+    what: 'pin',
+    text: `${isPinned ? 'pin' : 'unpin'} ${id} in ${'AB'[at]!}`,
+    at,
     run: async (stores, _, onWait) => {
       const cluster = two.cluster(stores[at]);
       if (isPinned) await pinSnapshot(cluster, id, { onWait }, two.clock.now);
@@ -150,7 +165,9 @@ export function pinOrUnpin(two: TwoStores, at: Place, id: string): Operation {
 
 export function pruneOne(two: TwoStores, at: Place): Operation {
   return {
-    ...{ what: 'prune', text: `prune ${'AB'[at]!}`, at },
+    what: 'prune',
+    text: `prune ${'AB'[at]!}`,
+    at,
     run: async (stores, isAlone) => {
       const { clusters } = await prune(stores[at], two.ring, { now: () => two.clock.now });
       const stopped = clusters.find((each) => each.stopped !== undefined)?.stopped;
@@ -163,7 +180,9 @@ export function pruneOne(two: TwoStores, at: Place): Operation {
 
 export function checkOperation(two: TwoStores, at: Place): Operation {
   return {
-    ...{ what: 'check', text: `check ${'AB'[at]!}`, at },
+    what: 'check',
+    text: `check ${'AB'[at]!}`,
+    at,
     run: async (stores, isAlone) => {
       const side = two.sides[at];
       const { problems } = await checkStore(stores[at], {
@@ -185,7 +204,9 @@ export function checkOperation(two: TwoStores, at: Place): Operation {
 export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean): Operation {
   const other = otherStoreIndex(at);
   return {
-    ...{ what: 'repair', text: `repair ${'AB'[at]!}${isFromOther ? ` --from ${'AB'[other]!}` : ''}`, at },
+    what: 'repair',
+    text: `repair ${'AB'[at]!}${isFromOther ? ` --from ${'AB'[other]!}` : ''}`,
+    at,
     run: async (stores, isAlone) => {
       const side = two.sides[at];
       const sound = [
@@ -219,7 +240,9 @@ export function repairInRounds(two: TwoStores, at: Place, isFromOther: boolean):
 
 export function rotateKeysOperation(two: TwoStores): Operation {
   return {
-    ...{ what: 'rotate', text: 'rotate the keys', at: 0 },
+    what: 'rotate',
+    text: 'rotate the keys',
+    at: 0,
     run: async ([store]) => {
       const secrets = { identities: [], passphrases: ['open sesame'] };
       const bundle = await openOwnerKeys(store, secrets);
@@ -247,7 +270,9 @@ export async function damageRandomObject(
   const name = neededObjectName(cluster.id, { kind, digest });
   const how = chance.pick(['delete', 'delete', 'spoil', 'cut off'] as const);
   return {
-    ...{ what: 'damage', text: `${how} ${of} of ${id} in ${'AB'[at]!}`, at },
+    what: 'damage',
+    text: `${how} ${of} of ${id} in ${'AB'[at]!}`,
+    at,
     run: async () => {
       const { storage } = side.store;
       if ((await storage.stat(name)) === undefined) return;

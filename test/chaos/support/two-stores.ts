@@ -100,8 +100,12 @@ export class TwoStores {
   private constructor(folder: string, stores: Stores, ring: KeyRing, clock: TestClock) {
     const createSide = (of: Store): Side => ({
       store: { ...of, pace: PACE },
-      ...{ snapshots: new Map(), latePins: new Set(), whole: new Set() },
-      ...{ damaged: new Set(), isNoted: true, isMended: true },
+      snapshots: new Map(),
+      latePins: new Set(),
+      whole: new Set(),
+      damaged: new Set(),
+      isNoted: true,
+      isMended: true,
     });
     this.folder = folder;
     this.sides = [createSide(stores[0]), createSide(stores[1])];

@@ -156,10 +156,15 @@ export class HostedEtcd {
 function buildVolume(number: number, node: string): object {
   const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }];
   return {
-    ...{ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: `local-${number}` } },
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: `local-${number}` },
     spec: {
-      ...{ storageClassName: 'local', capacity: { storage: '1Gi' }, accessModes: ['ReadWriteOnce'] },
-      ...{ persistentVolumeReclaimPolicy: 'Delete', local: { path: `/var/volumes/${number}` } },
+      storageClassName: 'local',
+      capacity: { storage: '1Gi' },
+      accessModes: ['ReadWriteOnce'],
+      persistentVolumeReclaimPolicy: 'Delete',
+      local: { path: `/var/volumes/${number}` },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
     },
   };
@@ -233,22 +238,22 @@ function buildEtcd(): object[] {
   };
   return [
     {
-      ...{ apiVersion: 'v1', kind: 'Service', metadata: { name: 'etcd' } },
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'etcd' },
       spec: { clusterIP: 'None', publishNotReadyAddresses: true, selector: labels, ports: [{ port: 2379 }] },
     },
     {
-      ...{ apiVersion: 'apps/v1', kind: 'StatefulSet', metadata: { name: 'etcd' } },
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      metadata: { name: 'etcd' },
       spec: {
-        ...{
-          replicas: 3,
-          serviceName: 'etcd',
-          podManagementPolicy: 'Parallel',
-          selector: { matchLabels: labels },
-        },
-        ...{
-          template: { metadata: { labels }, spec },
-          volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
-        },
+        replicas: 3,
+        serviceName: 'etcd',
+        podManagementPolicy: 'Parallel',
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec },
+        volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claim }],
       },
     },
   ];
@@ -286,11 +291,15 @@ function buildApiServer(image: string): object[] {
   const spec = buildPodSpec({ name: 'kube-apiserver', image, command, readinessProbe });
   return [
     {
-      ...{ apiVersion: 'v1', kind: 'Service', metadata: { name: 'kube-apiserver' } },
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'kube-apiserver' },
       spec: { type: 'NodePort', selector: labels, ports: [{ port: 6443, nodePort: NODE_PORT }] },
     },
     {
-      ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'kube-apiserver' } },
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name: 'kube-apiserver' },
       spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
     },
   ];

@@ -74,7 +74,9 @@ export class TestCluster {
       }),
     };
     const deployment = {
-      ...{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } },
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata: { name },
       spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: pod } },
     };
     await waitFor('the new Deployment', () =>

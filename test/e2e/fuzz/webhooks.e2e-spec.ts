@@ -45,7 +45,9 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
     });
     const common = { secretFile: 'webhook.secret', events: ['cluster.registered' as const] };
     const allowed = (name: string, at: string) => ({
-      ...{ ...common, name, allowPrivate: true },
+      ...common,
+      name,
+      allowPrivate: true,
       url: `http://127.0.0.1:${receiver.port}/${at}`,
     });
     system = await TestSystem.start({
@@ -54,7 +56,8 @@ await describeWith(requireRedis(), 'webhooks of a running system', (redisServer)
       configuration: {
         webhooks: [
           ...Object.entries(INSIDE).map(([name, host]) => ({
-            ...{ ...common, name },
+            ...common,
+            name,
             url: `http://${host}:${inside.port}/hook?token=part-of-the-address`,
           })),
           allowed('allowed', 'allowed'),

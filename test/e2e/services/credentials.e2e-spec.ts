@@ -32,7 +32,9 @@ await describeWith(requireRedis(), 'cluster credentials sent to the API', (redis
       endpoints: [...etcd.endpoints],
       auth: { user: ROOT.name },
       credentials: {
-        ...{ ca: await read(etcd.certificates!.ca), cert: await read(cert), key: await read(key) },
+        ca: await read(etcd.certificates!.ca),
+        cert: await read(cert),
+        key: await read(key),
         password: ROOT.password,
       },
     };

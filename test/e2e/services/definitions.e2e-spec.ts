@@ -72,7 +72,9 @@ await describeWith(requireRedis(), 'the password of a cluster', (redisServer) =>
   });
 
   const definition = (server: ListeningServer, passwordFile = 'blue/password') => ({
-    ...{ store: 'main', endpoints: [server.endpoint], onlyEndpoints: true },
+    store: 'main',
+    endpoints: [server.endpoint],
+    onlyEndpoints: true,
     auth: { user: 'root', passwordFile },
   });
   const register = (server: ListeningServer, cluster = CLUSTER, passwordFile?: string) =>

@@ -299,9 +299,13 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
         .split('\n')
         .reduce((longest, line) => (line.length > longest.length ? line : longest));
     const secrets = {
-      ...{ 'writer key': readSecret(writerKeyFile), 'owner key': readSecret(identityFile) },
-      ...{ 'TLS key': readSecret(three.clientCertificate!.key), 'etcd password': ROOT.password },
-      ...{ 'API key': system.apiKey, 'etcd key': key, 'etcd value': 'the-value-of-a-secret' },
+      'writer key': readSecret(writerKeyFile),
+      'owner key': readSecret(identityFile),
+      'TLS key': readSecret(three.clientCertificate!.key),
+      'etcd password': ROOT.password,
+      'API key': system.apiKey,
+      'etcd key': key,
+      'etcd value': 'the-value-of-a-secret',
     };
     const answers = await Promise.all(
       ['clusters', 'jobs', 'snapshots', 'stores', 'schedules']

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { access, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { chunksOfRecord, openSnapshot, planThaw, thaw, type AskedThaw } from '@etcd-kloset/restore';
 import {
   chunkName,

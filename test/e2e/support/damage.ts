@@ -1,7 +1,7 @@
 import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { putSegment } from '@etcd-kloset/kloset';
 import { REVISION_KEY_SIZE, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import path from 'node:path';
 
 /** Modifies a store's files directly, to simulate disk corruption or a manual mistake. */

@@ -4,7 +4,7 @@
  * The states form a tree: a rollback continues from an earlier state, so one revision can have several.
  */
 import { createHash } from 'node:crypto';
-import { buildBboltFile } from '@etcd-kloset/pipeline/testing';
+import { buildBboltFile } from '@etcd-kloset/snapshot-io/testing';
 import { scheduler } from '../runtime/scheduler.ts';
 import { bigEndian, checksumRows, encodeProtobuf, type RawRow, revisionKey } from './encoding.ts';
 

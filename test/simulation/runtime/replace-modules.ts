@@ -4,7 +4,7 @@ import { speedUpModule } from './speed-ups.ts';
 
 const REPLACEMENTS = new Map([
   ['/libs/etcd/src/client/connect-etcd.ts', new URL('../model/etcd-connection.ts', import.meta.url).href],
-  ['/libs/pipeline/src/threads/idle-threads.ts', new URL('in-process-threads.ts', import.meta.url).href],
+  ['/libs/snapshot-io/src/threads/idle-threads.ts', new URL('in-process-threads.ts', import.meta.url).href],
 ]);
 
 export function replaceModules(): void {

@@ -11,7 +11,11 @@ export function toCallerView({
 }: Principal): z.infer<typeof callerSchema> {
   const roles = listRoles({ role });
   return {
-    ...{ name, role: roles[0]!, roles, clusters, showSecrets },
+    name,
+    role: roles[0]!,
+    roles,
+    clusters,
+    showSecrets,
     keyPrefixes: keyPrefixes === undefined ? undefined : [...keyPrefixes],
   };
 }

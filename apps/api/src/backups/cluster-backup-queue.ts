@@ -104,7 +104,13 @@ export class ClusterBackupQueue {
     const { request: backup, trigger, labels, requestedBy, retryOf } = request;
     const now = Date.now();
     const data: BackupJob = {
-      ...{ version: 1, backup, ...this.#place, trigger, labels, requestedBy, retryOf },
+      version: 1,
+      backup,
+      ...this.#place,
+      trigger,
+      labels,
+      requestedBy,
+      retryOf,
       requestedAt: new Date(now).toISOString(),
       notBefore: delayMs > 0 ? new Date(now + delayMs).toISOString() : undefined,
       after: previous?.data.backup,

@@ -77,9 +77,19 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     );
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
       expect.objectContaining({
-        ...{ level: 'info', msg: 'A backup is committed.', backup, cluster: 'prod', store: 'main' },
-        ...{ trigger: 'schedule', snapshot: SNAPSHOT, revision: 7, proof: 'unproven' },
-        ...{ rows_new: 1, stream_bytes: 20_000, added_bytes: 100, duration_ms: 5 },
+        level: 'info',
+        msg: 'A backup is committed.',
+        backup,
+        cluster: 'prod',
+        store: 'main',
+        trigger: 'schedule',
+        snapshot: SNAPSHOT,
+        revision: 7,
+        proof: 'unproven',
+        rows_new: 1,
+        stream_bytes: 20_000,
+        added_bytes: 100,
+        duration_ms: 5,
       }),
     ]);
   });
@@ -94,7 +104,11 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     expect(metrics).toMatch(/kloset_backup_failures_total\{code="staging.too-large"\} 1\n/);
     expect(lines.map((line) => JSON.parse(line) as { error: { message: string } })).toEqual([
       expect.objectContaining({
-        ...{ level: 'warn', msg: 'A backup failed.', backup, cluster: 'prod', store: 'main' },
+        level: 'warn',
+        msg: 'A backup failed.',
+        backup,
+        cluster: 'prod',
+        store: 'main',
         error: expect.objectContaining({ code: 'staging.too-large' }) as unknown,
       }),
     ]);

@@ -164,7 +164,13 @@ function logCommitted(
 ): void {
   metrics.backups.add(1, { store, outcome: 'committed', proof });
   log.info('A backup is committed.', {
-    ...{ backup, cluster, store, trigger, snapshot, revision, proof },
+    backup,
+    cluster,
+    store,
+    trigger,
+    snapshot,
+    revision,
+    proof,
     rows_new: rows.new,
     stream_bytes: bytes.stream,
     added_bytes: bytes.added,

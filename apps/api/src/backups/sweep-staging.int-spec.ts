@@ -33,7 +33,9 @@ await describeWith(requireRedis(), 'a staged chunk', (program) => {
     other = openQueue(redis, backupsQueue('other'));
     const most = 1_000_000;
     staging = new Staging(redis, {
-      ...{ totalBytes: most, perStoreBytes: most, perBackupBytes: most },
+      totalBytes: most,
+      perStoreBytes: most,
+      perBackupBytes: most,
       expiryMs: 600_000,
     });
   });

@@ -98,7 +98,9 @@ export class ClusterViewService {
     if (last === undefined) return undefined;
     const { snapshot, at, passed, recoveryMs, error } = last;
     return {
-      ...{ snapshot, at, passed },
+      snapshot,
+      at,
+      passed,
       ...(recoveryMs === undefined ? {} : { recoverySeconds: recoveryMs / 1000 }),
       ...(error === undefined ? {} : { error }),
     };

@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import { type StoreErrorCode } from '@etcd-kloset/kloset';
 import { type JobsErrorCode } from '@etcd-kloset/jobs/internal';
-import { type PipelineErrorCode } from '@etcd-kloset/pipeline';
+import { type SnapshotOperationErrorCode } from '@etcd-kloset/snapshot-io';
 import { type PlatformErrorCode, type StoreOutageCode } from '@etcd-kloset/platform';
 import { type StorageErrorCode } from '@etcd-kloset/storage';
 import { type ApiErrorCode } from '../api-error.ts';
 
 type LibraryErrorCode =
-  StoreErrorCode | PipelineErrorCode | JobsErrorCode | PlatformErrorCode | StorageErrorCode;
+  StoreErrorCode | SnapshotOperationErrorCode | JobsErrorCode | PlatformErrorCode | StorageErrorCode;
 
 /** The HTTP status of each of the API's own errors. */
 const OWN = {

@@ -10,8 +10,12 @@ import { watchForRevocation, createEventFilter, sendEvents } from './events.serv
 
 it('events that name etcd keys go only to administrators', async () => {
   const read = makeEvent('values.read', {
-    ...{ cluster: 'prod', store: 'main', snapshot: 'x', requestedBy: 'shop' },
-    ...{ keys: ['/registry/secrets/shop/db'], masked: true },
+    cluster: 'prod',
+    store: 'main',
+    snapshot: 'x',
+    requestedBy: 'shop',
+    keys: ['/registry/secrets/shop/db'],
+    masked: true,
   });
   const isTold = async (role: Role): Promise<boolean> =>
     createEventFilter(

@@ -40,12 +40,16 @@ export class IncidentsService {
     const policy = this.boot.stores.config(store).massDeletion;
     const { massDeletions, ...summary } = summarizeTimeline(catalog, since, now, policy);
     return {
-      ...{ cluster, store, since: since.toISOString(), until: now.toISOString(), ...summary },
+      cluster,
+      store,
+      since: since.toISOString(),
+      until: now.toISOString(),
+      ...summary,
       massDeletions: massDeletions.map((deletion) => describeMassDeletion(cluster, deletion, policy)),
     };
   }
 
-  /** @throws PipelineError `moment.none` for a revision that cannot be restored; what `RestorePointsService.find` throws */
+  /** @throws SnapshotOperationError `moment.none` for a revision that cannot be restored; what `RestorePointsService.find` throws */
   async resolveRestorePoint(
     caller: Principal,
     cluster: string,

@@ -72,7 +72,8 @@ export class DiffService {
       // Another snapshot may be of another cluster.
       ...(before === undefined && { cluster, store }),
       snapshot: before ?? (isTimed ? LATEST : snapshot),
-      ...{ revision: beforeRevision, time: beforeTime },
+      revision: beforeRevision,
+      time: beforeTime,
     };
     const isNamed = before !== undefined || beforeRevision !== undefined || isTimed;
     const old = isNamed ? await this.restorePoints.resolve(caller, then, response) : undefined;
@@ -133,7 +134,10 @@ export class DiffService {
           [text, changes] = ['', []];
         };
         const options = {
-          ...{ opener, signal, withNoise: noise, prefix: decodeQueryBytes(prefix, base64) },
+          opener,
+          signal,
+          withNoise: noise,
+          prefix: decodeQueryBytes(prefix, base64),
           isWanted: namespace === undefined ? undefined : namespaceKeyFilter(namespace, prefixes),
           onNoise: (what: 'key' | 'object') => {
             leftOut[`${what}s`]++;

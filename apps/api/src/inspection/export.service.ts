@@ -12,7 +12,7 @@ import {
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
-import { writeTar } from '@etcd-kloset/pipeline';
+import { writeTar } from '@etcd-kloset/snapshot-io';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Response } from 'express';

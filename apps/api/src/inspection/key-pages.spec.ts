@@ -11,7 +11,10 @@ function sampleView(keys: readonly string[]): KeyView {
     return { latin1, key: Buffer.from(latin1, 'latin1'), ...written };
   });
   return {
-    ...{ title: 'keys', revision: 1, compactRevision: 1, kubernetes: [] },
+    title: 'keys',
+    revision: 1,
+    compactRevision: 1,
+    kubernetes: [],
     // eslint-disable-next-line @typescript-eslint/require-await -- as the interface has it
     async *entries(range = {}) {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
@@ -61,7 +64,11 @@ it('keys that are too long for a cursor are still paginated', async () => {
       // Use an empty cache, so that the page depends on the cursor alone.
       new LRUCache({ max: 1 }),
       {
-        ...{ snapshot: SNAPSHOT, revision: 7, name: 'x', limit: 1, prefix: undefined },
+        snapshot: SNAPSHOT,
+        revision: 7,
+        name: 'x',
+        limit: 1,
+        prefix: undefined,
         position: decodeKeyCursor(cursor === '' ? undefined : cursor),
         begin: (range) => view.entries(range),
       },
@@ -76,7 +83,12 @@ it('keys that are too long for a cursor are still paginated', async () => {
 it('a list that started at a time continues at the same revision and snapshot', async () => {
   const view = sampleView(['a', 'b']);
   const { next } = await readKeyPage<KeyEntry>(new LRUCache({ max: 1 }), {
-    ...{ snapshot: SNAPSHOT, revision: 7, name: 'x', limit: 1, prefix: undefined, position: undefined },
+    snapshot: SNAPSHOT,
+    revision: 7,
+    name: 'x',
+    limit: 1,
+    prefix: undefined,
+    position: undefined,
     begin: (range) => view.entries(range),
   });
   const asked = { snapshot: 'latest', time: new Date(), revision: undefined };

@@ -16,7 +16,7 @@ import {
   type ValueDecryptor,
   createDecryptor,
 } from '@etcd-kloset/kubernetes';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type Boot, type Principal } from '@etcd-kloset/platform';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { LRUCache } from 'lru-cache';

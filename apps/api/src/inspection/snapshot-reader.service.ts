@@ -180,7 +180,7 @@ export async function findKeyVersions(
   throw noSuchKeyError(`${formatKey(latin1(given))}${inside}`, view.title);
 }
 
-/** @throws ApiError `look.no-such-key`; PipelineError `moment.compacted`, `moment.ahead` */
+/** @throws ApiError `look.no-such-key`; SnapshotOperationError `moment.compacted`, `moment.ahead` */
 function findVersionAtRevision(
   versions: readonly KeyVersion[],
   snapshot: Parameters<typeof requireRevisionInSnapshot>[0],

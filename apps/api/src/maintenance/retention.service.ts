@@ -83,7 +83,11 @@ export class RetentionService {
     const plan = planned?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
     const newestFirst = plan.decisions
       .map(({ snapshot: { id, time, revision, proof }, keep, reasons }) => ({
-        ...{ id, time, revision, proof, keep },
+        id,
+        time,
+        revision,
+        proof,
+        keep,
         // Without a policy, `last` is only the placeholder that keeps everything.
         reasons: reasons.filter((reason) => planned !== undefined || reason !== 'last'),
       }))
@@ -115,7 +119,9 @@ export class RetentionService {
   ): Promise<OrderView> {
     const opened = await this.boot.stores.open(store, 'read');
     const about = {
-      ...{ folder: opened.ring.clusterIdOf(cluster), snapshot, requestedAt: new Date().toISOString() },
+      folder: opened.ring.clusterIdOf(cluster),
+      snapshot,
+      requestedAt: new Date().toISOString(),
       ...(until === undefined ? {} : { until }),
     };
     const signature = signOrder(this.boot.definitionKeys, { ...about, store: opened.store.id, task });

@@ -60,18 +60,18 @@ await describeWith(requireRedis(), 'replicas of the API that watch a store', (pr
     const storeIndex = new StoreIndexService({ stores, redis });
     const coordinator = createScanCoordinator(redis);
     const parts = {
-      ...{
-        redis,
-        storeIndex,
-        coordinator,
-        indexRefresh: new IndexRefreshService(redis, redisMonitor, storeIndex),
-      },
+      redis,
+      storeIndex,
+      coordinator,
+      indexRefresh: new IndexRefreshService(redis, redisMonitor, storeIndex),
       queues: { backups: new Map([['main', started.queue]]) } as unknown as Queues,
       isCopy: () => Promise.resolve(false),
       onConfigured: () => undefined,
     };
     return {
-      ...{ storeIndex, coordinator, requests },
+      storeIndex,
+      coordinator,
+      requests,
       round: () => runScanRound({ config }, parts, 'main', NEVER),
       close: () => stores.close(),
     };

@@ -1,4 +1,4 @@
-import { version } from '@etcd-kloset/pipeline';
+import { version } from '@etcd-kloset/snapshot-io';
 import { type HealthReport, type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Controller, Inject, Res } from '@nestjs/common';
 import { type Response } from 'express';

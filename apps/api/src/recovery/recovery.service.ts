@@ -121,7 +121,8 @@ export class RecoveryService {
         ? undefined
         : {
             id: before ?? (beforeTime === undefined ? found.id : LATEST),
-            ...{ revision: beforeRevision, time: beforeTime },
+            revision: beforeRevision,
+            time: beforeTime,
           },
     });
     return { snapshot: found.id, cluster: found.cluster, store: view, commands };

@@ -29,8 +29,13 @@ interface Minute {
 /** The local time of each minute over two and a half days. */
 function watchClock(timeZone: string, from: string): Minute[] {
   const format = new Intl.DateTimeFormat('en', {
-    ...{ timeZone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric' },
-    ...{ hour: 'numeric', minute: 'numeric' },
+    timeZone,
+    hourCycle: 'h23',
+    year: 'numeric',
+    month: 'numeric',
+    day: 'numeric',
+    hour: 'numeric',
+    minute: 'numeric',
   });
   const began = Date.parse(from);
   return Array.from({ length: (2.5 * DAY_MS) / MINUTE_MS }, (_, minute) => {

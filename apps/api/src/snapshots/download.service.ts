@@ -1,5 +1,5 @@
 import { formatKey, latin1, narrowToPrefix } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import {
   type SnapshotStream,

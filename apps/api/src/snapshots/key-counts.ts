@@ -1,5 +1,5 @@
 import { countKeys, type KeyCounts } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { type keysPage } from '../contract/routes/snapshots.ts';

@@ -8,7 +8,7 @@ import {
   type TargetTime,
 } from '@etcd-kloset/catalog';
 import { clusterByName } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type Principal, BOOT, type Boot, type OpenedStore } from '@etcd-kloset/platform';
 import { type RestoreRequest, type SelectedPoint, selectRestorePoint } from '@etcd-kloset/restore-plan';
 import { isStorageError } from '@etcd-kloset/storage';
@@ -127,7 +127,7 @@ export class RestorePointsService {
   /**
    * Resolves a restore point that a worker will restore later, and refuses it now if it cannot be restored.
    *
-   * @throws PipelineError `moment.none`
+   * @throws SnapshotOperationError `moment.none`
    */
   async resolveRestorable(
     caller: Principal,
@@ -146,9 +146,13 @@ export class RestorePointsService {
       locateRevision(ranges, revision).some(({ range }) => range.snapshots.some(({ id }) => id === snapshot))
     )
       return { snapshot, revision };
-    throw new PipelineError('moment.none', `revision ${revision} of ${query.cluster} cannot be restored`, {
-      advice: `GET /v1/clusters/${query.cluster}/moments lists the restore points.`,
-    });
+    throw new SnapshotOperationError(
+      'moment.none',
+      `revision ${revision} of ${query.cluster} cannot be restored`,
+      {
+        advice: `GET /v1/clusters/${query.cluster}/moments lists the restore points.`,
+      },
+    );
   }
 
   /** A page of the revision ranges to which a cluster can be restored, newest first. */
@@ -162,8 +166,11 @@ export class RestorePointsService {
     const items = ranges.map((range) => ({
       timeline: range.timeline.number,
       currentTimeline: range.isCurrentTimeline,
-      ...{ from: range.from, to: range.to, verifiedUpTo: range.verifiedUpTo },
-      ...{ beginsAfter: range.previous?.time, ends: rangeEndTime(range) },
+      from: range.from,
+      to: range.to,
+      verifiedUpTo: range.verifiedUpTo,
+      beginsAfter: range.previous?.time,
+      ends: rangeEndTime(range),
       snapshots: range.snapshots.map(({ id }) => id),
     }));
     const getFirstRevision = ({ snapshots: [first] }: (typeof items)[number]): string => first!;

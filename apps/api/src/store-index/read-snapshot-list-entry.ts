@@ -81,7 +81,18 @@ function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
     summary;
   const alarms = [...new Set(summary.etcd.alarms.map(({ alarm }) => alarm))];
   return {
-    ...{ id, cluster, store, time, revision, proof, proofReason, rows, bytes, labels, warnings, encoding },
+    id,
+    cluster,
+    store,
+    time,
+    revision,
+    proof,
+    proofReason,
+    rows,
+    bytes,
+    labels,
+    warnings,
+    encoding,
     ...(alarms.length > 0 && { alarms }),
     ...(summary.insteadOf !== undefined && { insteadOf: summary.insteadOf }),
   };

@@ -2,7 +2,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { countPrefixChanges, type PrefixChanges } from '@etcd-kloset/inspect';
 import { clusterByName } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   BOOT,
   type Boot,

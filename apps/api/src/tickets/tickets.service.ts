@@ -1,5 +1,5 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
 import { openSnapshot, requireUnambiguousName, withUsersOf } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';

@@ -99,7 +99,11 @@ async function describeWebhook(
   const { name, format, events, clusters } = webhook;
   const queue = webhooks.of(name);
   return {
-    ...{ name, format, clusters, events: events && [...events], server: readRedactedUrl(webhook) },
+    name,
+    format,
+    clusters,
+    events: events && [...events],
+    server: readRedactedUrl(webhook),
     pending: undeliveredIncidents + (await queue.getJobCountByTypes('waiting', 'active', 'delayed')),
     deadLetters: await queue.getFailedCount(),
     ...(await new DeliveryLog(redis).status(name)),

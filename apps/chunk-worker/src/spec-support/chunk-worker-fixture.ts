@@ -18,7 +18,7 @@ import {
 import { issueWriterCredential, type KeyRing, writeCredentialFile } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { encryptionTarget } from '@etcd-kloset/backup';
-import { crc32c, PipelineThreads, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
+import { crc32c, WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
 import {
   configurationFrom,
   createLogger,
@@ -120,7 +120,7 @@ export class ChunkWorkerFixture {
       { jobId: chunk.backup },
     );
     const target = encryptionTarget({ ring: owner, id: cluster });
-    const packing = new PipelineThreads(1);
+    const packing = new WorkerThreads(1);
     const bytes = await packing.packChunk({
       chunk: {
         kind: 'blocks',

@@ -1,4 +1,4 @@
-import { type TimedStage } from '@etcd-kloset/pipeline';
+import { type TimedStage } from '@etcd-kloset/snapshot-io';
 import { encryptionNotes } from '@etcd-kloset/restore';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';

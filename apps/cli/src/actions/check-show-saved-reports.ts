@@ -75,8 +75,17 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
 function checkReportDocument({ id, time, sound, problems, found, ...report }: CheckReport) {
   const { snapshots, incomplete, read, frozen, rows, allReadSince } = report;
   return {
-    ...{ report: id, time, sound, problems, found },
-    ...{ snapshots, incomplete, read, frozen, rows, allReadSince: allReadSince ?? null },
+    report: id,
+    time,
+    sound,
+    problems,
+    found,
+    snapshots,
+    incomplete,
+    read,
+    frozen,
+    rows,
+    allReadSince: allReadSince ?? null,
   };
 }
 

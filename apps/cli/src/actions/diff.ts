@@ -258,7 +258,8 @@ function summaryDocument(
   leftOut: Record<'key' | 'object', number>,
 ) {
   const [before, after] = sides.map(({ view: { title, revision }, snapshot }) => ({
-    ...{ title, revision },
+    title,
+    revision,
     cluster: snapshot?.summary.cluster ?? null,
   }));
   return {
@@ -276,7 +277,10 @@ function changeDocument({ change, key, place, before, after, lookAfter }: Change
   return {
     change,
     ...toTextOrBase64Field('key', key),
-    ...{ group, resource, namespace, name },
+    group,
+    resource,
+    namespace,
+    name,
     before: valueDocument(before, showSecrets),
     after: valueDocument(after, showSecrets),
     lookAfter: lookAfter ?? null,

@@ -16,7 +16,7 @@ import {
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type exportOptions } from '../commands/export.ts';
@@ -145,7 +145,7 @@ function formatFileList(files: readonly string[]): string {
 }
 
 function rethrowAsNothingToExport(error: unknown): never {
-  if (!(error instanceof PipelineError) || error.code !== 'look.no-such-key') throw error;
+  if (!(error instanceof SnapshotOperationError) || error.code !== 'look.no-such-key') throw error;
   const { message, advice } = error;
   throw new CliError('export.nothing', message, { advice });
 }

@@ -23,9 +23,9 @@ import {
 import {
   isKubernetesSnapshot,
   type OpenedSnapshot,
-  PipelineError,
+  SnapshotOperationError,
   kubernetesKeyPrefixes,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { findNameAmbiguity } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type logOptions } from '../commands/key-history.ts';
@@ -193,7 +193,7 @@ function* batchBySize(events: readonly KeyEvent[]): Generator<readonly KeyEvent[
   yield part;
 }
 
-/** @throws PipelineError `look.no-such-key` if no snapshot has the key */
+/** @throws SnapshotOperationError `look.no-such-key` if no snapshot has the key */
 async function findKeyHistory(
   snapshots: Snapshots,
   words: string,
@@ -218,7 +218,7 @@ async function findKeyHistory(
     found = await findFirstHistory(singleObjectKeys(places));
   }
   if (found !== undefined) return found;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'look.no-such-key',
     `no snapshot has ${words}${formatNamespaceSuffix(places, prefixes)}`,
     {

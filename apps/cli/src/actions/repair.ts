@@ -93,7 +93,10 @@ async function repairUntilDone(
   const done: RepairStep[] = [];
   for (let round = 1; ; round++) {
     const plan = await planRepair(store, ring, {
-      ...{ from, signal, cluster: options.cluster, temporaryFolder: options.tempDir },
+      from,
+      signal,
+      cluster: options.cluster,
+      temporaryFolder: options.tempDir,
       readAll: options.readAll === true && round === 1,
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });

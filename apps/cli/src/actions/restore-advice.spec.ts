@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type DataDirPlan } from '@etcd-kloset/restore';
 import { commandsWithoutEtcdutl, nextSteps, buildOtherMemberCommands } from './restore-advice.ts';
 

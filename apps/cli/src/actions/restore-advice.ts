@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type DataDirPlan,
   buildEtcdutlCommands,

@@ -6,7 +6,7 @@ import {
   findRevisionAtTime,
 } from '@etcd-kloset/catalog';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { isKubernetesSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import { type RevisionRange, revisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';

@@ -72,7 +72,11 @@ async function printChanges(
   }
   if (changes.length === 0) report.note(`no key under ${formatKey(latin1(prefix))} was changed`);
   const document = changes.map(({ summary, after = null, until: time, largestDeletion, ...counts }) => ({
-    ...{ cluster: summary.cluster, snapshot: summary.id, after, time, ...counts },
+    cluster: summary.cluster,
+    snapshot: summary.id,
+    after,
+    time,
+    ...counts,
     largestDeletion:
       largestDeletion === undefined
         ? null

@@ -1,5 +1,5 @@
 import { toTextOrBase64Field, formatKey, latin1 } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot, PipelineError, tuneGcForStreaming } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError, tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
 import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 import {
   type AttachedFile,
@@ -133,7 +133,7 @@ async function planDataDirWithFallback(
   try {
     return await planDataDir(snapshot, request);
   } catch (error) {
-    if (!(error instanceof PipelineError) || error.code !== 'restore.no-etcdutl') throw error;
+    if (!(error instanceof SnapshotOperationError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
     const { tool, inImage } =
       options.etcdutl === undefined
@@ -151,7 +151,7 @@ async function planDataDirWithFallback(
           ];
     const { highestRevision } = await planRevisionBump(snapshot, options, signal);
     const commands = commandsWithoutEtcdutl(snapshot, { ...options, below, highestRevision });
-    throw new PipelineError(error.code, error.message, {
+    throw new SnapshotOperationError(error.code, error.message, {
       advice: [error.advice, ...image, ...commands].join('\n'),
       context: error.context,
       cause: error.cause,

@@ -7,15 +7,31 @@ import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 const time = '2026-11-24T20:00:00.000Z';
 const now = new Date('2026-11-24T20:30:00.000Z');
 const well = {
-  ...{ cluster: 'the "best"\\one', state: 'ok', isLate: false, ageMs: 1_800_000, incomplete: [] },
-  ...{ newest: { proof: 'proven' }, restorable: { time }, bytes: 5000, lastCheck: { time, sound: false } },
-  ...{ drillState: 'ok', lastDrill: { passed: true, time, recoveryMs: 1500 } },
-  ...{ changeLog: { time: new Date(time) } },
+  cluster: 'the "best"\\one',
+  state: 'ok',
+  isLate: false,
+  ageMs: 1_800_000,
+  incomplete: [],
+  newest: { proof: 'proven' },
+  restorable: { time },
+  bytes: 5000,
+  lastCheck: { time, sound: false },
+  drillState: 'ok',
+  lastDrill: { passed: true, time, recoveryMs: 1500 },
+  changeLog: { time: new Date(time) },
 } as unknown as ClusterState;
 const none = {
-  ...{ cluster: 'none', state: 'missing', isLate: false, ageMs: undefined, incomplete: [], bytes: 0 },
-  ...{ newest: undefined, newestProven: undefined, drillState: 'missing' },
-  ...{ lastDrill: undefined, lastCheck: undefined },
+  cluster: 'none',
+  state: 'missing',
+  isLate: false,
+  ageMs: undefined,
+  incomplete: [],
+  bytes: 0,
+  newest: undefined,
+  newestProven: undefined,
+  drillState: 'missing',
+  lastDrill: undefined,
+  lastCheck: undefined,
 } as unknown as ClusterState;
 
 const list: ProblemList = {

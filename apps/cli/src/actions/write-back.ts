@@ -22,7 +22,7 @@ import {
   type WriteOutcome,
   withShortTtlsForMissingLeases,
 } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { storedLeases, revisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';

@@ -14,7 +14,8 @@ import { objectOptions } from './get.ts';
 const { includeNoise, showSecrets } = diffOptions;
 
 export const logOptions = {
-  ...{ includeNoise, showSecrets },
+  includeNoise,
+  showSecrets,
   ...objectOptions,
   ...storeOption,
   ...clusterOption,

@@ -1,4 +1,4 @@
-import type { Progress } from '@etcd-kloset/pipeline';
+import type { Progress } from '@etcd-kloset/snapshot-io';
 import type { SingleBar } from 'cli-progress';
 import { formatBytes, formatCount, plural } from './format.ts';
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { Progress } from '@etcd-kloset/pipeline';
+import type { Progress } from '@etcd-kloset/snapshot-io';
 import { indentContinuationLines, createSafeWriter, type LineStyler } from './escaping-writer.ts';
 import { createBarDisplay, createLineDisplay, type ProgressDisplay } from './progress.ts';
 

@@ -1,6 +1,6 @@
 import { closeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { openPrivateFile, readFully, writeFully } from '@etcd-kloset/pipeline';
+import { openPrivateFile, readFully, writeFully } from '@etcd-kloset/snapshot-io';
 
 /** Text beyond this many characters is moved to a temporary file. */
 const MAX_CHARACTERS_IN_MEMORY = 4 * 1024 * 1024;

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { decodeText } from '@etcd-kloset/errors';
 import { KubernetesError, type ValueDecryptor, createDecryptor } from '@etcd-kloset/kubernetes';
 import { type KeyEntry, formatKey, type KeyView, createValueDecryptor } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 
 /**
  * Prepares to decrypt values that Kubernetes encrypted, using the given EncryptionConfiguration files or

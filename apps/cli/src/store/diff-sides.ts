@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { type KeyView, viewCluster, viewDataDir, viewFile } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type diffOptions } from '../commands/diff.ts';
 import { UsageError } from '../usage-error.ts';

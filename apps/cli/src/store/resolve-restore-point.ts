@@ -5,7 +5,7 @@ import {
   resolveRestorePoint as resolveInCatalog,
   type TargetTime,
 } from '@etcd-kloset/catalog';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { describeNewerWrites, describeRevisionAtTime } from '@etcd-kloset/restore-plan';
 import { type Report } from '../output/report.ts';
 import { UsageError } from '../usage-error.ts';
@@ -39,7 +39,7 @@ export function rejectRevisionWithTime({ revision, time }: Omit<RestorePointOpti
 /**
  * Resolves `--time` to a revision, and `latest` to the snapshot from which that revision can be restored.
  *
- * @throws UsageError; PipelineError `moment.*`
+ * @throws UsageError; SnapshotOperationError `moment.*`
  */
 export async function resolveRestorePoint(
   { store, ring }: { readonly store: Store; readonly ring: KeyRing },

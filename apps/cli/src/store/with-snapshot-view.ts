@@ -1,5 +1,5 @@
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { chunksOfSnapshot, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
 import { type Cluster, type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';

@@ -161,7 +161,11 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           {PEM_FIELDS.map(([field, label, example]) => (
             <PemField
               key={field}
-              {...{ label, example, value: values[field], error: errors[field], isStored: isStored(field) }}
+              label={label}
+              example={example}
+              value={values[field]}
+              error={errors[field]}
+              isStored={isStored(field)}
               onChange={(pem) => change({ [field]: pem })}
               onRemove={() => change({ removed: [...values.removed, field] })}
             />

@@ -11,18 +11,21 @@ import {
 
 describe('the cluster form', () => {
   const definition = {
-    ...{ name: 'prod', store: 'main', endpoints: ['https://a:2379', 'https://b:2379'], onlyEndpoints: true },
-    ...{
-      allowedEndpoints: ['10.0.0.0/8'],
-      proof: 'source',
-      requireProof: true,
-      fullEverySeconds: 7200,
-      attach: ['ca.key'],
-    },
+    name: 'prod',
+    store: 'main',
+    endpoints: ['https://a:2379', 'https://b:2379'],
+    onlyEndpoints: true,
+    allowedEndpoints: ['10.0.0.0/8'],
+    proof: 'source',
+    requireProof: true,
+    fullEverySeconds: 7200,
+    attach: ['ca.key'],
     tls: { caFile: 'prod/ca.pem', serverName: 'etcd', insecureSkipVerify: false },
     auth: { user: 'backup', passwordFile: 'prod/password' },
     schedule: { cron: '5 * * * *', timeZone: 'Europe/Berlin', jitterSeconds: 60, paused: true },
-    ...{ objectiveSeconds: 5400, followSeconds: 10, labels: { team: 'a=b, c' } },
+    objectiveSeconds: 5400,
+    followSeconds: 10,
+    labels: { team: 'a=b, c' },
   };
   const cluster = definition as unknown as Cluster;
   const values = initialValues('main', cluster);

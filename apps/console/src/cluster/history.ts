@@ -73,7 +73,11 @@ function snapshotEntry(snapshot: Snapshot, decision: Decision | undefined): Hist
   const { id, time, proof, proofReason, warnings, alarms } = snapshot;
   const title = proof === 'proven' ? 'Backed up' : PROOFS[proof].title;
   return {
-    ...{ id, time, snapshot, decision, link: snapshotPath(snapshot) },
+    id,
+    time,
+    snapshot,
+    decision,
+    link: snapshotPath(snapshot),
     tone: alarms === undefined ? PROOFS[proof].tone : 'error',
     title: alarms === undefined ? title : `${title}, with alarm ${alarms.join(' and ')}`,
     text: proofReason ?? warnings[0],

@@ -71,8 +71,10 @@ export function comparePath(
   to: PointChoice,
 ): string {
   return snapshotPath({ ...where, id: to.snapshot, atRevision: to.revision }, 'diff', {
-    ...{ time: to.time, before: from?.snapshot },
-    ...{ beforeTime: from?.time, beforeRevision: from?.revision },
+    time: to.time,
+    before: from?.snapshot,
+    beforeTime: from?.time,
+    beforeRevision: from?.revision,
   });
 }
 

@@ -81,7 +81,9 @@ function formatCannotPauseReason(operator: string): string {
 /** The supported kinds of hosted control plane, and how to find and restore the etcd of each. */
 export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   kamaji: {
-    ...{ apiVersion: 'kamaji.clastix.io/v1alpha1', kind: 'DataStore', plural: 'datastores' },
+    apiVersion: 'kamaji.clastix.io/v1alpha1',
+    kind: 'DataStore',
+    plural: 'datastores',
     restore: (set, kube, isOwnEndpoint) =>
       findOwner(set) === undefined
         ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.find)
@@ -110,7 +112,8 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     },
   },
   hypershift: {
-    ...{ apiVersion: 'hypershift.openshift.io/v1beta1', kind: 'HostedControlPlane' },
+    apiVersion: 'hypershift.openshift.io/v1beta1',
+    kind: 'HostedControlPlane',
     plural: 'hostedcontrolplanes',
     restore: (set, kube) =>
       isOwnedBy(set, 'hypershift.openshift.io')
@@ -135,13 +138,17 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       return endpoint === undefined
         ? 'it has neither a managed etcd nor an endpoint'
         : {
-            ...{ namespace, endpoints: [endpoint], keys },
+            namespace,
+            endpoints: [endpoint],
+            keys,
             tls: { ca: entry(secret, 'etcd-client-ca.crt'), ...client },
           };
     },
   },
   'etcd-druid': {
-    ...{ apiVersion: 'druid.gardener.cloud/v1alpha1', kind: 'Etcd', plural: 'etcds' },
+    apiVersion: 'druid.gardener.cloud/v1alpha1',
+    kind: 'Etcd',
+    plural: 'etcds',
     restore: refuseRestoreIfOwnedBy(
       'druid.gardener.cloud',
       "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
@@ -157,7 +164,8 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       if (caName === undefined) return { ...state, endpoints: [`http://${host}`] };
       const client = getReferenceName(etcd, 'clientUrlTls', 'clientTLSSecretRef');
       return {
-        ...{ ...state, endpoints: [`https://${host}`] },
+        ...state,
+        endpoints: [`https://${host}`],
         tls: { ca: entry(caName, getString(ca, 'dataKey') ?? 'ca.crt'), ...clientCertificateEntries(client) },
       };
     },
@@ -195,7 +203,9 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       })),
   },
   'etcd-operator': {
-    ...{ apiVersion: 'operator.etcd.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
+    apiVersion: 'operator.etcd.io/v1alpha1',
+    kind: 'EtcdCluster',
+    plural: 'etcdclusters',
     restore: refuseRestoreIfOwnedBy('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
     find({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
@@ -204,7 +214,9 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     },
   },
   'cozystack-etcd-operator': {
-    ...{ apiVersion: 'etcd-operator.cozystack.io/v1alpha2', kind: 'EtcdCluster', plural: 'etcdclusters' },
+    apiVersion: 'etcd-operator.cozystack.io/v1alpha2',
+    kind: 'EtcdCluster',
+    plural: 'etcdclusters',
     find({ metadata: { name, namespace = '' }, spec }) {
       const host = `${name}-client.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'tls', 'client');
@@ -215,7 +227,8 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
         : getReferenceName(tls, 'operatorClientSecretRef');
       const root = getReferenceName(spec, 'auth', 'rootCredentialsSecretRef');
       return {
-        ...{ namespace, endpoints: [`https://${host}`] },
+        namespace,
+        endpoints: [`https://${host}`],
         tls: {
           ca: entry(getReferenceName(tls, 'serverSecretRef') ?? `${name}-server-tls`, 'ca.crt'),
           ...clientCertificateEntries(client),
@@ -225,7 +238,9 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     },
   },
   'aenix-etcd-operator': {
-    ...{ apiVersion: 'etcd.aenix.io/v1alpha1', kind: 'EtcdCluster', plural: 'etcdclusters' },
+    apiVersion: 'etcd.aenix.io/v1alpha1',
+    kind: 'EtcdCluster',
+    plural: 'etcdclusters',
     restore: refuseRestoreIfOwnedBy('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
     find({ metadata: { name, namespace = '' }, spec }) {
       const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
@@ -235,7 +250,8 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       if (server === undefined) return { namespace, endpoints: [`http://${host}`] };
       const ca = getString(tls, 'serverTrustedCASecret') ?? server;
       return {
-        ...{ namespace, endpoints: [`https://${host}`] },
+        namespace,
+        endpoints: [`https://${host}`],
         tls: { ca: entry(ca, 'ca.crt'), ...clientCertificateEntries(getString(tls, 'clientSecret')) },
       };
     },

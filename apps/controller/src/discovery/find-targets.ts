@@ -106,9 +106,12 @@ function buildTarget(
   const { namespace, name: targetName = name, keys = [], ...where } = found;
   const targetSpec = { ...where, ...spec } as unknown as TargetSpec;
   return {
-    ...{ apiVersion: `${GROUP}/${VERSION}`, kind: 'BackupTarget' },
+    apiVersion: `${GROUP}/${VERSION}`,
+    kind: 'BackupTarget',
     metadata: {
-      ...{ name: targetName, namespace, labels: { [FOUND_BY]: foundBy } },
+      name: targetName,
+      namespace,
+      labels: { [FOUND_BY]: foundBy },
       ownerReferences: [{ apiVersion, kind, name, uid }],
     },
     spec: { ...targetSpec, ...mergeAttachments(targetSpec, keys) },

@@ -107,7 +107,7 @@ export class KubeClient {
     let next = '';
     for (;;) {
       const query = new URLSearchParams({
-        ...{ limit: String(PAGE_SIZE) },
+        limit: String(PAGE_SIZE),
         ...(next === '' ? {} : { continue: next }),
         ...(labelSelector === undefined ? {} : { labelSelector }),
       });
@@ -134,7 +134,9 @@ export class KubeClient {
     try {
       const { origin, pathname, search } = new URL(server + path);
       answer = await dispatcher.request({
-        ...{ origin, path: pathname + search, method },
+        origin,
+        path: pathname + search,
+        method,
         headers: {
           ...headers,
           accept: 'application/json',

@@ -36,8 +36,11 @@ export async function planHyperShiftRestore(
   }
   const clusterPath = namespacedPath(API, 'hostedclusters', home, name);
   const pause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
-    ...{ object: `${kind} ${metadata.namespace!}/${metadata.name}`, path },
-    ...{ field: ['spec', 'pausedUntil'], value: 'true', previous: spec?.pausedUntil },
+    object: `${kind} ${metadata.namespace!}/${metadata.name}`,
+    path,
+    field: ['spec', 'pausedUntil'],
+    value: 'true',
+    previous: spec?.pausedUntil,
   });
   const found = locate(controlPlane);
   return {

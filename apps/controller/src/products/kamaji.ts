@@ -141,7 +141,9 @@ async function planStop(
     pauses: tenants.map(({ metadata: { namespace = '', name, annotations } }) => ({
       object: `TenantControlPlane ${namespace}/${name}`,
       path: namespacedPath(API, 'tenantcontrolplanes', namespace, name),
-      ...{ field: ['metadata', 'annotations', PAUSED], value: 'true', previous: annotations?.[PAUSED] },
+      field: ['metadata', 'annotations', PAUSED],
+      value: 'true',
+      previous: annotations?.[PAUSED],
     })),
     clients: await findWorkloads(
       kube,

@@ -24,8 +24,12 @@ export const CONDITIONS: Schema = {
   'x-kubernetes-list-map-keys': ['type'],
   items: object(
     {
-      ...{ type: text(), status: { ...text(), enum: ['True', 'False', 'Unknown'] } },
-      ...{ reason: text(), message: text(), lastTransitionTime: time(), observedGeneration: integer() },
+      type: text(),
+      status: { ...text(), enum: ['True', 'False', 'Unknown'] },
+      reason: text(),
+      message: text(),
+      lastTransitionTime: time(),
+      observedGeneration: integer(),
     },
     { required: ['type', 'status', 'reason', 'message', 'lastTransitionTime'] },
   ),

@@ -65,7 +65,8 @@ const TARGET_STATUS = object({
 
 const SECRET_NAME: Schema = {
   ...text('The name of a Secret in the same namespace.'),
-  ...{ pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$', maxLength: 253 },
+  pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',
+  maxLength: 253,
 };
 
 const ATTACH: Schema = {
@@ -133,7 +134,9 @@ const RUN_SPEC = object(
     },
     deadlineSeconds: {
       ...integer('The run fails if it has not finished this many seconds after it was created.'),
-      ...{ minimum: 1, maximum: 604_800, default: 14_400 },
+      minimum: 1,
+      maximum: 604_800,
+      default: 14_400,
     },
   },
   {
@@ -154,8 +157,11 @@ const RUN_STATUS = object({
     description:
       'True if the job was already running when this run requested it. The controller requests another backup when it ends.',
   },
-  ...{ startedAt: time(), finishedAt: time() },
-  ...{ snapshot: text(), revision: integer(), proof: text() },
+  startedAt: time(),
+  finishedAt: time(),
+  snapshot: text(),
+  revision: integer(),
+  proof: text(),
   recoverySeconds: {
     type: 'number',
     description: 'For a drill, the seconds until the restored etcd served requests.',

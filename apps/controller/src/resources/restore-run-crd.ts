@@ -30,7 +30,8 @@ export function restoreRunResources(): object[] {
 
 const objectName = (description: string): Schema => ({
   ...text(description),
-  ...{ pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$', maxLength: 253 },
+  pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',
+  maxLength: 253,
 });
 const list = (items: Schema, description: string): Schema => ({ type: 'array', description, items });
 const record = (description: string, properties: Record<string, Schema> = {}): Schema =>
@@ -123,7 +124,8 @@ function restoreSpec(): Schema {
         ...text(
           'The --initial-advertise-peer-urls of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.',
         ),
-        ...{ pattern: '^https?://[^/, ]+:[0-9]+$', maxLength: 1000 },
+        pattern: '^https?://[^/, ]+:[0-9]+$',
+        maxLength: 1000,
       },
     },
     rules(
@@ -143,7 +145,9 @@ function restoreSpec(): Schema {
   );
   const stepTimeoutSeconds = {
     ...integer('A step that takes longer fails, and the restore is rolled back.'),
-    ...{ minimum: 30, maximum: 86_400, default: 900 },
+    minimum: 30,
+    maximum: 86_400,
+    default: 900,
   };
   return object(
     { from, into, stepTimeoutSeconds },

@@ -48,9 +48,9 @@ export function nameJob({ run, plan }: PlanContext, suffix: string): string {
 export function buildOwnedMetadata(
   { metadata: { name: owner, uid } }: RestoreRun,
   name: string,
-): { readonly name: string } {
+): { readonly name: string; readonly labels: object; readonly ownerReferences: object[] } {
   const ownerReferences = [{ apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', name: owner, uid }];
-  return { name, ...{ labels: { [RUN_LABEL]: uid }, ownerReferences } };
+  return { name, labels: { [RUN_LABEL]: uid }, ownerReferences };
 }
 
 export function describeTicketSource({ config }: PlanContext): TicketSource {
@@ -101,15 +101,9 @@ export function buildJob(
   ];
   const isRoot = plan.pod.securityContext?.runAsUser === 0;
   const container = {
-    ...{
-      name: 'restore',
-      image,
-      command: [
-        'etcd-kloset',
-        'restore-job',
-        JSON.stringify({ ...task, resultFile: '/dev/termination-log' }),
-      ],
-    },
+    name: 'restore',
+    image,
+    command: ['etcd-kloset', 'restore-job', JSON.stringify({ ...task, resultFile: '/dev/termination-log' })],
     // The last lines of the log become the error in the run's status.
     terminationMessagePolicy: 'FallbackToLogsOnError',
     securityContext: {
@@ -123,7 +117,9 @@ export function buildJob(
   };
   const spec = {
     ...plan.pod,
-    ...{ restartPolicy: 'Never', automountServiceAccountToken: false, enableServiceLinks: false },
+    restartPolicy: 'Never',
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
     securityContext: {
       ...plan.pod.securityContext,
       runAsNonRoot: !isRoot,

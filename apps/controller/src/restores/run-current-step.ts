@@ -129,7 +129,9 @@ function finishRun(status: RestoreStatus, now: Date): RestoreStatus {
   const startedAt = steps.find(({ name }) => name === 'AwaitClients')?.finishedAt;
   return {
     ...status,
-    ...{ outcome, phase: error === undefined ? 'Complete' : 'Failed', finishedAt: now.toISOString() },
+    outcome,
+    phase: error === undefined ? 'Complete' : 'Failed',
+    finishedAt: now.toISOString(),
     message: [
       OUTCOMES[outcome],
       ...(error === undefined ? [] : [error.message]),

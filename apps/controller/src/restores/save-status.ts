@@ -53,7 +53,9 @@ export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: Rest
 
 function buildConditions({ phase, message = '', plan }: RestoreStatus): NewCondition[] {
   const state = (type: string, isTrue: boolean): NewCondition => ({
-    ...{ type, status: isTrue ? 'True' : 'False', reason: phase },
+    type,
+    status: isTrue ? 'True' : 'False',
+    reason: phase,
     message: isTrue && type !== 'Planned' ? message : '',
   });
   return [
@@ -105,12 +107,12 @@ async function createEvent(
     .create(objectPath('Event', namespace), {
       metadata: { name: `restore-${uid!}.${key}` },
       involvedObject: { apiVersion: `${GROUP}/${VERSION}`, kind: 'RestoreRun', namespace, name, uid },
-      ...{
-        ...event,
-        message: message.slice(0, MAX_EVENT_MESSAGE),
-        source: { component: 'etcd-kloset-controller' },
-      },
-      ...{ firstTimestamp: time, lastTimestamp: time, count: 1 },
+      ...event,
+      message: message.slice(0, MAX_EVENT_MESSAGE),
+      source: { component: 'etcd-kloset-controller' },
+      firstTimestamp: time,
+      lastTimestamp: time,
+      count: 1,
     })
     // The status has the same facts, so an event that exists already or is over quota must not stop a restore.
     .catch(() => undefined);

@@ -108,7 +108,9 @@ export class SecretTracker {
     } catch (error) {
       const dueAt = performance.now() + FAILED_INTERVAL_MS;
       this.#tracked.set(metadata.uid!, {
-        ...{ generation: metadata.generation, credentialsDueAt: dueAt, attachmentsDueAt: dueAt },
+        generation: metadata.generation,
+        credentialsDueAt: dueAt,
+        attachmentsDueAt: dueAt,
         result: { error: error as Error },
       });
       throw error;

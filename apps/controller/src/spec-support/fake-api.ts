@@ -44,11 +44,9 @@ export class FakeApi implements KlosetApi {
     this.secrets.set(name, { credentials, attachments });
     const view = {
       ...plain,
-      ...{
-        origin: 'store',
-        version: (version ?? 0) + 1,
-        status: before?.status ?? { objective: 'none', health: NO_BACKUP },
-      },
+      origin: 'store',
+      version: (version ?? 0) + 1,
+      status: before?.status ?? { objective: 'none', health: NO_BACKUP },
     } as ClusterView;
     this.registered.set(name, view);
     this.writes.push(`${before === undefined ? 'new' : 'changed'} ${name}`);

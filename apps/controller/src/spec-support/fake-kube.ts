@@ -81,9 +81,13 @@ export class FakeKube {
     const stored = {
       ...object,
       metadata: {
-        ...{ uid: `uid-${this.#revision}`, creationTimestamp: new Date().toISOString() },
+        uid: `uid-${this.#revision}`,
+        creationTimestamp: new Date().toISOString(),
         ...before?.metadata,
-        ...{ name: path.split('/').at(-1)!, namespace, generation, ...this.#next() },
+        name: path.split('/').at(-1)!,
+        namespace,
+        generation,
+        ...this.#next(),
       },
     } as Stored;
     this.#objects.set(path, stored);

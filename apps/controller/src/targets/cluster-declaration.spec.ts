@@ -21,15 +21,14 @@ const rules: ControllerConfig['rules'] = [
     allowedEndpoints: ['*.{namespace}.berlin.example.net'],
   },
   {
-    ...{ namespaces: ['shop', 'shop-*'], stores: ['main', 'other'] },
-    ...{
-      labels: { team: 'shop' },
-      maxClusters: 250,
-      allowRestores: false,
-      inheritBackups: [],
-      retentions: ['gold', 'silver'],
-      allowedEndpoints: ['192.0.2.0/24'],
-    },
+    namespaces: ['shop', 'shop-*'],
+    stores: ['main', 'other'],
+    labels: { team: 'shop' },
+    maxClusters: 250,
+    allowRestores: false,
+    inheritBackups: [],
+    retentions: ['gold', 'silver'],
+    allowedEndpoints: ['192.0.2.0/24'],
   },
 ];
 const config = {
@@ -40,7 +39,8 @@ const config = {
 };
 
 const found = (spec: Partial<TargetSpec> = {}, management?: string, namespace = 'shop-1'): FoundTarget => ({
-  ...{ management, managementId: 'uid' },
+  management,
+  managementId: 'uid',
   target: {
     metadata: { name: 'web.eu', namespace, uid: 'of-web' },
     spec: { store: 'main', endpoints: ['etcd.shop-1.svc:2379'], ...spec },
@@ -66,11 +66,13 @@ describe('the cluster that a BackupTarget declares', () => {
       found({ labels: { tier: 'gold' }, tls: { ...tls, serverName: 'etcd' } }),
     );
     expect(definition).toEqual({
-      ...{ store: 'main', endpoints: ['etcd.shop-1.svc:2379'] },
+      store: 'main',
+      endpoints: ['etcd.shop-1.svc:2379'],
       allowedEndpoints: ['*.shop-1.svc', '*.shop-1.svc.cluster.local', '192.0.2.0/24'],
       tls: { serverName: 'etcd' },
       labels: {
-        ...{ tier: 'gold', team: 'shop' },
+        tier: 'gold',
+        team: 'shop',
         'etcd-kloset.io/declared-by': 'controller',
         'etcd-kloset.io/declared-in': 'uid',
         'etcd-kloset.io/target-uid': 'of-web',

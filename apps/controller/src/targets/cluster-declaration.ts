@@ -102,7 +102,9 @@ export function buildDeclaration(config: DeclareConfig, found: FoundTarget): Dec
       labels: {
         ...mergeLabels(spec.labels, rule.labels),
         ...retentionLabel(spec.retention, rule.retentions),
-        ...{ ...DECLARED, [DECLARED_IN]: managementId, [TARGET_UID]: metadata.uid },
+        ...DECLARED,
+        [DECLARED_IN]: managementId,
+        [TARGET_UID]: metadata.uid,
         ...(namespaceUid !== undefined && { [NAMESPACE_UID]: namespaceUid }),
       },
     },

@@ -78,7 +78,9 @@ export async function fillHistory(
           backups.push(base);
           if (hasChangeLog) {
             await simulateChangeLog({
-              ...{ endpoint, base, kubernetes },
+              endpoint,
+              base,
+              kubernetes,
               until: Math.min(time + HOUR_MS, startedAt - 60_000),
               deletion: { namespace: deletedNamespace, at: startedAt - 3 * 60_000 },
               openCluster: async (at) =>
@@ -124,7 +126,9 @@ async function measureDailySizes(storage: Storage, backups: readonly Backup[]): 
     const taken = backups.filter(({ time }) => time.slice(0, 10) <= day);
     const stored = objects.filter(({ modified }) => modified.toISOString().slice(0, 10) <= day);
     return {
-      ...{ day, snapshots: taken.length, objects: stored.length },
+      day,
+      snapshots: taken.length,
+      objects: stored.length,
       streamed: taken.reduce((sum, { bytes }) => sum + bytes.stream, 0),
       kept: stored.reduce((sum, { size }) => sum + size, 0),
     };

@@ -31,8 +31,10 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     expect(result.objects).toBeGreaterThan(2);
     expect(await bench.hasSnapshot('offsite', job)).toBe(true);
     expect(bench.announced.at(-1)).toEqual({
-      ...{ store: 'offsite', cluster: 'prod' },
-      ...{ folder: job.folder, snapshot: job.snapshot },
+      store: 'offsite',
+      cluster: 'prod',
+      folder: job.folder,
+      snapshot: job.snapshot,
     });
     const again = await copyToTarget(job);
     expect(again).toMatchObject({ outcome: 'copied', objects: 0, bytes: 0 });

@@ -1,7 +1,7 @@
 import { readdirSync, statfsSync } from 'node:fs';
 import { mountSmallDisk, needs, type SmallDisk } from '@etcd-kloset/testing';
-import { buildBboltFile, buildEtcdFile, ID_KEY, type Row, encodeRow } from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import { buildBboltFile, buildEtcdFile, ID_KEY, type Row, encodeRow } from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { StreamIntake } from './stream-intake.ts';
 
 const MIB = 1024 * 1024;
@@ -17,10 +17,10 @@ function thrownBy(work: () => unknown): Error {
 
 needs('mount').describe('a spool folder that is full', () => {
   let disk: SmallDisk;
-  let threads: PipelineThreads;
+  let threads: WorkerThreads;
   const mount = (mebibytes: number): void => {
     disk = mountSmallDisk(mebibytes)!;
-    threads = new PipelineThreads(2);
+    threads = new WorkerThreads(2);
   };
   afterEach(async () => {
     await threads.close();

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type EtcdClient, type RankedMember } from '@etcd-kloset/etcd';
-import { type Observer, PipelineError } from '@etcd-kloset/pipeline';
+import { type Observer, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /**
  * A healthy follower catches up with the leader well within this time. A slower one should not get more load.
@@ -14,7 +14,7 @@ const POLL_MS = 50;
  * behind gets a short time to catch up.
  *
  * @param atLeast the cluster's revision according to a quorum, or undefined without a quorum
- * @throws PipelineError `backup.behind`; EtcdError
+ * @throws SnapshotOperationError `backup.behind`; EtcdError
  */
 export async function requireCaughtUp(
   client: Pick<EtcdClient, 'status'>,
@@ -34,7 +34,7 @@ export async function requireCaughtUp(
     const now = await withTimeoutOr(client.status(member), Math.max(0, end - Date.now()), () => undefined);
     revision = now?.revision ?? revision;
     if (now === undefined || (revision < atLeast && Date.now() > end)) {
-      throw new PipelineError(
+      throw new SnapshotOperationError(
         'backup.behind',
         `member ${name} is behind: it is at revision ${revision.toString()}, the cluster was already at ${atLeast.toString()}`,
         { advice: 'Check the disk, network and load of this member.', retryable: true },

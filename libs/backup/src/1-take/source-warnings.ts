@@ -1,6 +1,6 @@
 import { type EtcdClient, type RankedMember, type V2Data } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type Observer } from '@etcd-kloset/pipeline';
+import { type Observer } from '@etcd-kloset/snapshot-io';
 
 /** The properties of a new snapshot that are compared with the previous one. */
 interface Compared {

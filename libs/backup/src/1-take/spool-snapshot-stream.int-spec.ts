@@ -1,6 +1,6 @@
 import { connectEtcd, type EtcdClient, type Member } from '@etcd-kloset/etcd';
 import { describeWith, EtcdCluster, type EtcdMember, requireEtcd } from '@etcd-kloset/testing';
-import { ID_KEY } from '@etcd-kloset/pipeline/testing';
+import { ID_KEY } from '@etcd-kloset/snapshot-io/testing';
 import { createBackupThreads } from '../draft-snapshot.ts';
 import { spoolSnapshotStream, type TakenStream } from './spool-snapshot-stream.ts';
 

@@ -8,11 +8,11 @@ import {
 } from '@etcd-kloset/etcd';
 import {
   type Observer,
-  PipelineError,
-  type PipelineThreads,
+  SnapshotOperationError,
+  type WorkerThreads,
   throttleProgress,
   timeStage,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { requireCaughtUp } from './require-member-caught-up.ts';
 import { type Intake, type IntakeOptions, StreamIntake } from './stream-intake.ts';
 import { findV2DataWarning } from './source-warnings.ts';
@@ -23,7 +23,7 @@ import { findV2DataWarning } from './source-warnings.ts';
 export interface TakenStream {
   readonly intake: Intake;
   /** The threads that scanned the stream, which can now create chunks. The caller closes them. */
-  readonly threads: PipelineThreads;
+  readonly threads: WorkerThreads;
   readonly source: RankedMember;
   readonly ranked: readonly RankedMember[];
   /** The cluster's revision according to a quorum before the stream began, or undefined without a quorum. */
@@ -34,7 +34,7 @@ export interface TakenStream {
 
 interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' | 'onRevision'>, Observer {
   readonly client: EtcdClient;
-  readonly makeThreads: () => PipelineThreads;
+  readonly makeThreads: () => WorkerThreads;
   readonly stallTimeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly now: () => Date;
@@ -52,7 +52,7 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
  * Reads the snapshot stream of the most suitable member into the spool file, skipping members that are
  * behind. If a member fails, even in mid-stream, the next one is read from the beginning.
  *
- * @throws PipelineError `backup.no-member`; the error of the only candidate; EtcdError
+ * @throws SnapshotOperationError `backup.no-member`; the error of the only candidate; EtcdError
  */
 export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<TakenStream> {
   const { client, warn, note } = options;
@@ -80,7 +80,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
     }
   }
   if (failures.length === 1 && candidates.length === 1) throw failures[0];
-  throw new PipelineError('backup.no-member', 'no member of the cluster could be read', {
+  throw new SnapshotOperationError('backup.no-member', 'no member of the cluster could be read', {
     advice: 'See the preceding warnings for the error of each member.',
     retryable: true,
     cause: failures[0],
@@ -180,12 +180,16 @@ function verifyChecksumAndRevision(
   atLeast: bigint | undefined,
 ): void {
   if (trailer === undefined) {
-    throw new PipelineError('backup.empty-stream', `member ${memberLabel(member)} sent no database`, {
-      retryable: true,
-    });
+    throw new SnapshotOperationError(
+      'backup.empty-stream',
+      `member ${memberLabel(member)} sent no database`,
+      {
+        retryable: true,
+      },
+    );
   }
   if (trailer !== sha256) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'backup.digest-mismatch',
       `the stream of member ${memberLabel(member)} was corrupted in transit: its SHA-256 is ${sha256}, but the member sent ${trailer}`,
       { retryable: true },
@@ -193,7 +197,7 @@ function verifyChecksumAndRevision(
   }
   // A cluster that was never written to is at revision 1, but has no row with that revision.
   if (analysis.decoded && atLeast !== undefined && BigInt(Math.max(1, analysis.revision)) < atLeast) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'backup.behind',
       `member ${memberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${atLeast.toString()}`,
       { retryable: true },
@@ -209,7 +213,7 @@ function isMemberFailure(error: unknown): boolean {
   if (error instanceof EtcdError)
     return error.code !== 'etcd.cancelled' && error.code !== 'etcd.permission-denied';
   return (
-    error instanceof PipelineError &&
+    error instanceof SnapshotOperationError &&
     (error.code === 'backup.digest-mismatch' ||
       error.code === 'backup.behind' ||
       error.code === 'backup.empty-stream')

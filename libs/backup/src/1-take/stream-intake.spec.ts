@@ -11,19 +11,19 @@ import {
   ScratchFolder,
   walkBuckets,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { SpoolFile } from './spool-file.ts';
 import { StreamIntake, type Intake, type IntakeOptions } from './stream-intake.ts';
 
 const MIB = 1024 * 1024;
 
 let scratch: ScratchFolder;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 const intakes: StreamIntake[] = [];
 beforeEach(() => {
   scratch = new ScratchFolder();
-  threads = new PipelineThreads(2);
+  threads = new WorkerThreads(2);
 });
 afterEach(async () => {
   jest.restoreAllMocks();
@@ -115,7 +115,7 @@ describe('a received stream', () => {
       expect(spooled(taken).equals(stream)).toBe(true);
       await taken.close();
       await threads.close();
-      threads = new PipelineThreads(1);
+      threads = new WorkerThreads(1);
     }
   });
 
@@ -150,7 +150,7 @@ describe('a received stream', () => {
   });
 
   it.each([1, 2])('of a large database is hashed correctly with %d threads', async (count) => {
-    const own = new PipelineThreads(count);
+    const own = new WorkerThreads(count);
     const intake = open({ threads: own, expected: 100 * MIB });
     const bytes = noise(3 * MIB + 5);
     const trailer = hash('sha256', bytes, 'buffer');
@@ -180,7 +180,7 @@ describe('an aborted stream', () => {
   it('leaves nothing behind, at whatever point it is aborted', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat({ max: 20 * MIB }), fc.boolean(), async (length, waits) => {
-        const own = new PipelineThreads(1);
+        const own = new WorkerThreads(1);
         const intake = open({ threads: own });
         const giving = give(intake, noise(length), [700_000]);
         if (waits) await giving;
@@ -215,7 +215,7 @@ describe('an aborted stream', () => {
     await expect(giving).rejects.toThrow('closed');
     await intake.abort();
 
-    threads = new PipelineThreads(1);
+    threads = new WorkerThreads(1);
     const start = threads.startStream.bind(threads);
     const ended = Promise.withResolvers<undefined>();
     // Withhold the end message, so that the thread never answers.

@@ -2,19 +2,19 @@ import { fstatSync, statfsSync } from 'node:fs';
 import { measurePrivateFiles } from '@etcd-kloset/mvcc';
 import {
   type FromThread,
-  PipelineError,
-  type PipelineThreads,
+  SnapshotOperationError,
+  type WorkerThreads,
   type ScanResult,
   SLAB_BYTES,
   SLABS,
   type StreamSetup,
   type ToThread,
   MIN_BYTES_FOR_HASH_THREAD,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { SpoolFile, chooseSpoolFolder } from './spool-file.ts';
 
 export interface IntakeOptions {
-  readonly threads: PipelineThreads;
+  readonly threads: WorkerThreads;
   /** The 32-byte key of the keyed row hash. */
   readonly idKey: Uint8Array;
   /** Where the spool file goes. Default: see {@link chooseSpoolFolder}. */
@@ -90,7 +90,7 @@ export class StreamIntake {
   }
 
   #start(
-    threads: PipelineThreads,
+    threads: WorkerThreads,
     setup: StreamSetup,
     onRevision?: (revision: number) => void,
   ): { tell: (message: ToThread) => void; found: Promise<Partial<ScanResult>> } {
@@ -109,7 +109,7 @@ export class StreamIntake {
     return { tell: send, found: found.promise };
   }
 
-  /** @throws PipelineError `backup.spool-full`, `backup.spool-failed` */
+  /** @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
   static open(options: IntakeOptions): StreamIntake {
     const { expected = 0 } = options;
     const others = [...StreamIntake.#running].reduce((sum, other) => sum + other.#unwrittenBytes(), 0);
@@ -265,7 +265,7 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
     throw spoolLimitError(folder, maxBytes, why, needed <= maxBytes);
   }
   if (free < needed) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'backup.spool-full',
       `the spool folder ${folder} has ${formatExactBytes(free)} bytes free and needs ${formatExactBytes(needed)}: the database has about ${formatExactBytes(expected)} and may grow`,
       {
@@ -277,8 +277,13 @@ function requireSpace(folder: string, expected: number, maxBytes: number | undef
 }
 
 /** @param isRetryable whether other streams are using the space, so that a retry can succeed */
-function spoolLimitError(folder: string, maxBytes: number, why: string, isRetryable: boolean): PipelineError {
-  return new PipelineError(
+function spoolLimitError(
+  folder: string,
+  maxBytes: number,
+  why: string,
+  isRetryable: boolean,
+): SnapshotOperationError {
+  return new SnapshotOperationError(
     'backup.spool-full',
     `temporary files in the spool folder ${folder} are limited to ${formatExactBytes(maxBytes)} bytes in total, but ${why}`,
     {
@@ -300,15 +305,15 @@ function isDiskFull(error: unknown): boolean {
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
 
-function spoolError(folder: string, cause: unknown): PipelineError {
+function spoolError(folder: string, cause: unknown): SnapshotOperationError {
   if (isDiskFull(cause)) {
-    return new PipelineError('backup.spool-full', `the spool folder ${folder} is full`, {
+    return new SnapshotOperationError('backup.spool-full', `the spool folder ${folder} is full`, {
       advice: 'Free some disk space, or choose another folder with --spool-dir.',
       context: { folder },
       cause,
     });
   }
-  return new PipelineError('backup.spool-failed', `the spool file in ${folder} cannot be written`, {
+  return new SnapshotOperationError('backup.spool-failed', `the spool file in ${folder} cannot be written`, {
     advice: 'Choose another folder with --spool-dir.',
     context: { folder },
     cause,

@@ -1,6 +1,6 @@
 import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
-import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type MemberAnswer } from './member-hashes.ts';
 import { compareHashes, unprovenVerdict, type ProofBasis } from './compare-hashes.ts';
 

@@ -1,7 +1,7 @@
 import { EtcdError, type Member } from '@etcd-kloset/etcd';
 import { type HashAnswer, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { hashKVInSteps, type PositionSet, type RowSequence } from '@etcd-kloset/mvcc';
-import { runWithYields } from '@etcd-kloset/pipeline';
+import { runWithYields } from '@etcd-kloset/snapshot-io';
 import { type MemberAnswer, type ProofScope } from './member-hashes.ts';
 
 export interface Verdict {

@@ -11,19 +11,19 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { draftFile, FACTS, STARTED_AT } from '../spec-support/drafted-file.ts';
 import { createLocalSink } from './chunk-sink.ts';
 
 let scratch: ScratchFolder;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 let test: TestStore;
 let minute: number;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  threads = new PipelineThreads(1);
+  threads = new WorkerThreads(1);
 });
 beforeEach(async () => {
   test = await makeTestStore();

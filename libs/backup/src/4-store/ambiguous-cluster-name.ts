@@ -17,7 +17,7 @@ import {
   type SnapshotSummary,
   timeOfId,
 } from '@etcd-kloset/kloset';
-import { type Observer } from '@etcd-kloset/pipeline';
+import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
 import { type CompareRows } from './row-overlap.ts';
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { BLOCK_SIZE, createRowHasher } from '@etcd-kloset/kloset';
 import { CRC, crc32c, FLAGS, HASH, LENGTH, LOCATION, MAIN, ROW_F64, ROW_U32, SUB } from '@etcd-kloset/mvcc';
-import { ID_KEY, ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { ID_KEY, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { blocksAsRows } from './blocks-as-rows.ts';
 
 let scratch: ScratchFolder;

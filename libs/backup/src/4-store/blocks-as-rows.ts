@@ -17,7 +17,7 @@ import {
   SUB,
   type RowSequence,
 } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder, corruptSpoolError } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, corruptSpoolError } from '@etcd-kloset/snapshot-io';
 import { type Intake } from '../1-take/stream-intake.ts';
 
 type SpooledFile = Pick<Intake, 'spool' | 'size' | 'sha256'>;
@@ -26,7 +26,7 @@ type SpooledFile = Pick<Intake, 'spool' | 'size' | 'sha256'>;
  * Presents an opaque file as rows, where row n is the nth block of 64 KiB. Deduplication, live maps and
  * rewriting then work for blocks as they do for rows.
  *
- * @throws PipelineError `backup.spool-failed` if the spool file differs from the stream
+ * @throws SnapshotOperationError `backup.spool-failed` if the spool file differs from the stream
  */
 export async function blocksAsRows(
   file: SpooledFile,

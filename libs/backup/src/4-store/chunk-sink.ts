@@ -2,9 +2,9 @@ import { chunkName, type Cluster, putObject, releaseBuffer } from '@etcd-kloset/
 import {
   type ChunkJob,
   type MadeChunk,
-  type PipelineThreads,
+  type WorkerThreads,
   type EncryptionTarget,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 
 /** A chunk that is in the store. */
 export interface StoredChunk {
@@ -58,7 +58,7 @@ const MAX_CONCURRENT_UPLOADS = 12;
 const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 
 /** A sink that creates chunks in this process's threads and uploads them to the store. */
-export function createLocalSink({ store, id }: Cluster, threads: PipelineThreads): LocalSink {
+export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads): LocalSink {
   const stored: (StoredChunk | undefined)[] = [];
   const underWay = new Set<Promise<void>>();
   let making = 0;

@@ -13,8 +13,8 @@ import {
   RowLog,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
-import { type ChunkJob } from '@etcd-kloset/pipeline';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
+import { type ChunkJob } from '@etcd-kloset/snapshot-io';
 import { type ChunkSink, type StoredChunk } from './chunk-sink.ts';
 import { sampleStoredChunk } from '../spec-support/sample-draft.ts';
 import {

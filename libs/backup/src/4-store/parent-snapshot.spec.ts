@@ -15,18 +15,23 @@ import {
   tableName,
 } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
-import { makeTestStore, sampleSummary, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import {
+  makeTestStore,
+  sampleSummary,
+  ScratchFolder,
+  type TestStore,
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { listNeededObjects, storeWrites } from '../spec-support/row-store.ts';
 import { selectReusableParentChunks, readParent, findChunksInMinimumStorage } from './parent-snapshot.ts';
 
 let scratch: ScratchFolder;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 let test: TestStore;
 let map: SnapshotMap;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  threads = new PipelineThreads(1);
+  threads = new WorkerThreads(1);
 });
 beforeEach(async () => {
   test = await makeTestStore();

@@ -24,7 +24,7 @@ import {
   type RowSequence,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder } from '@etcd-kloset/snapshot-io';
 import { type Parent } from './parent-snapshot.ts';
 import { type StoredRowsResult } from './store-rows.ts';
 

@@ -5,8 +5,8 @@ import {
   listClusterObjects,
   readChunk,
 } from '@etcd-kloset/kloset';
-import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/pipeline';
-import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/snapshot-io';
+import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { storeAttachments } from './store-buckets-and-attachments.ts';
 import { type Parent } from './parent-snapshot.ts';
 

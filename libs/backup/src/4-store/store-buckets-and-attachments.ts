@@ -11,7 +11,7 @@ import {
   withDigest,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { type AttachmentFile } from '@etcd-kloset/pipeline';
+import { type AttachmentFile } from '@etcd-kloset/snapshot-io';
 import { type StoredChunk } from './chunk-sink.ts';
 import { type Parent } from './parent-snapshot.ts';
 

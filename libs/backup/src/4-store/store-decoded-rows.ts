@@ -7,7 +7,7 @@ import {
   withLiveMap,
 } from '@etcd-kloset/kloset';
 import { LENGTH, LOCATION, ROW_F64, ROW_U32, type RowSequence } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type ChunkJob, type Observer } from '@etcd-kloset/snapshot-io';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget } from './chunk-sink.ts';
 import { type Parent, findChunksInMinimumStorage } from './parent-snapshot.ts';
 import {
@@ -35,7 +35,10 @@ export function storeDecodedRows(
   const tracker = createStoreProgressTracker(options);
   return storeRows({
     ...options,
-    ...{ rows, jobOf: createRowsJobFactory(options), onMatched: tracker.matched, onChunk: tracker.chunk },
+    rows,
+    jobOf: createRowsJobFactory(options),
+    onMatched: tracker.matched,
+    onChunk: tracker.chunk,
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
     young: findChunksInMinimumStorage(parent.listing),
@@ -87,7 +90,10 @@ export async function storeAddedRows(
   return {
     ...(await writer.finish()),
     kept: uses.filter((use) => use.rows > 0).map(withLiveMap),
-    ...{ newRows, knownRows: known, rewrittenRows: 0, sawAll: true },
+    newRows,
+    knownRows: known,
+    rewrittenRows: 0,
+    sawAll: true,
     loadTable: createTableLoader(options.cluster, parent.tables),
   };
 }

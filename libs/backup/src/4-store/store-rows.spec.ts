@@ -9,16 +9,16 @@ import {
   type TestStore,
   withStorage,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { encodeWrites, readStoredRows, storeWrites, type StoredSnapshot } from '../spec-support/row-store.ts';
 
 let scratch: ScratchFolder;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 let test: TestStore;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  threads = new PipelineThreads(2);
+  threads = new WorkerThreads(2);
 });
 beforeEach(async () => (test = await makeTestStore()));
 afterEach(async () => {

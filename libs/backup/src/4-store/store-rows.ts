@@ -32,7 +32,7 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { createEventLoopYielder, type ChunkJob } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type ChunkJob } from '@etcd-kloset/snapshot-io';
 import { type DraftSection } from './snapshot-draft.ts';
 import { type ChunkSink, type StoredChunk } from './chunk-sink.ts';
 import { FULL_TABLE_ROWS, FullTables } from './store-tables.ts';

@@ -8,7 +8,7 @@ import {
   type TableSection,
 } from '@etcd-kloset/kloset';
 import { countingStorage } from '@etcd-kloset/storage';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { FULL_TABLE_ROWS, FullTables, storeTables } from './store-tables.ts';
 
 let test: TestStore;

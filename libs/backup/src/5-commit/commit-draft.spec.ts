@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { withTestClock } from '@etcd-kloset/kloset/testing';
 import { openStorage } from '@etcd-kloset/storage';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import {
   bindStorageMethods,
   Crash,
@@ -24,7 +24,7 @@ import {
   type TestStore,
   withStorage,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { decodeDraft, encodeDraft } from './draft-codec.ts';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { draftFile, FACTS, STARTED_AT, TAKEN_AT } from '../spec-support/drafted-file.ts';
@@ -33,13 +33,13 @@ import { commitDraft } from './commit-draft.ts';
 
 let scratch: ScratchFolder;
 /** `packers` have the spool file, and `workers` store the chunks that they have packed. */
-let packers: PipelineThreads;
-let workers: PipelineThreads;
+let packers: WorkerThreads;
+let workers: WorkerThreads;
 let test: TestStore;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  packers = new PipelineThreads(1);
-  workers = new PipelineThreads(1);
+  packers = new WorkerThreads(1);
+  workers = new WorkerThreads(1);
 });
 beforeEach(async () => (test = await makeTestStore()));
 afterEach(() => test.remove());

@@ -12,10 +12,10 @@ import {
   abortableCluster,
   preferAbortReason,
   type Observer,
-  PipelineError,
+  SnapshotOperationError,
   requireSaneClock,
   timeStage,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { confirmExistingSnapshot, commitSnapshotRecord } from './commit.ts';
@@ -39,7 +39,7 @@ interface CommitOptions extends Observer {
  * there is only ever one record, and its summary is returned.
  *
  * @param stored looks up the chunks that were still in progress when the draft was made
- * @throws PipelineError `draft.chunk-missing`, `draft.stale` (the cluster must be read again);
+ * @throws SnapshotOperationError `draft.chunk-missing`, `draft.stale` (the cluster must be read again);
  * KlosetStoreError `key.ended`, `store.clock-skew`, `store.backup-too-long`, `store.incomplete`;
  * StorageError; the signal's reason
  */
@@ -126,8 +126,8 @@ function buildTableSectionsFromDraft(
   });
 }
 
-function missingChunkError({ summary }: SnapshotDraft, sequence: number): PipelineError {
-  return new PipelineError(
+function missingChunkError({ summary }: SnapshotDraft, sequence: number): SnapshotOperationError {
+  return new SnapshotOperationError(
     'draft.chunk-missing',
     `the draft of snapshot ${summary.id} needs chunk ${sequence}, which is not known to be stored`,
     {
@@ -138,7 +138,7 @@ function missingChunkError({ summary }: SnapshotDraft, sequence: number): Pipeli
   );
 }
 
-/** @throws PipelineError `draft.stale`; KlosetStoreError `key.wrong-store`, `key.wrong-cluster` */
+/** @throws SnapshotOperationError `draft.stale`; KlosetStoreError `key.wrong-store`, `key.wrong-cluster` */
 function requireMatchingKeys({ ring, id }: Cluster, { store, cluster, epoch, summary }: SnapshotDraft): void {
   if (store !== ring.store || cluster !== id) {
     throw new KlosetStoreError(
@@ -148,7 +148,7 @@ function requireMatchingKeys({ ring, id }: Cluster, { store, cluster, epoch, sum
     );
   }
   if (epoch === ring.epoch) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'draft.stale',
     `the keys were rotated during the backup of snapshot ${summary.id}: its chunks use key epoch ${epoch}, but the current key has epoch ${ring.epoch}`,
     { advice: 'The cluster has to be read again.', retryable: true, context: { snapshot: summary.id } },

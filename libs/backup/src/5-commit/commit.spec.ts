@@ -16,8 +16,8 @@ import {
   makeTestStore,
   sampleSummary,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
-import { requireSaneClock } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { requireSaneClock } from '@etcd-kloset/snapshot-io';
 import { commitSnapshotRecord, type CommitInput } from './commit.ts';
 
 const MINUTE = 60_000;

@@ -15,7 +15,7 @@ import {
   type SnapshotMap,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { MAX_CLOCK_SKEW_MS, requireSaneClock } from '@etcd-kloset/pipeline';
+import { MAX_CLOCK_SKEW_MS, requireSaneClock } from '@etcd-kloset/snapshot-io';
 
 export interface CommitInput {
   readonly cluster: Cluster;

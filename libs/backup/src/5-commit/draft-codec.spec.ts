@@ -1,6 +1,6 @@
 import { compress } from '@etcd-kloset/kloset';
 import fc from 'fast-check';
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { sampleDraft, sampleStoredChunk } from '../spec-support/sample-draft.ts';
 import { decodeDraft, encodeDraft } from './draft-codec.ts';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';

@@ -8,7 +8,7 @@ import {
   KlosetStoreError,
   type RowChunk,
 } from '@etcd-kloset/kloset';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
 import { type DraftSection, type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 
@@ -38,7 +38,7 @@ export function encodeDraft(draft: SnapshotDraft): Uint8Array {
   return Buffer.concat([head, compress(plain)]);
 }
 
-/** @throws PipelineError `draft.unreadable` */
+/** @throws SnapshotOperationError `draft.unreadable` */
 export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (buffer[0] !== VERSION) {
@@ -176,8 +176,8 @@ function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
 }
 
-function unreadableDraftError(why: string, cause?: unknown): PipelineError {
-  return new PipelineError('draft.unreadable', `the draft of the snapshot cannot be used: ${why}`, {
+function unreadableDraftError(why: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('draft.unreadable', `the draft of the snapshot cannot be used: ${why}`, {
     advice: 'The cluster has to be read again.',
     retryable: true,
     cause,

@@ -1,6 +1,6 @@
 import { type Cluster, putRetraction, type SnapshotSummary, ignoreObjectError } from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
-import { type AttachmentFile, type DecodedFile, type Observer, version } from '@etcd-kloset/pipeline';
+import { type AttachmentFile, type DecodedFile, type Observer, version } from '@etcd-kloset/snapshot-io';
 import {
   findDifferingSegments,
   type ChangeLogGap,

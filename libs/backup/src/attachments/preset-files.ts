@@ -11,7 +11,7 @@ import {
   requireNoAgeIdentity,
   requireOrdinaryFolder,
   requireWithinSizeLimit,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 
 /** The files found on a host for a preset. */
 interface PresetFiles {
@@ -36,7 +36,7 @@ interface FoundFile {
  * Symlinks to files and folders are followed, and the content is stored under the name of the link. A link to
  * a file in the same folder is also recorded as a link, because the kubelet and K3s rely on such links.
  * @param root `/`, or where the host's root file system is mounted
- * @throws PipelineError `backup.bad-attachment` for a host of another distribution, an unreadable file, or
+ * @throws SnapshotOperationError `backup.bad-attachment` for a host of another distribution, an unreadable file, or
  * too much data
  */
 export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise<PresetFiles> {

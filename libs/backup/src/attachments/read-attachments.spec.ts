@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type AttachmentFile, PipelineError } from '@etcd-kloset/pipeline';
-import { ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { type AttachmentFile, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { readAttachedFiles, readNamedFiles } from './read-attachments.ts';
 
 let scratch: ScratchFolder;
@@ -85,7 +85,7 @@ describe('files to attach', () => {
     } catch (error) {
       failure = error;
     }
-    expect(failure).toBeInstanceOf(PipelineError);
+    expect(failure).toBeInstanceOf(SnapshotOperationError);
     expect(failure).toMatchObject({
       code: 'backup.bad-attachment',
       advice: expect.stringContaining('--attach') as string,

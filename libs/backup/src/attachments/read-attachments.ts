@@ -7,7 +7,7 @@ import {
   type Observer,
   suspiciousAttachmentWarning,
   requireWithinSizeLimit,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 
 /** A file that `encryptForOwner` encrypted for this store and cluster. */
 export interface EncryptedAttachment extends Partial<Pick<AttachmentFile, 'mode' | 'wholePath' | 'linkTo'>> {
@@ -26,7 +26,7 @@ export interface AttachOptions {
   readonly attachRoot?: string | undefined;
 }
 
-/** @throws PipelineError `backup.bad-attachment` */
+/** @throws SnapshotOperationError `backup.bad-attachment` */
 export async function readAttachedFiles(
   { attach = [], encryptedAttachments = [], attachPreset, attachRoot }: AttachOptions,
   { note, warn }: Observer,
@@ -58,7 +58,7 @@ export async function readAttachedFiles(
  * Reads the files and, recursively, the folders given with `--attach`. Symlinks to files are followed. Names
  * that begin with two dots are skipped, because a mounted Secret or ConfigMap contains each file a second
  * time under such a name.
- * @throws PipelineError `backup.bad-attachment`
+ * @throws SnapshotOperationError `backup.bad-attachment`
  */
 export function readNamedFiles(paths: readonly string[]): AttachmentFile[] {
   const found = paths.flatMap((each) => listFiles(path.resolve(each), path.basename(path.resolve(each))));

@@ -17,8 +17,8 @@ import {
   type TestStore,
   type Write,
   createZip,
-} from '@etcd-kloset/pipeline/testing';
-import { openPackedFile } from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io/testing';
+import { openPackedFile } from '@etcd-kloset/snapshot-io';
 import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
 import { importFile, importSnapshot, type ImportedFile, type ImportOptions } from './import-file.ts';
 import { importFolder } from './import-folder.ts';

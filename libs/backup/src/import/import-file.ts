@@ -15,13 +15,13 @@ import {
   openPackedFile,
   type PackedFile,
   type Packing,
-  PipelineError,
-  type PipelineThreads,
+  SnapshotOperationError,
+  type WorkerThreads,
   requireSaneClock,
   consumeFirstBytes,
   throttleProgress,
   TRAILER_BYTES,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type AttachOptions, readAttachedFiles } from '../attachments/read-attachments.ts';
 import { unprovenVerdict } from '../3-prove/compare-hashes.ts';
@@ -86,7 +86,7 @@ export async function importFile(options: ImportOptions): Promise<SnapshotSummar
  * Like {@link importFile}, but also returns how the file was packed and where its time came from.
  * @param findAlreadyImported returns the id of a stored snapshot that has this SHA-256 and these attachments; the
  * file is then skipped
- * @throws PipelineError `import.bad-file`, `import.cut-off`, `import.damaged`, `import.too-large`,
+ * @throws SnapshotOperationError `import.bad-file`, `import.cut-off`, `import.damaged`, `import.too-large`,
  * `import.no-time`, `backup.no-trailer`, `backup.digest-mismatch`, `backup.spool-full`
  */
 export async function importSnapshot(
@@ -181,7 +181,7 @@ export async function importSnapshot(
 async function ingestFile(
   packed: PackedFile,
   { spoolFolder, skipHashCheck, signal, ...observer }: ImportOptions,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   idKey: Uint8Array,
 ): Promise<Intake> {
   const { file, packing, size } = packed;
@@ -251,8 +251,8 @@ function describeChecksumMismatch({ trailer, sha256 }: Intake, file: string): st
   return `${file} is corrupt: its SHA-256 is ${sha256}, but its trailing checksum is ${trailer}`;
 }
 
-function digestMismatchError(message: string): PipelineError {
-  return new PipelineError('backup.digest-mismatch', message, {
+function digestMismatchError(message: string): SnapshotOperationError {
+  return new SnapshotOperationError('backup.digest-mismatch', message, {
     advice:
       'Use another copy of the file. With --skip-hash-check it is stored anyway, but never counts as the latest snapshot.',
   });
@@ -269,8 +269,8 @@ function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
     throw truncatedFileError(file, `it ends in the middle of a page and cannot be decoded: ${reason}`);
 }
 
-function tooLargeError(file: string, least: number): PipelineError {
-  return new PipelineError(
+function tooLargeError(file: string, least: number): SnapshotOperationError {
+  return new SnapshotOperationError(
     'import.too-large',
     `${file} contains far more data than the ${least} bytes that its database declares`,
     {
@@ -279,8 +279,8 @@ function tooLargeError(file: string, least: number): PipelineError {
   );
 }
 
-function noTrailerError(file: string): PipelineError {
-  return new PipelineError(
+function noTrailerError(file: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'backup.no-trailer',
     `${file} does not end with a SHA-256 checksum, so it is not a complete file from "etcdctl snapshot save"`,
     {

@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
+import {
+  buildEtcdFile,
+  makeTestStore,
+  ScratchFolder,
+  type TestStore,
+} from '@etcd-kloset/snapshot-io/testing';
 import { needs } from '@etcd-kloset/testing';
 import { importFolder, type FileOutcome, type ImportFolderOptions } from './import-folder.ts';
 

@@ -9,9 +9,9 @@ import {
   notADatabaseError,
   openPackedFile,
   type PackedFile,
-  PipelineError,
+  SnapshotOperationError,
   TRAILER_BYTES,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
 import { type ImportOptions, importSnapshot } from './import-file.ts';
 
@@ -40,7 +40,7 @@ export interface ImportFolderOptions extends Omit<ImportOptions, 'file' | 'time'
  * Imports all snapshot files below a folder, oldest first, so that each has the previous one as its parent
  * and only its new rows are stored. A failing file does not stop the others. It is safe to run again, because
  * files that are already in the store are skipped.
- * @throws PipelineError `import.bad-file` if the folder has no files; KlosetStoreError and StorageError,
+ * @throws SnapshotOperationError `import.bad-file` if the folder has no files; KlosetStoreError and StorageError,
  * which would affect every file; the signal's reason
  */
 export async function importFolder(options: ImportFolderOptions): Promise<FileOutcome[]> {
@@ -51,7 +51,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     onOutcome?.(outcome);
   };
   const { files, closed } = await listFiles(folder).catch((cause: unknown) => {
-    throw new PipelineError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
+    throw new SnapshotOperationError('import.bad-file', `the folder ${folder} cannot be read`, { cause });
   });
   for (const { folder: below, cause } of closed) {
     recordOutcome({
@@ -61,7 +61,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
     });
   }
   if (files.length === 0 && closed.length === 0) {
-    throw new PipelineError('import.bad-file', `there is no file in the folder ${folder}`, {
+    throw new SnapshotOperationError('import.bad-file', `there is no file in the folder ${folder}`, {
       advice: 'Pass the folder that contains your snapshot files.',
     });
   }
@@ -111,7 +111,8 @@ const PARTIAL_DOWNLOAD = /\.(part|partial|tmp|crdownload|filepart)$/i;
 
 /** @throws the error if it is not specific to this file */
 function classifyFailure(file: string, error: unknown): FileOutcome {
-  const isOfFile = error instanceof PipelineError || (error as NodeJS.ErrnoException).syscall !== undefined;
+  const isOfFile =
+    error instanceof SnapshotOperationError || (error as NodeJS.ErrnoException).syscall !== undefined;
   if (!isOfFile) throw error;
   const { code, cause } = error as { readonly code?: string; readonly cause?: unknown };
   // An unreadable file might be a snapshot, so it counts as failed.
@@ -165,7 +166,7 @@ interface FoundFile {
 
 /**
  * Reads only the beginning and the end of a file.
- * @throws PipelineError if it is not a database or its time is unknown
+ * @throws SnapshotOperationError if it is not a database or its time is unknown
  */
 async function inspectFile(file: string, now: Date): Promise<FoundFile> {
   const packed = await openPackedFile(file);

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { MAX_CLOCK_SKEW_MS, PipelineError } from '@etcd-kloset/pipeline';
+import { MAX_CLOCK_SKEW_MS, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /** When a snapshot file was taken, and how that was determined. */
 export interface SnapshotTime {
@@ -34,7 +34,7 @@ const EARLIEST_SNAPSHOT_TIME = new Date('2014-01-01');
  * Determines when a snapshot file was taken. A time in the name takes precedence, because copying changes the
  * modification time. Future times are never used, because such a snapshot would count as the latest one until
  * then.
- * @throws PipelineError `import.no-time` if the time is ambiguous, unknown or in the future
+ * @throws SnapshotOperationError `import.no-time` if the time is ambiguous, unknown or in the future
  */
 export function determineSnapshotTime({ file, given, entry, kept, modified, now }: TimeClues): SnapshotTime {
   if (given !== undefined) return { time: given, from: 'option', how: 'as given with --time' };
@@ -60,12 +60,12 @@ export function determineSnapshotTime({ file, given, entry, kept, modified, now 
   }
   if (modified === undefined) {
     // With the current time, an old snapshot would become the latest one.
-    throw new PipelineError('import.no-time', `The time of the snapshot in ${file} is unknown.`, {
+    throw new SnapshotOperationError('import.no-time', `The time of the snapshot in ${file} is unknown.`, {
       advice: 'Use --time to give the time when it was taken.',
     });
   }
   if (modified.getTime() > latest) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'import.no-time',
       `The modification time of ${file} is in the future (${modified.toISOString()}).`,
       { advice: 'Use --time to give the time when it was taken.' },
@@ -106,7 +106,7 @@ function chooseTimeInFileName(
   );
   if (likely !== undefined && others.length === 0) return likely;
   const texts = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'import.no-time',
     `The time in the name of ${file} is ambiguous: ${texts.join(', ')}.`,
     {

@@ -1,7 +1,7 @@
 import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
 import { type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
 import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
-import { startsWith } from '@etcd-kloset/pipeline';
+import { startsWith } from '@etcd-kloset/snapshot-io';
 import { keyAt, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
 import { UnknownOrder } from './fallback-errors.ts';
 import { type SubRevisionLookup } from './sub-revisions.ts';
@@ -125,7 +125,12 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   const last = new Set(written.keys.values());
   for (const place of written.places) addRow(place, last.has(place));
   return {
-    ...{ rows, newest, added, keepsParentRows, keptOfKubernetes, beginning },
+    rows,
+    newest,
+    added,
+    keepsParentRows,
+    keptOfKubernetes,
+    beginning,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
     revision: reached === 1 ? parent.revision : reached,
     compactRevision: keepsParentRows ? parent.compactRevision : listedAt,

@@ -1,6 +1,6 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { LENGTH, ROW_U32, type RowSequence, StatusHash } from '@etcd-kloset/mvcc';
-import { type KubernetesFindings, timeStage } from '@etcd-kloset/pipeline';
+import { type KubernetesFindings, timeStage } from '@etcd-kloset/snapshot-io';
 import { rebuildBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
 import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';

@@ -10,9 +10,9 @@ import {
 } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, type EtcdClient, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
 import { followCluster } from '@etcd-kloset/change-log';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision, openSnapshot, restoreToFile, storedLeases } from '@etcd-kloset/restore';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { decodeDraft, encodeDraft } from '../5-commit/draft-codec.ts';
 import { backupCluster } from '../backup.ts';
@@ -42,7 +42,10 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
 
   const backUp = (more: Partial<BackupOptions> = {}): Promise<SnapshotSummary> =>
     backupCluster({
-      ...{ store: test.cluster.store, ring: test.ring, cluster: name, fullEveryMs: DAY_MS },
+      store: test.cluster.store,
+      ring: test.ring,
+      cluster: name,
+      fullEveryMs: DAY_MS,
       connection: { endpoints: etcd.endpoints },
       note: (sentence) => said.push(sentence),
       warn: (sentence) => said.push(`warning: ${sentence}`),
@@ -108,11 +111,14 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
   it('can be drafted, stored and committed by different workers', async () => {
     const full = await backUpFull();
     await client.put('/k/3', 'staged');
-    const workers = new PipelineThreads(1);
+    const workers = new WorkerThreads(1);
     try {
       let sink: StagedSink | undefined;
       const draft = await draftSnapshot({
-        ...{ store: test.cluster.store, ring: test.ring, cluster: name, fullEveryMs: DAY_MS },
+        store: test.cluster.store,
+        ring: test.ring,
+        cluster: name,
+        fullEveryMs: DAY_MS,
         connection: { endpoints: etcd.endpoints },
         makeSink: (threads, at) => (sink = createStagingSink(at, threads, { workers })),
       });

@@ -12,7 +12,7 @@ import {
   type RowLog,
   SUB,
 } from '@etcd-kloset/mvcc';
-import { createEventLoopYielder } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder } from '@etcd-kloset/snapshot-io';
 import { encodeParentRowPosition } from '../4-store/store-decoded-rows.ts';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 

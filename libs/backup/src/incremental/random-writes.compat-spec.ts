@@ -17,7 +17,7 @@ import {
   RandomWrites,
   createSeededRandom,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from '../backup.ts';
 
 const ROUNDS = 12;

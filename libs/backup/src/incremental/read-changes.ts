@@ -11,10 +11,10 @@ import { hashKVInSteps } from '@etcd-kloset/mvcc';
 import {
   runWithYields,
   type Observer,
-  type PipelineThreads,
+  type WorkerThreads,
   kubernetesKeyPrefixes,
   timeStage,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { LEASE_SECONDS } from '@etcd-kloset/restore';
 import { describeSourceCluster } from '../1-take/describe-source.ts';
 import { chooseSpoolFolder } from '../1-take/spool-file.ts';
@@ -41,7 +41,7 @@ interface ReadChangesOptions extends Observer {
   /** The maximum age of the last full snapshot. */
   readonly fullEveryMs: number;
   readonly spoolFolder: string | undefined;
-  readonly makeThreads: () => PipelineThreads;
+  readonly makeThreads: () => WorkerThreads;
   readonly signal: AbortSignal | undefined;
   readonly now: () => Date;
 }
@@ -58,7 +58,7 @@ export interface ReadChanges extends AssembledRows {
   readonly receivedBytes: number;
   readonly spooled: SpooledRows;
   /** The threads that build chunks from the spooled rows. */
-  readonly threads: PipelineThreads;
+  readonly threads: WorkerThreads;
   /** Closes the threads and the spool. */
   close(): Promise<void>;
 }
@@ -157,7 +157,11 @@ async function attemptReadChanges(
   if (reached > summary.revision) threads.prestartThread();
   try {
     const reading = assembleRows({
-      ...{ client, reached, spooled, placeOf, signal },
+      client,
+      reached,
+      spooled,
+      placeOf,
+      signal,
       parent: toParentForRowAssembly(parent),
       hashAt: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
@@ -174,7 +178,12 @@ async function attemptReadChanges(
     warnAboutSourceMember(options, source, ofV2);
     return {
       ...changed,
-      ...{ parent, verdict, ranked, spooled, threads, receivedBytes },
+      parent,
+      verdict,
+      ranked,
+      spooled,
+      threads,
+      receivedBytes,
       facts: { time, etcd },
       leases: lifetimes,
       databaseBytes: source.status.dbSize,
@@ -195,8 +204,11 @@ function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRow
   const { rows, bytes } = summary.buckets.find(({ name }) => name === 'key')!;
   return {
     ...summary,
-    ...{ compacted: lowestCompactRevision(summary), total: summary.rows.total, chunks },
-    ...{ rowBytes: bytes / Math.max(1, rows), prefixes: kubernetesKeyPrefixes(summary) },
+    compacted: lowestCompactRevision(summary),
+    total: summary.rows.total,
+    chunks,
+    rowBytes: bytes / Math.max(1, rows),
+    prefixes: kubernetesKeyPrefixes(summary),
   };
 }
 

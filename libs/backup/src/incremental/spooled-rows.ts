@@ -24,7 +24,7 @@ import {
   TOMBSTONE_KEY_SIZE,
   writeFully,
 } from '@etcd-kloset/mvcc';
-import { type KubernetesFindings, summarizeKubernetesData, RowDigester } from '@etcd-kloset/pipeline';
+import { type KubernetesFindings, summarizeKubernetesData, RowDigester } from '@etcd-kloset/snapshot-io';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 
 const BUFFER_BYTES = 1024 * 1024;

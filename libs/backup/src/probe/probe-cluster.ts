@@ -7,7 +7,7 @@ import {
   type Member,
   type MemberStatus,
 } from '@etcd-kloset/etcd';
-import { preferAbortReason } from '@etcd-kloset/pipeline';
+import { preferAbortReason } from '@etcd-kloset/snapshot-io';
 
 /** The current status of a cluster as plain data. etcd's 64-bit integers are converted to numbers. */
 export interface ClusterProbe {

@@ -9,9 +9,9 @@ import {
   encodeRow,
   ScratchFolder,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { importFile } from '../import/import-file.ts';
 
 describe('a revision bump in the restored file', () => {

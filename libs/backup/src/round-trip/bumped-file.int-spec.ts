@@ -9,9 +9,9 @@ import {
   testedEtcdVersions,
   type EtcdTools,
 } from '@etcd-kloset/testing';
-import { makeTestStore, ScratchFolder, type TestStore, walkBuckets } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, ScratchFolder, type TestStore, walkBuckets } from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { importFile } from '../import/import-file.ts';
 
 const BUMP = 1_000_000;

@@ -14,7 +14,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd, TcpProxy } from '@etcd-kloset/testing';
 import { type ChangeLogGap, followCluster, type FollowOptions } from '@etcd-kloset/change-log';
-import { makeTestStore, encodeRow, type TestStore, type Write } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, encodeRow, type TestStore, type Write } from '@etcd-kloset/snapshot-io/testing';
 import { backupCluster } from '../backup.ts';
 
 /** In ms. */
@@ -48,7 +48,10 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
   function backUp(): Promise<SnapshotSummary> {
     const { ring, cluster } = test;
     return backupCluster({
-      ...{ store: cluster.store, ring, cluster: 'prod', isFollowed: true },
+      store: cluster.store,
+      ring,
+      cluster: 'prod',
+      isFollowed: true,
       connection: { endpoints: etcd.endpoints },
     });
   }

@@ -6,14 +6,14 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import {
   deriveSnapshotAtRevision,
   openSnapshot,
   requireRevisionInSnapshot,
   restoreToFile,
 } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { importFile } from '../import/import-file.ts';
 
 describe('requesting a revision of a snapshot', () => {

@@ -1,7 +1,12 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { buildEtcdFile, makeTestStore, ScratchFolder, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import {
+  buildEtcdFile,
+  makeTestStore,
+  ScratchFolder,
+  type TestStore,
+} from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot, restoreToFile } from '@etcd-kloset/restore';
 import { importFile } from '../import/import-file.ts';
 

@@ -10,7 +10,7 @@ import {
   makeTestStore,
   ScratchFolder,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot, restoreToFile, streamSnapshot } from '@etcd-kloset/restore';
 import { importFile } from '../import/import-file.ts';
 

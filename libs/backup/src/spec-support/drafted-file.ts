@@ -1,5 +1,5 @@
 import { type Cluster } from '@etcd-kloset/kloset';
-import { scanInSlices, type ScratchFolder } from '@etcd-kloset/pipeline/testing';
+import { scanInSlices, type ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { makeDraft, type MakeDraftOptions } from '../stream-to-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';

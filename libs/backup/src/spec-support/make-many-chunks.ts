@@ -10,7 +10,7 @@ import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { createMasterBundle, ownerRing } from '@etcd-kloset/kloset';
 import { crc32c } from '@etcd-kloset/mvcc';
-import { PipelineThreads } from '@etcd-kloset/pipeline';
+import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { encryptionTarget } from '../4-store/chunk-sink.ts';
 
 const BLOCK = 65_536;
@@ -27,7 +27,7 @@ const blocks = Array.from({ length: BLOCKS }, () =>
   Buffer.alloc(BLOCK, 'a row; ').fill(randomBytes(BLOCK / 4), 0, BLOCK / 4),
 );
 writeFileSync(spool, Buffer.concat(blocks));
-const threads = new PipelineThreads(1);
+const threads = new WorkerThreads(1);
 const chunk = {
   kind: 'blocks' as const,
   spool: openSync(spool, 'r'),

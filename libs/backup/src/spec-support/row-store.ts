@@ -10,7 +10,7 @@ import {
   type TableSection,
 } from '@etcd-kloset/kloset';
 import { RowLog, RowRuns } from '@etcd-kloset/mvcc';
-import { decryptAndDecompressChunk, type PipelineThreads } from '@etcd-kloset/pipeline';
+import { decryptAndDecompressChunk, type WorkerThreads } from '@etcd-kloset/snapshot-io';
 import {
   buildEtcdFile,
   encodeRow,
@@ -18,7 +18,7 @@ import {
   type ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { createLocalSink } from '../4-store/chunk-sink.ts';
 import { storeTables, toTableSection } from '../4-store/store-tables.ts';
 import { type StoredRowsResult, storeRows } from '../4-store/store-rows.ts';
@@ -47,7 +47,7 @@ function cachedEtcdFile(writes: readonly Write[]): Buffer {
 export async function storeWrites(
   test: TestStore,
   scratch: ScratchFolder,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   writes: readonly Write[],
   parent?: Pick<SnapshotMap, 'tables' | 'rowChunks'>,
 ): Promise<StoredSnapshot> {

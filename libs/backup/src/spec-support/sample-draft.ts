@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
 

@@ -1,4 +1,4 @@
-import { type Write } from '@etcd-kloset/pipeline/testing';
+import { type Write } from '@etcd-kloset/snapshot-io/testing';
 
 /** A seeded random number generator for the range [0, 1). */
 type Chance = () => number;

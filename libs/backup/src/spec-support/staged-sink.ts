@@ -1,5 +1,5 @@
 import { chunkName, type Cluster } from '@etcd-kloset/kloset';
-import { type PipelineThreads, stagingAad, stagingKey } from '@etcd-kloset/pipeline';
+import { type WorkerThreads, stagingAad, stagingKey } from '@etcd-kloset/snapshot-io';
 import { CHUNK_LEVEL, type ChunkSink, encryptionTarget, type StoredChunk } from '../4-store/chunk-sink.ts';
 
 /**
@@ -21,14 +21,14 @@ export interface StagedSink extends ChunkSink {
 
 interface StagedSinkOptions {
   /** The threads that play the chunk workers. */
-  readonly workers: PipelineThreads;
+  readonly workers: WorkerThreads;
   /** Called for each packed chunk, and awaited before the next chunk is accepted. */
   readonly onWaiting?: (sink: StagedSink, sequence: number) => Promise<void> | void;
 }
 
 export function createStagingSink(
   cluster: Cluster,
-  threads: PipelineThreads,
+  threads: WorkerThreads,
   { workers, onWaiting }: StagedSinkOptions,
 ): StagedSink {
   const key = stagingKey(cluster.ring, cluster.id);

@@ -1,5 +1,5 @@
 import { type Cluster, isSameMac, computeMac } from '@etcd-kloset/kloset';
-import { PipelineError, type StagingPlace } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError, type StagingPlace } from '@etcd-kloset/snapshot-io';
 
 /** Identifies a chunk within one attempt of one backup. */
 export type ChunkPlace = Pick<StagingPlace, 'backup' | 'attempt' | 'sequence'>;
@@ -33,7 +33,7 @@ export function chunkMac(
 
 /**
  * Returns the stored chunk that staging reports, after verifying its MAC.
- * @throws PipelineError `staging.not-authentic`
+ * @throws SnapshotOperationError `staging.not-authentic`
  */
 export function verifyChunkMac(
   owner: ChunkOwner,
@@ -47,8 +47,8 @@ export function verifyChunkMac(
   return { digest, size };
 }
 
-function notAuthenticError({ sequence }: ChunkPlace, what: string): PipelineError {
-  return new PipelineError(
+function notAuthenticError({ sequence }: ChunkPlace, what: string): SnapshotOperationError {
+  return new SnapshotOperationError(
     'staging.not-authentic',
     `the entry for stored chunk ${sequence} in Redis ${what}`,
     {

@@ -9,13 +9,13 @@ import {
 import fc from 'fast-check';
 import {
   decryptStaged,
-  PipelineError,
+  SnapshotOperationError,
   encryptStaged,
   STAGED_OVERHEAD,
   stagingAad,
   stagingKey,
   type StagingPlace,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 
 const bundle = createMasterBundle();
 const owner = ownerRing(bundle);
@@ -62,7 +62,7 @@ describe('staged bytes', () => {
   const refusal = expect.objectContaining({
     code: 'staging.does-not-open',
     retryable: true,
-  }) as PipelineError;
+  }) as SnapshotOperationError;
 
   it('decrypt to the original, however many parts were encrypted', () => {
     fc.assert(
@@ -115,6 +115,6 @@ describe('staged bytes', () => {
   it('cannot be decrypted with the key of another cluster', () => {
     const sealed = encryptStaged(key, aad, [Buffer.from('some rows')]);
     const other = stagingKey(owner, owner.clusterIdOf('test'));
-    expect(() => decryptStaged(other, aad, sealed)).toThrow(PipelineError);
+    expect(() => decryptStaged(other, aad, sealed)).toThrow(SnapshotOperationError);
   });
 });

@@ -8,7 +8,7 @@ import {
   readSummary,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { isKubernetesSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import { type Finding } from './problem.ts';
 
 type Summary = Pick<SnapshotSummary, 'attachments' | 'etcd' | 'kubernetes'>;

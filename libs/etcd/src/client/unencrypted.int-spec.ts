@@ -44,7 +44,8 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
       endpoints: [cluster.endpoints[0]!],
       tls: { caFile: cluster.certificates!.ca },
       auth: { user: ROOT.name, password: ROOT.password },
-      ...{ dialTimeoutMs: LIMIT_MS, commandTimeoutMs: LIMIT_MS },
+      dialTimeoutMs: LIMIT_MS,
+      commandTimeoutMs: LIMIT_MS,
       ...connection,
     });
     clients.push(client);

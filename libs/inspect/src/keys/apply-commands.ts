@@ -1,5 +1,5 @@
 import { TOO_LARGE_REMARK } from '@etcd-kloset/kubernetes';
-import { shellCommand } from '@etcd-kloset/pipeline';
+import { shellCommand } from '@etcd-kloset/snapshot-io';
 import { type ExportedFile } from './export-objects.ts';
 
 /** Where kubectl finds exported manifests, as its arguments. */

@@ -112,7 +112,8 @@ function withoutNoisyKeys(
 ): CompareOptions {
   if (withNoise) return { prefix, signal, isWanted };
   return {
-    ...{ prefix, signal },
+    prefix,
+    signal,
     isWanted: (key) => {
       if (isWanted?.(key) === false) return false;
       const place = parseObjectKey(key, prefixes);

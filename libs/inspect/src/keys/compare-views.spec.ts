@@ -8,7 +8,11 @@ type Keys = Readonly<Record<string, string>>;
 function fakeView(keys: Keys, isLive = false): KeyView & { readonly asked: string[] } {
   const asked: string[] = [];
   return {
-    ...{ title: '', revision: 1, compactRevision: 0, kubernetes: [], asked },
+    title: '',
+    revision: 1,
+    compactRevision: 0,
+    kubernetes: [],
+    asked,
     async *entries(range = {}) {
       const { from, to = '\xff' } = toKeyBounds(range) as { from: string; to?: string };
       for (const latin1 of Object.keys(keys).sort()) {

@@ -25,8 +25,8 @@ import {
   truncatedFileError,
   corruptFileError,
   KubernetesRows,
-  PipelineError,
-} from '@etcd-kloset/pipeline';
+  SnapshotOperationError,
+} from '@etcd-kloset/snapshot-io';
 import { type KeyEntry, latin1, type ValueCallback } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 import { verifyTrailingChecksum } from './trailing-checksum.ts';
@@ -171,8 +171,8 @@ export class DatabaseFile {
       );
   }
 
-  undecodableError(why: string): PipelineError {
-    return new PipelineError('look.opaque', `cannot read the keys of ${this.#file}: ${why}`, {
+  undecodableError(why: string): SnapshotOperationError {
+    return new SnapshotOperationError('look.opaque', `cannot read the keys of ${this.#file}: ${why}`, {
       advice: 'Start an etcd on it and query that instead.',
       context: { file: this.#file },
     });
@@ -191,10 +191,14 @@ export class DatabaseFile {
     let failure: { readonly error: unknown } | undefined;
     const result = await read().catch((error: unknown) => void (failure = { error }));
     if (this.#transaction !== undefined && (await this.#newestTransaction()) !== this.#transaction) {
-      throw new PipelineError('look.in-use', `etcd is writing to ${this.#file} while it is being read`, {
-        advice: 'Query the cluster itself with `live`, or use a snapshot of it.',
-        context: { file: this.#file },
-      });
+      throw new SnapshotOperationError(
+        'look.in-use',
+        `etcd is writing to ${this.#file} while it is being read`,
+        {
+          advice: 'Query the cluster itself with `live`, or use a snapshot of it.',
+          context: { file: this.#file },
+        },
+      );
     }
     if (failure !== undefined)
       throw failure.error instanceof BoltError
@@ -292,7 +296,7 @@ function asRowEntry(entry: KeyEntry): RowEntry {
   throw new TypeError(`the key ${entry.latin1} belongs to another view`);
 }
 
-function translateBoltError(file: string, error: BoltError): PipelineError {
+function translateBoltError(file: string, error: BoltError): SnapshotOperationError {
   if (error.code === 'bbolt.not-bbolt')
     return badFileError(`${file} is not an etcd database; if it is compressed, decompress it first`, error);
   return error.code === 'bbolt.truncated'

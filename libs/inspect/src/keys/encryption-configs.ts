@@ -2,7 +2,7 @@ import { decodeText } from '@etcd-kloset/errors';
 import { isObjectError, listClusterObjects, resolveSnapshot, readSummary } from '@etcd-kloset/kloset';
 import { findEncryptionConfigs, type ValueDecryptor, createDecryptor } from '@etcd-kloset/kubernetes';
 import { readAttachments } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 
 /** How many earlier snapshots are searched for attachments: one day of hourly backups. */
 const MAX_EARLIER_SNAPSHOTS = 24;

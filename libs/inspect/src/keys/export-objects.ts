@@ -13,7 +13,7 @@ import {
   readObjectType,
   type ValueDecryptor,
 } from '@etcd-kloset/kubernetes';
-import { shellCommand } from '@etcd-kloset/pipeline';
+import { shellCommand } from '@etcd-kloset/snapshot-io';
 import { formatKey } from './key-text.ts';
 import { type KeyEntry, type KeyView } from './key-view.ts';
 

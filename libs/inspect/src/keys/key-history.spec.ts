@@ -6,7 +6,7 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { readKeyHistory } from './key-history.ts';
 
 let scratch: ScratchFolder;

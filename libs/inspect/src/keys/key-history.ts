@@ -9,7 +9,7 @@ import {
   rowsOfKey,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { abortableCluster } from '@etcd-kloset/pipeline';
+import { abortableCluster } from '@etcd-kloset/snapshot-io';
 import { type WantedChunks } from '@etcd-kloset/restore';
 import { ChangeLogVersions } from './change-log-versions.ts';
 import { latin1, type ValueCallback } from './key-view.ts';

@@ -1,6 +1,6 @@
 import { type ObjectCache, type RowChunk } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { cacheKeys, readCachedKeys } from './key-list-cache.ts';
 import { type KeyRange } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';

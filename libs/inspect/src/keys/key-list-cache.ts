@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { deserialize, serialize } from 'node:v8';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { cacheKeyList, readKeyList, type RowChunk, type SnapshotMap } from '@etcd-kloset/kloset';
-import { createEventLoopYielder, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { toKeyBounds, type KeyRange } from './key-view.ts';
 import { RowEntry } from './row-entry.ts';
 

@@ -1,4 +1,4 @@
-import { buildEtcdFile, ScratchFolder, type Write } from '@etcd-kloset/pipeline/testing';
+import { buildEtcdFile, ScratchFolder, type Write } from '@etcd-kloset/snapshot-io/testing';
 import { findRevisionBeforeDeletion } from './missing-key-errors.ts';
 import { namespaceKeyFilter } from './resolve-names.ts';
 import { viewFile } from './view-file.ts';
@@ -60,7 +60,8 @@ describe('finding the revision before a deletion', () => {
 
   it('returns a revision with the objects when the namespace still exists', async () => {
     expect(await before(...there, [`${MAP}a`], [`${MAP}b`])).toEqual({
-      ...{ revision: 4, objects: 2 },
+      revision: 4,
+      objects: 2,
       isOfNamespace: false,
     });
   });

@@ -1,6 +1,6 @@
 import { decodeObject, isNoisyResource, findRecreator, parseObjectKey } from '@etcd-kloset/kubernetes';
 import { isStorageError } from '@etcd-kloset/storage';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseKey } from './key-text.ts';
 import { type DeletedKey, firstKeyWithPrefix, type KeyVersion, type KeyView } from './key-view.ts';
 
@@ -34,7 +34,7 @@ export async function missingKeyError(
   view: KeyView,
   words: string,
   { typed, places, namespace }: Sought & { readonly typed: Uint8Array },
-): Promise<PipelineError> {
+): Promise<SnapshotOperationError> {
   const inside = formatNamespaceSuffix(places, view.kubernetes);
   const what = `there is no ${words}${inside} in ${view.title}, at revision ${view.revision}`;
   for (const key of [typed, ...places.filter((place) => !place.endsWith('/')).map(parseKey)]) {
@@ -84,7 +84,7 @@ export async function emptyRangeError(
   views: readonly KeyView[],
   words: string | undefined,
   { places, namespace, isMeant }: Sought & { readonly isMeant: (latin1: string) => boolean },
-): Promise<PipelineError> {
+): Promise<SnapshotOperationError> {
   const [view] = views as [KeyView];
   const where = views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
   const prefixes = views.flatMap(({ kubernetes }) => kubernetes);
@@ -161,8 +161,8 @@ function unknownResourceHint({ kubernetes }: KeyView, words: string): readonly s
   return [`${type} is neither a built-in Kubernetes resource nor a custom resource of this cluster.`];
 }
 
-function noSuchKeyError(message: string, advice: readonly string[]): PipelineError {
-  return new PipelineError('look.no-such-key', message, { advice: advice.join(' ') });
+function noSuchKeyError(message: string, advice: readonly string[]): SnapshotOperationError {
+  return new SnapshotOperationError('look.no-such-key', message, { advice: advice.join(' ') });
 }
 
 export interface BeforeDeletion {

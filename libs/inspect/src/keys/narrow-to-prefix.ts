@@ -1,6 +1,11 @@
 import { createEmptyLiveRowTrackers, markLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
-import { forEachKeyRow, type OpenedSnapshot, PipelineError, startsWith } from '@etcd-kloset/pipeline';
+import {
+  forEachKeyRow,
+  type OpenedSnapshot,
+  SnapshotOperationError,
+  startsWith,
+} from '@etcd-kloset/snapshot-io';
 import { revisionRange } from '@etcd-kloset/restore';
 import { formatKey } from './key-text.ts';
 import { latin1 } from './key-view.ts';
@@ -10,7 +15,7 @@ import { latin1 } from './key-view.ts';
  * other values. The result keeps the revision of the whole cluster, because clients have seen that revision.
  *
  * @param snapshot may be the result of `deriveSnapshotAtRevision`
- * @throws PipelineError `look.no-such-key`, `restore.opaque`; KlosetStoreError
+ * @throws SnapshotOperationError `look.no-such-key`, `restore.opaque`; KlosetStoreError
  */
 export async function narrowToPrefix(
   snapshot: OpenedSnapshot,
@@ -55,8 +60,8 @@ export async function narrowToPrefix(
   };
 }
 
-function opaqueSnapshotError(id: string, why: string): PipelineError {
-  return new PipelineError('restore.opaque', `cannot select keys from snapshot ${id}: ${why}`, {
+function opaqueSnapshotError(id: string, why: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.opaque', `cannot select keys from snapshot ${id}: ${why}`, {
     advice: 'Restore the whole snapshot, and copy the keys with `etcdctl make-mirror --prefix`.',
     context: { snapshot: id },
   });
@@ -67,10 +72,10 @@ function noKeysWithPrefixError(
   { summary, whole }: OpenedSnapshot,
   prefix: Uint8Array,
   before: number,
-): PipelineError {
+): SnapshotOperationError {
   const { id, revision } = summary;
   const isHeld = before >= revisionRange(whole?.summary ?? summary).from;
-  return new PipelineError(
+  return new SnapshotOperationError(
     'look.no-such-key',
     `no key begins with ${formatKey(latin1(prefix))} in snapshot ${id}, at revision ${revision}${isHeld ? `: their deletion began at revision ${before + 1}` : ''}`,
     {

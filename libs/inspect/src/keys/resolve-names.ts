@@ -7,7 +7,7 @@ import {
   parseObjectKey,
   type Resource,
 } from '@etcd-kloset/kubernetes';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type CompareOptions } from './compare-views.ts';
 import { firstKeyWithPrefix, type KeyEntry, type KeyVersion, type KeyView, latin1 } from './key-view.ts';
 import { parseKey } from './key-text.ts';
@@ -20,7 +20,7 @@ const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions/';
  * `deployment/web`. A resource name alone selects all its objects.
  *
  * @param namespace the Kubernetes namespace to search. Default: `default`
- * @throws PipelineError `look.no-such-key`
+ * @throws SnapshotOperationError `look.no-such-key`
  */
 export async function findEntriesByName(
   view: KeyView,
@@ -111,7 +111,7 @@ type NamedRange = Pick<CompareOptions, 'prefix' | 'isWanted'>;
  * namespace.
  *
  * @param isPrefix treat the name only as a literal key prefix
- * @throws PipelineError `look.no-such-key` if the range is empty in all views, so that a typo does not look
+ * @throws SnapshotOperationError `look.no-such-key` if the range is empty in all views, so that a typo does not look
  * like an empty result
  */
 export async function resolveKeyRange(
@@ -158,7 +158,7 @@ export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boo
  * Rejects a range that spans several Kubernetes clusters in one etcd. Their objects have the same names, so
  * exported files would overwrite each other.
  *
- * @throws PipelineError `look.several-clusters`
+ * @throws SnapshotOperationError `look.several-clusters`
  */
 export async function requireOneKubernetesCluster(view: KeyView, range: NamedRange): Promise<void> {
   const clusters: string[] = [];
@@ -169,7 +169,7 @@ export async function requireOneKubernetesCluster(view: KeyView, range: NamedRan
       clusters.push(cluster);
   }
   if (clusters.length < 2) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'look.several-clusters',
     `several Kubernetes clusters share this etcd: ${clusters.join(', ')}`,
     { advice: `Select one of them by its key prefix, such as ${clusters[0]}.` },

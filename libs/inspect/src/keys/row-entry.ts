@@ -1,5 +1,5 @@
 import { type KeyRow } from '@etcd-kloset/kloset';
-import { createEventLoopYielder } from '@etcd-kloset/pipeline';
+import { createEventLoopYielder } from '@etcd-kloset/snapshot-io';
 import { type DeletedKey, type KeyEntry, type KeyVersion } from './key-view.ts';
 
 const BLOCK_KEYS = 1024;

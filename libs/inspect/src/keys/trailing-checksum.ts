@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type FileHandle } from 'node:fs/promises';
-import { TRAILER_BYTES } from '@etcd-kloset/pipeline';
+import { TRAILER_BYTES } from '@etcd-kloset/snapshot-io';
 
 /** A database is a multiple of this size, so the file size shows whether a checksum is appended. */
 const ALIGNMENT = 512;

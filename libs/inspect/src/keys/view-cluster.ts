@@ -8,7 +8,7 @@ import {
 } from '@etcd-kloset/etcd';
 import { forEachConcurrently, unlessAborted } from '@etcd-kloset/timing';
 import { type KeyBounds } from '@etcd-kloset/kloset';
-import { KNOWN_PREFIXES, PipelineError, inferApiServerPrefix } from '@etcd-kloset/pipeline';
+import { KNOWN_PREFIXES, SnapshotOperationError, inferApiServerPrefix } from '@etcd-kloset/snapshot-io';
 import {
   toKeyBounds,
   type KeyEntry,
@@ -46,7 +46,7 @@ const NO_END = Uint8Array.of(0);
  * minutes. After that, listing keys fails, and a value stays readable only until its key is written again.
  *
  * @param options.revision any revision that the cluster has not compacted. Default: the current one
- * @throws EtcdError; PipelineError `moment.compacted`, `moment.ahead`. The view's methods may throw these
+ * @throws EtcdError; SnapshotOperationError `moment.compacted`, `moment.ahead`. The view's methods may throw these
  * too.
  */
 export async function viewCluster(
@@ -187,7 +187,7 @@ class LiveView implements ClusterView {
       const bounds = { from, to: `${entries.at(-1)!.latin1}\0` };
       return (await this.#readKeyPage(listing, bounds, { limit: entries.length })).keys;
     } catch (error) {
-      if (!(error instanceof PipelineError) || error.code !== 'moment.compacted') throw error;
+      if (!(error instanceof SnapshotOperationError) || error.code !== 'moment.compacted') throw error;
       const values: StoredKey[] = [];
       for (const { key, modRevision } of entries.slice(0, FIRST_VALUES)) {
         const { keys } = await this.#client.readKeys({ key });
@@ -267,16 +267,20 @@ function isCompacted(error: unknown): boolean {
 function translateRevisionError(error: unknown, revision: number): unknown {
   if (!(error instanceof EtcdError)) return error;
   if (error.code === 'etcd.compacted') {
-    return new PipelineError('moment.compacted', `the live cluster has compacted revision ${revision}`, {
-      advice:
-        'Run the command again, without a revision if you gave one. A snapshot may still have the revision: see `etcd-kloset restore-points`.',
-      retryable: true,
-      context: { revision },
-      cause: error,
-    });
+    return new SnapshotOperationError(
+      'moment.compacted',
+      `the live cluster has compacted revision ${revision}`,
+      {
+        advice:
+          'Run the command again, without a revision if you gave one. A snapshot may still have the revision: see `etcd-kloset restore-points`.',
+        retryable: true,
+        context: { revision },
+        cause: error,
+      },
+    );
   }
   if (error.code !== 'etcd.future-revision') return error;
-  return new PipelineError('moment.ahead', `the live cluster has not reached revision ${revision}`, {
+  return new SnapshotOperationError('moment.ahead', `the live cluster has not reached revision ${revision}`, {
     advice: 'Specify a lower revision.',
     context: { revision },
     cause: error,

@@ -10,7 +10,7 @@ import {
   OTHER_BUCKETS,
   encodeRow,
   ScratchFolder,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { type KeyView } from './key-view.ts';
 import { viewDataDir, viewFile } from './view-file.ts';
 import { viewSnapshot } from './view-snapshot.ts';

@@ -1,7 +1,7 @@
 import { open, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { iterateRowsByKey } from '@etcd-kloset/kloset';
-import { badFileError, PipelineError } from '@etcd-kloset/pipeline';
+import { badFileError, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { DatabaseFile, type FileIndex, type ViewFileOptions } from './database-file.ts';
 import { toKeyBounds, type KeyView, latin1 } from './key-view.ts';
 import { liveKeysAt, deletedKeysAt, RowEntry } from './row-entry.ts';
@@ -13,7 +13,7 @@ const TRIES = 3;
  * Opens a view of a file from `etcdctl snapshot save`, or of a member's database. It does not write to the
  * file and keeps no values in memory.
  *
- * @throws PipelineError `import.bad-file`, `import.cut-off`, `import.damaged`, `look.opaque`, `look.in-use`,
+ * @throws SnapshotOperationError `import.bad-file`, `import.cut-off`, `import.damaged`, `look.opaque`, `look.in-use`,
  * `moment.compacted`, `moment.ahead`
  */
 export async function viewFile(file: string, options: ViewFileOptions = {}): Promise<KeyView> {
@@ -24,7 +24,7 @@ export async function viewFile(file: string, options: ViewFileOptions = {}): Pro
  * Opens a view of a member's data directory, including one that a restore moved aside. Changes that are only
  * in the write-ahead log are not visible, because etcd applies them when it starts.
  *
- * @throws PipelineError `look.no-data`, and the errors of {@link viewFile}
+ * @throws SnapshotOperationError `look.no-data`, and the errors of {@link viewFile}
  */
 export async function viewDataDir(folder: string, options: ViewFileOptions = {}): Promise<KeyView> {
   for (const below of ['member/snap/db', 'snap/db', 'db']) {
@@ -32,7 +32,7 @@ export async function viewDataDir(folder: string, options: ViewFileOptions = {})
     const found = await stat(file).catch(() => undefined);
     if (found?.isFile() === true) return openDatabaseView(file, `the data directory ${folder}`, options);
   }
-  throw new PipelineError('look.no-data', `${folder} contains no etcd database`, {
+  throw new SnapshotOperationError('look.no-data', `${folder} contains no etcd database`, {
     advice: 'Specify the --data-dir of etcd. It contains the database as member/snap/db.',
     context: { folder },
   });
@@ -48,7 +48,8 @@ async function openDatabaseView(file: string, title: string, options: ViewFileOp
       try {
         return await createRowsView(database, await database.buildKeyIndex(options), title, options);
       } catch (error) {
-        if (left === 1 || !(error instanceof PipelineError) || error.code !== 'look.in-use') throw error;
+        if (left === 1 || !(error instanceof SnapshotOperationError) || error.code !== 'look.in-use')
+          throw error;
       }
     }
   } catch (error) {
@@ -100,7 +101,7 @@ function requireRevisionInRange(
 ): void {
   if (wanted >= compactRevision && wanted <= revision) return;
   const isAhead = wanted > revision;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     isAhead ? 'moment.ahead' : 'moment.compacted',
     isAhead
       ? `${title} ends at revision ${revision} and does not contain revision ${wanted}`

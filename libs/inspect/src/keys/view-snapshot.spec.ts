@@ -13,7 +13,7 @@ import {
   ScratchFolder,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { type KeyEntry, type KeyRange, type KeyView, latin1 } from './key-view.ts';
 import { isSameRow } from './row-entry.ts';
 import { viewFile } from './view-file.ts';

@@ -11,9 +11,9 @@ import {
 import {
   abortableCluster,
   type OpenedSnapshot,
-  PipelineError,
+  SnapshotOperationError,
   kubernetesKeyPrefixes,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import { extendToRevision, revisionRange, type WantedChunks } from '@etcd-kloset/restore';
 import { toKeyBounds, type KeyEntry, type KeyView, latin1, type ValueCallback } from './key-view.ts';
 import { cacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
@@ -43,7 +43,7 @@ const SECTION_ROW_BYTES = 12;
  * Opens a view of a snapshot without restoring it. Keys come from the index sections of its chunks, which are
  * read once, or from the cached key list. Reading a value downloads the one chunk that contains it.
  *
- * @throws PipelineError `look.opaque`, `moment.compacted`, `moment.ahead`; KlosetStoreError `key.needs-owner`
+ * @throws SnapshotOperationError `look.opaque`, `moment.compacted`, `moment.ahead`; KlosetStoreError `key.needs-owner`
  * and chunk errors
  */
 export async function viewSnapshot(
@@ -167,8 +167,8 @@ function asRowEntry(entry: KeyEntry): RowEntry {
   throw new TypeError(`the key ${entry.latin1} belongs to another view`);
 }
 
-function opaqueSnapshotError(id: string, why: string): PipelineError {
-  return new PipelineError('look.opaque', `cannot read the keys of snapshot ${id}: ${why}`, {
+function opaqueSnapshotError(id: string, why: string): SnapshotOperationError {
+  return new SnapshotOperationError('look.opaque', `cannot read the keys of snapshot ${id}: ${why}`, {
     advice: 'Restore it with `etcd-kloset restore`, start an etcd on the result and query that instead.',
     context: { snapshot: id },
   });

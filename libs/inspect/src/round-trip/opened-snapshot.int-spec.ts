@@ -22,14 +22,14 @@ import {
   scanInSlices,
   ScratchFolder,
   type TestStore,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import {
   deriveSnapshotAtRevision,
   openSnapshot,
   computeExpectedHashKV,
   restoreToFile,
 } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { narrowToPrefix } from '../keys/narrow-to-prefix.ts';
 import { type KeyEntry } from '../keys/key-view.ts';
 import { viewSnapshot } from '../keys/view-snapshot.ts';

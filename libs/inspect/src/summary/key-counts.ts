@@ -13,7 +13,7 @@ import {
   type OpenedSnapshot,
   kubernetesKeyPrefixes,
   startsWith,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 
 interface PrefixCounts {
   readonly prefix: string;

@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { importFile } from '@etcd-kloset/backup';
 import { deriveSnapshotAtRevision, openSnapshot } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type Buckets,
   buildEtcdFile,
@@ -10,7 +10,7 @@ import {
   OTHER_BUCKETS,
   type TestStore,
   type Write,
-} from '@etcd-kloset/pipeline/testing';
+} from '@etcd-kloset/snapshot-io/testing';
 import { type MemberData, readKnownMembers, readMemberData } from './read-member-data-dir.ts';
 
 let test: TestStore;
@@ -81,7 +81,9 @@ describe('readMemberData', () => {
     ]);
     expect(await restored.compare(snapshot)).toEqual({ onlyHere: 2, onlyThere: 20, changed: 1 });
     expect(await restored.compare(await deriveSnapshotAtRevision(snapshot, 12))).toEqual({
-      ...{ onlyHere: 1, onlyThere: 2, changed: 1 },
+      onlyHere: 1,
+      onlyThere: 2,
+      changed: 1,
     });
 
     // Without a bump, etcd reuses the same revisions.

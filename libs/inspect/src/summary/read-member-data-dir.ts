@@ -19,7 +19,7 @@ import {
   createEventLoopYielder,
   type OpenedSnapshot,
   RowChunks,
-} from '@etcd-kloset/pipeline';
+} from '@etcd-kloset/snapshot-io';
 import {
   correctMembersFromRaft,
   type KnownMember,

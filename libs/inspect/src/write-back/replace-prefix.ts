@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
-import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseLeaseTtls } from '@etcd-kloset/restore';
 import { type KeyView, latin1 } from '../keys/key-view.ts';
 import { viewCluster } from '../keys/view-cluster.ts';
@@ -28,7 +28,7 @@ interface Replaced {
  * It touches no other key, and can be repeated after an interruption.
  *
  * @param file undefined deletes all keys with the prefix
- * @throws EtcdError; PipelineError `import.damaged`, and what `viewFile` throws
+ * @throws EtcdError; SnapshotOperationError `import.damaged`, and what `viewFile` throws
  */
 export async function replacePrefix(
   file: string | undefined,
@@ -120,11 +120,14 @@ async function readLeaseTtls(file: string): Promise<ReadonlyMap<bigint, number>>
 }
 
 function refuseCorruptFile(reason: string): never {
-  throw new PipelineError('import.damaged', reason, { advice: 'Download the file again.' });
+  throw new SnapshotOperationError('import.damaged', reason, { advice: 'Download the file again.' });
 }
 
 const NO_KEYS: KeyView = {
-  ...{ title: 'an empty database', revision: 1, compactRevision: 0, kubernetes: [] },
+  title: 'an empty database',
+  revision: 1,
+  compactRevision: 0,
+  kubernetes: [],
   entries: () => ReadableStream.from([]),
   read: () => Promise.resolve(),
   versions: () => Promise.resolve([]),

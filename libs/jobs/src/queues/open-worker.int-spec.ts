@@ -308,8 +308,14 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
   it('has its queue depth reported by queueDepths', async () => {
     const queue = system.openQueue('chunks');
     const empty = {
-      ...{ queue: 'chunks', waiting: 0, active: 0, delayed: 0, waitingChildren: 0 },
-      ...{ failed: 0, completed: 0, oldestWaitMs: 0 },
+      queue: 'chunks',
+      waiting: 0,
+      active: 0,
+      delayed: 0,
+      waitingChildren: 0,
+      failed: 0,
+      completed: 0,
+      oldestWaitMs: 0,
     };
     expect(await queueDepths(system.redis, ['chunks', 'backups.main'])).toEqual([
       empty,

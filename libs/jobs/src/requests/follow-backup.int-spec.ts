@@ -206,7 +206,10 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     const got = Promise.withResolvers<string>();
     const ending = new AbortController();
     const consuming = consumeEvents(theirs, {
-      ...{ group: 'payments', consumer: 'a', from: '0', signal: ending.signal },
+      group: 'payments',
+      consumer: 'a',
+      from: '0',
+      signal: ending.signal,
       handler: ({ type }) => got.resolve(type),
       onPoison: () => undefined,
     });

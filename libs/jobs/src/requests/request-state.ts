@@ -191,7 +191,8 @@ async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise
   const { data, returnvalue, failedReason, finishedOn, timestamp } = fields;
   if (data === undefined) return undefined;
   return {
-    ...{ id, queueQualifiedName },
+    id,
+    queueQualifiedName,
     state: completed !== null ? 'completed' : failed === null ? 'open' : 'failed',
     data: JSON.parse(data),
     returnvalue: returnvalue === undefined ? undefined : JSON.parse(returnvalue),

@@ -25,7 +25,10 @@ await describeWith(requireRedis(), 'clusters shared among followers', (program) 
     { clusters = NAMES, expiryMs = 60_000, takesMore = true } = {},
   ): Promise<readonly string[]> {
     const mine = await shareClusters(redis, {
-      ...{ follower, clusters, expiryMs, takesMore },
+      follower,
+      clusters,
+      expiryMs,
+      takesMore,
       held: held.get(follower) ?? [],
     });
     held.set(follower, mine);

@@ -73,8 +73,11 @@ export function joinSegments(
   // with a revoked key does not occupy the name.
   const id = joinedId(ids.at(-1)!, hash('sha256', [insteadOf, ring.epoch, ...ids].join(), 'hex').slice(0, 8));
   const entries = segments.map(({ id, arrived, epoch, head, chunk }) => ({
-    ...{ id, arrived: arrived.toISOString(), epoch },
-    ...{ head: head.length, chunk: chunk.length },
+    id,
+    arrived: arrived.toISOString(),
+    epoch,
+    head: head.length,
+    chunk: chunk.length,
   }));
   const directory = compressWithSize([Buffer.from(JSON.stringify({ format: 1, stretches: entries }))]);
   const heads = Buffer.concat(segments.map(({ head }) => head));

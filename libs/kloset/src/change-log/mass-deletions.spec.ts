@@ -10,7 +10,10 @@ function changeLog(
   extra: readonly SegmentActivity[] = [],
 ) {
   return minutes.map((deletions, minute) => ({
-    ...{ etcdCluster: 'a', timeline: 1, after: 1000 * minute, to: 1000 * (minute + 1) },
+    etcdCluster: 'a',
+    timeline: 1,
+    after: 1000 * minute,
+    to: 1000 * (minute + 1),
     activity: [
       { minute, kind: 'leases', written: 100, deleted: 0 },
       ...Object.entries(deletions).map(([kind, deleted]) => ({
@@ -37,8 +40,11 @@ describe('findMassDeletions', () => {
     ]);
     expect(findMassDeletions(log, cluster(1000), POLICY)).toEqual([
       {
-        ...{ since: new Date(20 * 60_000), until: new Date(23 * 60_000), revisionBefore: 20_499 },
-        ...{ deleted: 68, kinds: { secrets: 62, 'other keys': 5, namespaces: 1 } },
+        since: new Date(20 * 60_000),
+        until: new Date(23 * 60_000),
+        revisionBefore: 20_499,
+        deleted: 68,
+        kinds: { secrets: 62, 'other keys': 5, namespaces: 1 },
       },
     ]);
   });

@@ -193,6 +193,7 @@ function decodeMergedHeaders(
     .filter((each) => held.has(each.epoch))
     .map(({ arrived, offset, size, ...sealed }) => ({
       ...openSegmentHeader(cluster, sealed),
-      ...{ arrived, rows: { object: object.id, offset, size } },
+      arrived,
+      rows: { object: object.id, offset, size },
     }));
 }

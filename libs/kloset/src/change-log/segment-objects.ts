@@ -85,7 +85,8 @@ export async function listSegmentsInObject(
   const read = async (): Promise<readonly ListedSegment[]> =>
     listJoinedSegments(await readHeaderBytes(cluster, object, signal), name).map(
       ({ id, arrived, head, size }) => ({
-        ...{ id, modified: arrived },
+        id,
+        modified: arrived,
         size: HEADER_BYTES + 4 + head.length + size + TRAILER_BYTES,
       }),
     );

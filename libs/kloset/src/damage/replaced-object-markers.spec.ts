@@ -46,8 +46,14 @@ afterEach(() => test.remove());
 function partialReplacement(): Replacement {
   const { digest, objectSize, plainBytes, firstMain, firstSub } = other;
   return {
-    ...{ kind: 'chunk', chunk: { digest, size: objectSize }, table: parts.map.tables[0]! },
-    ...{ rows: 8, plainBytes, firstMain, firstSub, held: Buffer.from([0xff, 0, 0]).toString('base64') },
+    kind: 'chunk',
+    chunk: { digest, size: objectSize },
+    table: parts.map.tables[0]!,
+    rows: 8,
+    plainBytes,
+    firstMain,
+    firstSub,
+    held: Buffer.from([0xff, 0, 0]).toString('base64'),
   };
 }
 const name = (): string => chunkName(cluster.id, original.digest);

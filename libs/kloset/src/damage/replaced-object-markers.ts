@@ -337,13 +337,15 @@ function applyReplacementsToChunk(
   const live = held === undefined ? chunk.live : translateLiveMap(chunk, Buffer.from(held, 'base64'), rows);
   if (live?.every((byte) => byte === 0) === true) return [];
   const made = {
-    ...{
-      digest: replacement.chunk.digest,
-      objectSize: replacement.chunk.size,
-      table: table.digest,
-      section: 0,
-    },
-    ...{ rows, plainBytes, firstMain, firstSub, live },
+    digest: replacement.chunk.digest,
+    objectSize: replacement.chunk.size,
+    table: table.digest,
+    section: 0,
+    rows,
+    plainBytes,
+    firstMain,
+    firstSub,
+    live,
   };
   return applyReplacementsToChunk(made, replacements, sizes, steps - 1);
 }

@@ -97,7 +97,8 @@ describe('prune on a faulty storage', () => {
     const chunks = await listChunks();
     for (let run = 0; run < 2; run++) {
       expect(await runPrune(refusing)).toMatchObject({
-        ...{ removed: [], freed: { objects: 0 } },
+        removed: [],
+        freed: { objects: 0 },
         warnings: [expect.stringContaining(`${oldRecord} could not be removed`)],
       });
       advanceHours(49);

@@ -70,9 +70,14 @@ export async function planRepair(
     );
   }
   const { problems, known, frozen } = await checkStore(store, {
-    ...{ ring, readData: true, reads: options.readAll === true ? 'all' : 'noted' },
-    ...{ cluster: options.cluster, temporaryFolder: options.temporaryFolder, now: options.now },
-    ...{ signal, progress: options.progress },
+    ring,
+    readData: true,
+    reads: options.readAll === true ? 'all' : 'noted',
+    cluster: options.cluster,
+    temporaryFolder: options.temporaryFolder,
+    now: options.now,
+    signal,
+    progress: options.progress,
   });
   const all = [...problems, ...known];
   const steps: RepairStep[] = [];
@@ -139,8 +144,13 @@ async function planClusterRepair(
 ): Promise<Planning> {
   const listing = await listClusterObjects(cluster, options.signal);
   const planning: Planning = {
-    ...{ cluster, options, listing, steps: [], left: [] },
-    ...{ damaged: new Set(), undecided: new Set() },
+    cluster,
+    options,
+    listing,
+    steps: [],
+    left: [],
+    damaged: new Set(),
+    undecided: new Set(),
   };
   const replacements = await readReplacements(cluster, listing.markers.replaced);
   // Try to improve on partial replacements. With another store, also try to restore the originals of complete

@@ -75,8 +75,13 @@ export async function rebuildChunk(
     cluster,
     lost,
     {
-      ...{ kind: 'chunk', chunk: { digest: encrypted.digest, size: encrypted.size }, table },
-      ...{ rows: count, plainBytes, firstMain, firstSub },
+      kind: 'chunk',
+      chunk: { digest: encrypted.digest, size: encrypted.size },
+      table,
+      rows: count,
+      plainBytes,
+      firstMain,
+      firstSub,
       ...(found < rows.length && { held: Buffer.from(held).toString('base64') }),
     },
     now,
@@ -84,7 +89,12 @@ export async function rebuildChunk(
 }
 
 const NO_SECTION: TableSection = {
-  ...{ digest: '0'.repeat(64), objectSize: 0, rows: 0, plainBytes: 0, firstMain: 0, firstSub: 0 },
+  digest: '0'.repeat(64),
+  objectSize: 0,
+  rows: 0,
+  plainBytes: 0,
+  firstMain: 0,
+  firstSub: 0,
   columns: new Uint8Array(0),
 };
 

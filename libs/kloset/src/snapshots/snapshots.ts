@@ -99,8 +99,11 @@ export async function listSnapshots(
           const late = detectLateArrival(cluster.ring, epoch, id, listing.arrivals.get(id));
           const marker = pinned.get(id);
           snapshots.push({
-            ...{ cluster, summary, ...(late !== undefined && { late }) },
-            ...{ isPinned: marker !== undefined && isPinned(marker), isIncomplete: incomplete.has(id) },
+            cluster,
+            summary,
+            ...(late !== undefined && { late }),
+            isPinned: marker !== undefined && isPinned(marker),
+            isIncomplete: incomplete.has(id),
           });
         } catch (error) {
           if (!isObjectError(error)) throw error;

@@ -3,8 +3,12 @@ import { findHarmfulRules } from './harmful-lifecycle-rules.ts';
 
 const CLUSTER = `clusters/${'a'.repeat(32)}/`;
 const EXPIRES: LifecycleRule = {
-  ...{ id: 'r', prefix: '', minBytes: 0, maxBytes: Infinity },
-  ...{ does: 'delete', afterDays: 90 },
+  id: 'r',
+  prefix: '',
+  minBytes: 0,
+  maxBytes: Infinity,
+  does: 'delete',
+  afterDays: 90,
 };
 const FREEZES: LifecycleRule = { ...EXPIRES, does: 'move', storageClass: 'GLACIER' };
 

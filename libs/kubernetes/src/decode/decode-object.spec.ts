@@ -120,19 +120,15 @@ describe('a custom resource', () => {
     const schema = { openAPIV3Schema: { type: 'object' } };
     const column = { name: 'Size', type: 'integer' };
     const stored = {
-      ...{
-        kind: 'CustomResourceDefinition',
-        apiVersion: 'apiextensions.k8s.io/v1beta1',
-        metadata: { name: 'a' },
-      },
+      kind: 'CustomResourceDefinition',
+      apiVersion: 'apiextensions.k8s.io/v1beta1',
+      metadata: { name: 'a' },
       spec: {
-        ...{
-          group: 'example.com',
-          version: 'v1',
-          scope: 'Namespaced',
-          preserveUnknownFields: false,
-          validation: schema,
-        },
+        group: 'example.com',
+        version: 'v1',
+        scope: 'Namespaced',
+        preserveUnknownFields: false,
+        validation: schema,
         additionalPrinterColumns: [{ ...column, JSONPath: '.spec.size' }],
         versions: [
           { name: 'v1', served: true, storage: true },
@@ -147,9 +143,12 @@ describe('a custom resource', () => {
     };
     const shared = { schema, additionalPrinterColumns: [{ ...column, jsonPath: '.spec.size' }] };
     expect(decodeObject(Buffer.from(JSON.stringify(stored)))?.object).toEqual({
-      ...{ apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition', metadata: { name: 'a' } },
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
+      metadata: { name: 'a' },
       spec: {
-        ...{ group: 'example.com', scope: 'Namespaced' },
+        group: 'example.com',
+        scope: 'Namespaced',
         versions: [
           { name: 'v1', served: true, storage: true, ...shared },
           { name: 'v1beta1', served: true, storage: false, ...shared },

@@ -74,7 +74,8 @@ kind: HostnameConfig`;
 it('decrypts values of a hosted control plane, whose configuration is in a Secret', () => {
   const makeSecret = (text: string): string =>
     toYaml({
-      ...{ apiVersion: 'v1', kind: 'Secret' },
+      apiVersion: 'v1',
+      kind: 'Secret',
       data: { 'config.yaml': Buffer.from(text).toString('base64') },
     });
   const found = findEncryptionConfigs([makeSecret('no keys'), makeSecret(stringify(config))].join('---\n'));

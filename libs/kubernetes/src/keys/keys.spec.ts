@@ -33,7 +33,9 @@ describe('parsing a key', () => {
     [
       '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com',
       {
-        ...{ ...REGISTRY, group: 'apiextensions.k8s.io', resource: 'customresourcedefinitions' },
+        ...REGISTRY,
+        group: 'apiextensions.k8s.io',
+        resource: 'customresourcedefinitions',
         name: 'widgets.example.com',
       },
     ],

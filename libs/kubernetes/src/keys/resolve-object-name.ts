@@ -53,7 +53,11 @@ function findResources(type: string, all: readonly Resource[]): readonly Resourc
   const names = [...new Set([word, `${word}s`, `${word}es`, word.replace(/y$/, 'ies')])];
   return names.flatMap((name) =>
     [true, false].map((isNamespaced) => ({
-      ...{ group, name, kind: '', otherNames: [], isNamespaced },
+      group,
+      name,
+      kind: '',
+      otherNames: [],
+      isNamespaced,
       keyPath: `${group}/${name}`,
     })),
   );

@@ -70,7 +70,8 @@ describe('an object that is stored in an old API version', () => {
       SERVED,
     );
     expect(ingress.manifest).toEqual({
-      ...{ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' },
+      apiVersion: 'networking.k8s.io/v1',
+      kind: 'Ingress',
       spec: {
         defaultBackend: { service: { name: 'web', port: { number: 80 } } },
         rules: [
@@ -79,7 +80,8 @@ describe('an object that is stored in an old API version', () => {
             http: {
               paths: [
                 {
-                  ...{ path: '/', pathType: 'Prefix' },
+                  path: '/',
+                  pathType: 'Prefix',
                   backend: { service: { name: 'web', port: { name: 'http' } } },
                 },
                 { pathType: 'ImplementationSpecific', backend: { resource: { kind: 'A', name: 'b' } } },
@@ -120,8 +122,10 @@ describe('a custom resource', () => {
   const widget = (version: string, definition: string): Manifest =>
     toManifest(
       {
-        ...{ apiVersion: `example.com/${version}`, kind: 'Widget' },
-        ...{ spec: { size: 7 }, status: { endpoint: 'https://192.0.2.1' } },
+        apiVersion: `example.com/${version}`,
+        kind: 'Widget',
+        spec: { size: 7 },
+        status: { endpoint: 'https://192.0.2.1' },
       },
       {
         types: {

@@ -52,7 +52,8 @@ function convertCustomResource(
   const patch = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${at}/served","value":true}]'`;
   const isServable = at >= 0 && /^[a-z0-9.-]+$/.test(name);
   return {
-    ...{ object, hasStatus },
+    object,
+    hasStatus,
     remark:
       `Version ${version} is no longer served, and only the operator of this resource can convert it.` +
       (isServable ? ` To serve it again until you have applied the object, run: ${patch}` : ''),

@@ -30,7 +30,9 @@ describe('API keys', () => {
 
   it('return the principal of a token', () => {
     expect(keys.authenticate(ci.token)).toEqual({
-      ...{ name: 'ci', role: 'operator', clusters: { team: 'a' } },
+      name: 'ci',
+      role: 'operator',
+      clusters: { team: 'a' },
       secretsFolder: 'a',
     });
     expect(keys.authenticate(admin.token)).toEqual({ name: 'admin', role: 'admin', clusters: undefined });

@@ -66,8 +66,13 @@ describe('a configuration', () => {
       secrets: { folder: '/etc/etcd-kloset/secrets/clusters' },
       definitions: { signingKeyFile: undefined, publicKeyFile: undefined },
       controller: {
-        ...{ apiUrl: 'http://127.0.0.1:8080', apiKeyFile: undefined },
-        ...{ kubeconfigFile: undefined, namespace: undefined, clusters: undefined, rules: [], discover: [] },
+        apiUrl: 'http://127.0.0.1:8080',
+        apiKeyFile: undefined,
+        kubeconfigFile: undefined,
+        namespace: undefined,
+        clusters: undefined,
+        rules: [],
+        discover: [],
         secrets: [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `etcd-kloset-declared-${number}`),
         secretsFolder: 'declared',
         clusterDomain: 'cluster.local',
@@ -170,8 +175,10 @@ replication: { lagAfter: 1h30m }
       replicateTo: [],
     });
     expect(stores['other-s3']!.s3).toEqual({
-      ...{ from: 'environment', accessKeyId: 'ID' },
-      ...{ secretAccessKey: 'SECRET', sessionToken: 'TOKEN' },
+      from: 'environment',
+      accessKeyId: 'ID',
+      secretAccessKey: 'SECRET',
+      sessionToken: 'TOKEN',
     });
     const { searchParams } = new URL(stores['sftp']!.url);
     expect(Object.fromEntries(searchParams)).toEqual({

@@ -119,7 +119,9 @@ function validateAndAssemble(
   if (!parsed.success || 'message' in redis || problems.length > 0)
     throw invalidConfigurationError(file, [...problems, ...tolerated]);
   return assembleConfiguration(parsed.data, {
-    ...{ file, folder, redis },
+    file,
+    folder,
+    redis,
     unknownVariables: findUnknownVariables(settings, Object.keys(environment)),
     tolerated,
   });

@@ -74,8 +74,11 @@ export function serializeCredentialDestination({
 }
 
 const DEFAULT_TLS = {
-  ...{ caFile: undefined, certFile: undefined, keyFile: undefined },
-  ...{ serverName: undefined, insecureSkipVerify: false },
+  caFile: undefined,
+  certFile: undefined,
+  keyFile: undefined,
+  serverName: undefined,
+  insecureSkipVerify: false,
 };
 
 function listFiles({ tls, auth }: ClusterDefinition): Record<CredentialField, string | undefined> {

@@ -122,7 +122,8 @@ export class SecretsCipher {
   /** @throws PlatformError `credentials.unreadable` */
   extractAttachments(definition: ClusterDefinition, payload: SecretsPayload): EncryptedAttachment[] {
     return (definition.storedSecrets?.attachments ?? []).map(({ name, size, sha256 }) => ({
-      ...{ name, size },
+      name,
+      size,
       encrypted: readVerifiedSecret(definition, payload, sha256),
     }));
   }

@@ -117,7 +117,9 @@ async function checkRedis({ redis: given }: Configuration): Promise<void> {
   const { url, prefix, allowNoPersistence } = given;
   let why: Error | undefined;
   const redis = connectRedis({
-    ...{ url, prefix, ...redisTlsOptions(given) },
+    url,
+    prefix,
+    ...redisTlsOptions(given),
     failFast: true,
     onError: (error) => (why ??= error),
   });

@@ -84,7 +84,9 @@ it('clusters whose names look the same are reported', () => {
 
 describe('the startup log of the API', () => {
   const key = (name: string, more: object) => ({
-    ...{ name, role: 'admin' as const, hash: `sha256:${name.repeat(64).slice(0, 64)}` },
+    name,
+    role: 'admin' as const,
+    hash: `sha256:${name.repeat(64).slice(0, 64)}`,
     ...more,
   });
   const clusters = { team: 'payments' };

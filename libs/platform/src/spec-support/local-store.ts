@@ -70,8 +70,11 @@ export class LocalStore {
       retentionFor: [],
       massDeletion: { minKeys: 20, minPercent: 2, hold: 0 },
       maintenance: {
-        ...{ pruneEvery: 3_600_000, keepFollowed: 604_800_000, checkWithin: 86_400_000 },
-        ...{ drillEvery: 86_400_000, paused: false },
+        pruneEvery: 3_600_000,
+        keepFollowed: 604_800_000,
+        checkWithin: 86_400_000,
+        drillEvery: 86_400_000,
+        paused: false,
       },
       ...keys,
     };

@@ -74,7 +74,10 @@ export function openCopyQueues({
           await addCopy(queues.of(to), { version: 1, from, to, cluster, folder, snapshot });
         } catch (error) {
           log.warn('The copy of a snapshot could not be queued. The API will queue it later.', {
-            ...{ store: to, from, cluster, snapshot },
+            store: to,
+            from,
+            cluster,
+            snapshot,
             error,
           });
         }

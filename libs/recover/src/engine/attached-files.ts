@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { plural } from '@etcd-kloset/errors';
 import { findNewestSnapshot, hasHostFiles } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';

@@ -4,7 +4,7 @@
  */
 import { formatNameList, UsageError } from '@etcd-kloset/errors';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type InitialCluster,
   type KnownMember,

@@ -3,7 +3,7 @@ import { mkdir, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatBytes, plural, shellCommand, suggestCommand } from '@etcd-kloset/errors';
 import { resolveHostPath } from '@etcd-kloset/hosts';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   buildDistributionProcedure,
   type Handover,

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { formatBytes, formatCount, formatFields, formatTable, formatTime, plural } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
 import { MICROK8S } from '../host/find-member.ts';
 import { type MemberState } from '../host/inspect-host.ts';

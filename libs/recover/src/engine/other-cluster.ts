@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { hasAnyRow } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type AttachedFiles } from './attached-files.ts';

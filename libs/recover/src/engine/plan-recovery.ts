@@ -1,7 +1,7 @@
 /* Inspects the hosts, compares them with the store, and decides everything about a new recovery. No host's etcd is touched. */
 import { hash } from 'node:crypto';
 import { UsageError } from '@etcd-kloset/errors';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   formatInitialCluster,
   type InitialCluster,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { importFile } from '@etcd-kloset/backup';
 import { formatNameList } from '@etcd-kloset/errors';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   computeExpectedHashKV,
   formatInitialCluster,

@@ -2,7 +2,7 @@
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { findHighestRevision, readSummary, KlosetStoreError } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   planRestore,
   requireRetrieved,

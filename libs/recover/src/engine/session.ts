@@ -1,7 +1,7 @@
 import { type TargetTime } from '@etcd-kloset/catalog';
 import { type CommandOptions, UsageError } from '@etcd-kloset/errors';
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, type Progress } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, type Progress } from '@etcd-kloset/snapshot-io';
 import { type MemberOptions } from '../host/find-member.ts';
 import { WaitNotices } from '../wait-notices.ts';
 

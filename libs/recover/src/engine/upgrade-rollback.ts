@@ -6,7 +6,7 @@
 import path from 'node:path';
 import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { listEntriesWithPrefix, viewSnapshot } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { parseMinor } from '../host/choose-tools.ts';

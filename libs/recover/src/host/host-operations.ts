@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { existsOnHost, resolveHostPath } from '@etcd-kloset/hosts';
 import { readKnownMembers } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type AttachedFile,
   compareAttachmentsWithHost,

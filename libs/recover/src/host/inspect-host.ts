@@ -8,7 +8,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { EtcdError } from '@etcd-kloset/etcd';
 import { existsOnHost, findApiServer } from '@etcd-kloset/hosts';
 import { type MemberData } from '@etcd-kloset/inspect';
-import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type HostContext } from '../host-context.ts';
 import { explainMissingMember, findMember, type MemberOptions } from './find-member.ts';
 import { type JoinState, readJoinState } from './join-member.ts';

@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { KlosetError, shellCommand } from '@etcd-kloset/errors';
-import { surviveHangup } from '@etcd-kloset/pipeline';
+import { surviveHangup } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
 import { type HostReport } from '../host-context.ts';
 import { type WaitNotices } from '../wait-notices.ts';

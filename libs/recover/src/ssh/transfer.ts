@@ -2,7 +2,7 @@
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
-import { tuneGcForStreaming } from '@etcd-kloset/pipeline';
+import { tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
 import { removeTree } from '@etcd-kloset/restore';
 
 const BLOCK_BYTES = 4 * 1024 * 1024;

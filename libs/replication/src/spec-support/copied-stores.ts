@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Store } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { makeTestStore, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { createStoreWithCopiedKeys } from '../key-files.ts';
 
 /** A source store for one cluster, and an empty target store with the same keys. */
@@ -16,7 +16,7 @@ export interface CopiedStores {
 
 export async function makeCopiedStores(): Promise<CopiedStores> {
   const test = await makeTestStore();
-  const folder = await mkdtemp(path.join(tmpdir(), 'pipeline-copy-'));
+  const folder = await mkdtemp(path.join(tmpdir(), 'kloset-copy-'));
   const storage = await openStorage(folder);
   const { store } = await createStoreWithCopiedKeys(storage, test.cluster.store, () => undefined);
   return {

@@ -5,9 +5,9 @@ import {
   isSafeName,
   MAX_ATTACHED_BYTES,
   type OpenedSnapshot,
-  PipelineError,
-  PipelineThreads,
-} from '@etcd-kloset/pipeline';
+  SnapshotOperationError,
+  WorkerThreads,
+} from '@etcd-kloset/snapshot-io';
 
 /** An attachment that has been read from a snapshot and verified. */
 export interface AttachedFile {
@@ -29,14 +29,14 @@ export interface AttachedFile {
  * Reads all attachments of a snapshot into memory (at most 64 MiB), so that they are verified before any is
  * written.
  *
- * @throws PipelineError `restore.bad-attachment`; KlosetStoreError
+ * @throws SnapshotOperationError `restore.bad-attachment`; KlosetStoreError
  */
 export async function readAttachments(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<AttachedFile[]> {
   const { cluster, summary, loss } = snapshot;
-  const threads = new PipelineThreads(1);
+  const threads = new WorkerThreads(1);
   try {
     const open = createChunkOpener(snapshot, threads);
     const files: AttachedFile[] = [];
@@ -88,8 +88,8 @@ export function requireSafeName(name: string, where: 'below' | 'beside' = 'below
   }
 }
 
-function badAttachmentError(message: string): PipelineError {
-  return new PipelineError('restore.bad-attachment', message, {
+function badAttachmentError(message: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.bad-attachment', message, {
     advice: 'Restore without --attachments, and find out who wrote this snapshot.',
   });
 }

@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { link, lstat, mkdir, open, readFile, rmdir, symlink, unlink } from 'node:fs/promises';
 import path from 'node:path';
 import { resolveHostPath } from '@etcd-kloset/hosts';
-import { isPresetLocation, PipelineError } from '@etcd-kloset/pipeline';
+import { isPresetLocation, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { syncFolder } from '../symlink-safe-folders.ts';
 import { type AttachedFile, requireSafeName } from './read-attachments.ts';
 
@@ -26,7 +26,7 @@ interface HostFiles {
  * original path of the others is unknown.
  *
  * @param root `/`, or the mount point of the host's root
- * @throws PipelineError `restore.attachments-failed` if a file cannot be read
+ * @throws SnapshotOperationError `restore.attachments-failed` if a file cannot be read
  */
 export async function compareAttachmentsWithHost(
   files: readonly AttachedFile[],
@@ -56,7 +56,7 @@ async function readHostFile(root: string, name: string): Promise<Buffer | 'nothi
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') return 'nothing';
     if (code === 'EISDIR' || code === 'ENOTDIR') return 'no file';
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.attachments-failed',
       `${path.join(root, name)} cannot be read (${code})`,
       {
@@ -77,7 +77,7 @@ async function readHostFile(root: string, name: string): Promise<Buffer | 'nothi
  *
  * @param root `/`, or the mount point of the host's root
  * @returns the paths that were written, in order
- * @throws PipelineError `restore.bad-attachment`, `restore.attachments-failed`
+ * @throws SnapshotOperationError `restore.bad-attachment`, `restore.attachments-failed`
  */
 export async function restoreHostFiles(files: readonly AttachedFile[], root: string): Promise<string[]> {
   for (const { name, linkTo } of files) {
@@ -164,9 +164,9 @@ function folderMode(folder: string, files: readonly AttachedFile[]): number {
 }
 
 function writeError(file: string, error: unknown): unknown {
-  if (error instanceof PipelineError) return error;
+  if (error instanceof SnapshotOperationError) return error;
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
-  return new PipelineError('restore.attachments-failed', `${file} cannot be written (${code})`, {
+  return new SnapshotOperationError('restore.attachments-failed', `${file} cannot be written (${code})`, {
     advice:
       'Run the command as root, and check the free disk space. The files that were already written are complete.',
     cause: error,

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { writeTar } from '@etcd-kloset/pipeline';
+import { writeTar } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile } from './read-attachments.ts';
 
 const FOLDER = 'etc/kubernetes/';

@@ -1,14 +1,14 @@
 import { constants } from 'node:fs';
 import { lstat, mkdir, open, realpath, rmdir, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { withOpenFolder } from '../symlink-safe-folders.ts';
 import { type AttachedFile } from './read-attachments.ts';
 
 /**
  * Checks that no attachment would overwrite a file or be written through a symbolic link.
  *
- * @throws PipelineError `restore.attachment-exists`, `restore.attachments-failed`
+ * @throws SnapshotOperationError `restore.attachment-exists`, `restore.attachments-failed`
  */
 export async function requireNoConflicts(files: readonly AttachedFile[], folder: string): Promise<void> {
   const root = path.resolve(folder);
@@ -19,9 +19,13 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
       const found = await classifyPath(at, depth === 0);
       if (found === 'nothing') break;
       if (depth === parts.length || found !== 'folder') {
-        throw new PipelineError('restore.attachment-exists', `${at} already exists and was not changed`, {
-          advice: 'Specify an empty folder with --attachments.',
-        });
+        throw new SnapshotOperationError(
+          'restore.attachment-exists',
+          `${at} already exists and was not changed`,
+          {
+            advice: 'Specify an empty folder with --attachments.',
+          },
+        );
       }
     }
   }
@@ -32,7 +36,7 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
  * It never writes outside the folder or overwrites a file, and on failure it removes what it wrote.
  *
  * @returns the paths of the files, in order
- * @throws PipelineError `restore.attachment-exists`, `restore.attachments-failed`
+ * @throws SnapshotOperationError `restore.attachment-exists`, `restore.attachments-failed`
  */
 export async function writeAttachments(files: readonly AttachedFile[], folder: string): Promise<string[]> {
   await requireNoConflicts(files, folder);
@@ -118,9 +122,9 @@ async function classifyPath(at: string, isRoot: boolean): Promise<'nothing' | 'f
 }
 
 function writeError(at: string, error: unknown): unknown {
-  if (error instanceof PipelineError) return error;
+  if (error instanceof SnapshotOperationError) return error;
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
-  return new PipelineError(
+  return new SnapshotOperationError(
     'restore.attachments-failed',
     `the attachments cannot be written to ${at} (${code})`,
     {

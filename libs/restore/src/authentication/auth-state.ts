@@ -9,7 +9,7 @@ import {
   EtcdError,
 } from '@etcd-kloset/etcd';
 import { type PlainBucketRow } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { decodeUtf8, readSmallBuckets } from '../data-dir/read-members-and-alarms.ts';
 
 export const AUTH_BUCKETS: readonly string[] = ['auth', 'authUsers', 'authRoles'];
@@ -76,7 +76,7 @@ export function hasLiveUsers(stored: AuthState | undefined, live: LiveAuthState)
  * Returns a snapshot that restores with the users, roles and authentication setting of another snapshot.
  *
  * @param source undefined restores no users, and leaves authentication off
- * @throws PipelineError `restore.opaque`
+ * @throws SnapshotOperationError `restore.opaque`
  */
 export async function withUsersOf(
   snapshot: OpenedSnapshot,
@@ -84,7 +84,7 @@ export async function withUsersOf(
 ): Promise<OpenedSnapshot> {
   const opaque = [snapshot, source].find((each) => each?.summary.encoding === 'opaque');
   if (opaque !== undefined) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.opaque',
       `the users cannot be replaced, because snapshot ${opaque.summary.id} was stored without decoding`,
       { advice: 'Restore the snapshot with its own users.' },

@@ -11,7 +11,7 @@ import {
   readSummary,
   resolveSnapshot,
 } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AuthState, hasLiveUsers, type LiveAuthState, readAuthState } from './auth-state.ts';
 
 /** `current` keeps the destination's users, `snapshot` restores those of the base snapshot, and `none` removes all. */

@@ -1,7 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { spawn } from 'node:child_process';
-import { PipelineError, surviveHangup } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError, surviveHangup } from '@etcd-kloset/snapshot-io';
 
 /**
  * The etcd program that creates a data directory from a snapshot file. This is etcdutl, or etcdctl for etcd
@@ -23,7 +23,7 @@ const ETCDUTL_ONLY = { major: 3, minor: 6 };
  * Finds the restore program and determines its version and features.
  *
  * @param given a path or a name. By default PATH is searched for etcdutl, then for etcdctl.
- * @throws PipelineError `restore.no-etcdutl`, `restore.etcdutl-failed`
+ * @throws SnapshotOperationError `restore.no-etcdutl`, `restore.etcdutl-failed`
  */
 export async function findRestoreTool(given: string | undefined, signal?: AbortSignal): Promise<RestoreTool> {
   if (given !== undefined) {
@@ -38,7 +38,7 @@ export async function findRestoreTool(given: string | undefined, signal?: AbortS
   try {
     return await detectToolVersion(etcdctl, signal);
   } catch (error) {
-    if (!(error instanceof PipelineError)) throw error;
+    if (!(error instanceof SnapshotOperationError)) throw error;
     throw noToolError('there is no etcdutl on PATH, and the etcdctl there cannot restore', error);
   }
 }
@@ -85,8 +85,8 @@ async function isExecutableFile(file: string): Promise<boolean> {
   }
 }
 
-function noToolError(message: string, cause?: unknown): PipelineError {
-  return new PipelineError('restore.no-etcdutl', message, {
+function noToolError(message: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('restore.no-etcdutl', message, {
     advice: 'Install etcdutl, or specify its path with --etcdutl. The official etcd image also contains it.',
     cause,
   });
@@ -119,7 +119,7 @@ const MAX_OUTPUT = 1024 * 1024;
 /**
  * Runs an etcd tool without a shell. It waits for the process to exit, even after the signal is aborted.
  *
- * @throws PipelineError `restore.etcdutl-failed` with the tool's error message; the signal's reason
+ * @throws SnapshotOperationError `restore.etcdutl-failed` with the tool's error message; the signal's reason
  */
 export async function runTool(
   file: string,
@@ -174,9 +174,9 @@ function extractErrorLine({ stdout, stderr }: { stdout: string; stderr: string }
   return lines.findLast((line) => line.startsWith('Error: ')) ?? lines.at(-1) ?? '';
 }
 
-function toolFailedError(what: string, how: string, words: string, cause?: unknown): PipelineError {
+function toolFailedError(what: string, how: string, words: string, cause?: unknown): SnapshotOperationError {
   const full = /no space left on device/i.test(words);
-  return new PipelineError(
+  return new SnapshotOperationError(
     full ? 'restore.output-full' : 'restore.etcdutl-failed',
     `${what} ${how}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`,
     {

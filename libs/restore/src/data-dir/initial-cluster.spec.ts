@@ -1,4 +1,4 @@
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { formatInitialCluster, parseInitialCluster, parsePeerUrls } from './initial-cluster.ts';
 
 const withCode = (code: string): Error => expect.objectContaining({ code }) as Error;
@@ -26,7 +26,7 @@ describe('parseInitialCluster', () => {
     'm1=http://a:1/x',
     'm1=http://a:1,',
   ])('rejects %j', (text) => {
-    expect(() => parseInitialCluster(text)).toThrow(PipelineError);
+    expect(() => parseInitialCluster(text)).toThrow(SnapshotOperationError);
   });
 });
 

@@ -1,5 +1,5 @@
 import { hash, randomBytes } from 'node:crypto';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /** The peer URLs of each member of the new cluster, by name, in the order given. */
 export type InitialCluster = ReadonlyMap<string, readonly string[]>;
@@ -8,7 +8,7 @@ export type InitialCluster = ReadonlyMap<string, readonly string[]>;
  * Parses a value of etcd's `--initial-cluster`, such as `m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380`. A
  * member with several URLs appears several times.
  *
- * @throws PipelineError `restore.bad-member`
+ * @throws SnapshotOperationError `restore.bad-member`
  */
 export function parseInitialCluster(text: string): InitialCluster {
   const members = new Map<string, string[]>();
@@ -24,7 +24,7 @@ export function parseInitialCluster(text: string): InitialCluster {
   return members;
 }
 
-/** @throws PipelineError `restore.bad-member` */
+/** @throws SnapshotOperationError `restore.bad-member` */
 export function parsePeerUrls(text: string): string[] {
   const urls = text.split(',').map((url) => url.trim());
   const wrong = urls.find((url) => !isPeerUrl(url));
@@ -36,8 +36,8 @@ export function formatInitialCluster(cluster: InitialCluster): string {
   return [...cluster].flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`)).join(',');
 }
 
-export function badMemberError(message: string): PipelineError {
-  return new PipelineError('restore.bad-member', message, {
+export function badMemberError(message: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.bad-member', message, {
     advice:
       'Use the same format as for etcd: --name m1 --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380',
   });

@@ -1,4 +1,4 @@
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   singleMemberWarnings,
   checkDataDirOptions,

@@ -1,4 +1,4 @@
-import { isKubernetesSnapshot, type OpenedSnapshot, PipelineError } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot, type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import {
   badMemberError,
   type InitialCluster,
@@ -64,7 +64,7 @@ const MAX_BUMP = Number.MAX_SAFE_INTEGER;
 /**
  * Validates the options on their own, before a snapshot is opened.
  *
- * @throws PipelineError `restore.bad-member`, `restore.bad-bump`
+ * @throws SnapshotOperationError `restore.bad-member`, `restore.bad-bump`
  */
 export function checkDataDirOptions(options: Omit<DataDirOptions, 'dataDir'>): void {
   resolveMember(options);
@@ -74,7 +74,7 @@ export function checkDataDirOptions(options: Omit<DataDirOptions, 'dataDir'>): v
 /**
  * Checks that a snapshot can be restored into a data directory, and decides how.
  *
- * @throws PipelineError `restore.bad-member`, `restore.bad-bump` (invalid options),
+ * @throws SnapshotOperationError `restore.bad-member`, `restore.bad-bump` (invalid options),
  * `restore.data-dir-not-empty`, `restore.data-dir-failed`, `restore.no-etcdutl`, `restore.etcdutl-failed`,
  * `restore.etcdutl-too-old`
  */
@@ -116,7 +116,7 @@ async function findFoldersAndTool(
  */
 const READS_CLUSTER_VERSION: EtcdMinor = { major: 3, minor: 6 };
 
-/** @throws PipelineError `restore.etcdutl-too-old` */
+/** @throws SnapshotOperationError `restore.etcdutl-too-old` */
 export function requireCompatibleTool(
   { etcd }: Summary,
   clusterVersion: string | undefined,
@@ -129,7 +129,7 @@ export function requireCompatibleTool(
   const own = parseMinorVersion(version)!;
   if (source === undefined || compareMinors(source, own) <= 0) return;
   if (compareMinors(own, READS_CLUSTER_VERSION) < 0) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'restore.etcdutl-too-old',
     `the snapshot is from etcd ${formatMinorVersion(source)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(own)} ` +
       'does not start on the data of a newer release',
@@ -142,11 +142,11 @@ export function requireCompatibleTool(
 function cannotBumpError(
   { program, version, path: file }: RestoreTool,
   ofKubernetes: boolean,
-): PipelineError {
+): SnapshotOperationError {
   const why = ofKubernetes
     ? ' Without a bump, Kubernetes clients would see the revision go backwards and keep using stale caches.'
     : '';
-  return new PipelineError(
+  return new SnapshotOperationError(
     'restore.etcdutl-too-old',
     `${program} ${version} (${file}) cannot bump the revision.${why}`,
     {
@@ -169,7 +169,7 @@ export type RestoreChoices = Pick<
   'name' | 'initialCluster' | 'initialClusterToken' | 'peerUrls' | 'bumpRevision'
 >;
 
-/** @throws PipelineError `restore.bad-member`, `restore.bad-bump` */
+/** @throws SnapshotOperationError `restore.bad-member`, `restore.bad-bump` */
 export function resolveRestoreOptions(
   { summary }: Pick<OpenedSnapshot, 'summary'>,
   options: Omit<DataDirOptions, 'dataDir'>,
@@ -181,7 +181,7 @@ export function resolveRestoreOptions(
   };
 }
 
-/** @throws PipelineError `restore.bad-bump` */
+/** @throws SnapshotOperationError `restore.bad-bump` */
 export function resolveRevisionBump(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>): number {
   return resolveBump(options, isKubernetesSnapshot(summary), summary.revision);
 }
@@ -244,8 +244,8 @@ function resolveBump(
   return (markCompacted ?? ofKubernetes) ? computeSafeBump(revision, highestRevision) : 0;
 }
 
-function badBumpError(message: string): PipelineError {
-  return new PipelineError('restore.bad-bump', message, {
+function badBumpError(message: string): SnapshotOperationError {
+  return new SnapshotOperationError('restore.bad-bump', message, {
     advice: 'Pass --bump-revision N for both, or --bump-revision 0 for neither.',
   });
 }

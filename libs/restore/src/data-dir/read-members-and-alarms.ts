@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { decodeBucketsPayload, type PlainBucket } from '@etcd-kloset/kloset';
-import { createChunkOpener, type OpenedSnapshot, mainThreadWork } from '@etcd-kloset/pipeline';
+import { createChunkOpener, type OpenedSnapshot, mainThreadWork } from '@etcd-kloset/snapshot-io';
 
 /**
  * The state besides keys that a restore reinstates. It is read from etcd's small buckets

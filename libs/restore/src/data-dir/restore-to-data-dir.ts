@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type Observer, type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type Observer, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { withOpenFolder, removeTree } from '../symlink-safe-folders.ts';
 import { type RestoredTo, restoreToFile } from '../restore-to-file.ts';
 import {
@@ -25,7 +25,7 @@ interface RestoredDataDir {
  * The data directory is built in a private folder and renamed when it is complete, so a killed restore leaves
  * nothing that etcd would start from.
  *
- * @throws PipelineError, KlosetStoreError; the signal's reason. Nothing is left behind in these cases.
+ * @throws SnapshotOperationError, KlosetStoreError; the signal's reason. Nothing is left behind in these cases.
  */
 export async function restoreToDataDir(
   snapshot: OpenedSnapshot,

@@ -1,6 +1,6 @@
 import { lchown, lstat, readdir, realpath, rename, stat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { type Observer, PipelineError } from '@etcd-kloset/pipeline';
+import { type Observer, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { chownContents, removeTree, syncFolder } from '../symlink-safe-folders.ts';
 import { createPlaintextFolder, removeLeftovers } from '../temporary-plaintext.ts';
 
@@ -34,7 +34,7 @@ function isIgnorableEntry(entry: string): boolean {
  *
  * @param what its name in error messages, such as `data directory`
  * @param beside a subfolder that is ignored, because the restore fills it separately
- * @throws PipelineError `restore.data-dir-not-empty`, `restore.data-dir-failed`
+ * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`
  */
 export async function resolveTargetFolder(
   given: string,
@@ -52,12 +52,16 @@ export async function resolveTargetFolder(
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === 'ENOENT') return requireParent(folder, what);
-    throw new PipelineError('restore.data-dir-failed', `${folder} cannot be used as a ${what} (${code})`, {
-      advice: 'Specify a new or empty folder.',
-      cause,
-    });
+    throw new SnapshotOperationError(
+      'restore.data-dir-failed',
+      `${folder} cannot be used as a ${what} (${code})`,
+      {
+        advice: 'Specify a new or empty folder.',
+        cause,
+      },
+    );
   }
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'restore.data-dir-not-empty',
     `the folder ${folder} is not empty and was not changed`,
     { advice: `Move the old ${what} aside (do not delete it yet), or specify another folder.` },
@@ -78,7 +82,7 @@ async function resolveRealPath(place: string): Promise<string> {
 
 async function requireParent(folder: string, what: string): Promise<TargetFolder> {
   if ((await lstat(folder).catch(() => undefined)) !== undefined) {
-    throw new PipelineError('restore.data-dir-failed', `${folder} is a dangling symbolic link`, {
+    throw new SnapshotOperationError('restore.data-dir-failed', `${folder} is a dangling symbolic link`, {
       advice: 'Create the folder that it points to, or specify another one.',
     });
   }
@@ -86,7 +90,7 @@ async function requireParent(folder: string, what: string): Promise<TargetFolder
   try {
     if ((await stat(parent)).isDirectory()) return { path: folder, exists: false, owner: undefined };
   } catch (cause) {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.data-dir-failed',
       `the parent folder ${parent} of the ${what} does not exist`,
       {
@@ -95,7 +99,7 @@ async function requireParent(folder: string, what: string): Promise<TargetFolder
       },
     );
   }
-  throw new PipelineError('restore.data-dir-failed', `${parent} is not a folder`, {
+  throw new SnapshotOperationError('restore.data-dir-failed', `${parent} is not a folder`, {
     advice: `Specify another ${what}.`,
   });
 }
@@ -112,14 +116,14 @@ export interface WalFolder extends TargetFolder {
 /**
  * Checks the folder for the write-ahead log. A new folder gets the owner of the data directory.
  *
- * @throws PipelineError `restore.data-dir-not-empty`, `restore.data-dir-failed`
+ * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`
  */
 export async function resolveWalFolder(given: string, dataDir: TargetFolder): Promise<WalFolder> {
   const { owner } = dataDir;
   const place = await resolveRealPath(given);
   const within = path.relative(await resolveRealPath(dataDir.path), place);
   if (within === '') {
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.data-dir-failed',
       `the write-ahead log cannot be directly in the data directory ${dataDir.path}`,
       { advice: 'Specify a subfolder or a folder elsewhere, or omit --wal-dir.' },
@@ -160,7 +164,7 @@ export async function createWorkFolder(
   try {
     return await createPrivateFolder(beside);
   } catch (error) {
-    if (!(error instanceof PipelineError)) throw error;
+    if (!(error instanceof SnapshotOperationError)) throw error;
     return createPrivateFolder(folder);
   }
 }
@@ -170,13 +174,13 @@ async function freeBytes(folder: string): Promise<number> {
   return bavail * bsize;
 }
 
-/** @throws PipelineError `restore.data-dir-failed` */
+/** @throws SnapshotOperationError `restore.data-dir-failed` */
 async function createPrivateFolder(parent: string): Promise<string> {
   try {
     return await createPlaintextFolder(parent, WORK_PREFIX);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    throw new PipelineError('restore.data-dir-failed', `cannot write to ${parent} (${code})`, {
+    throw new SnapshotOperationError('restore.data-dir-failed', `cannot write to ${parent} (${code})`, {
       advice: 'Check that this folder exists and that you may write to it.',
       cause,
     });
@@ -203,7 +207,7 @@ export async function removeLeftoverFolders(
  *
  * @param staged a folder with the content that the target should have
  * @returns a function that undoes the move
- * @throws PipelineError `restore.data-dir-not-empty`, `restore.data-dir-failed`; nothing has been moved in
+ * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`; nothing has been moved in
  * that case
  */
 export async function moveStagedIntoTarget(
@@ -235,9 +239,9 @@ export async function moveStagedIntoTarget(
     }
   } catch (cause) {
     await undo();
-    if (cause instanceof PipelineError) throw cause;
+    if (cause instanceof SnapshotOperationError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       code === 'ENOTEMPTY' || code === 'EEXIST' ? 'restore.data-dir-not-empty' : 'restore.data-dir-failed',
       `the restored data cannot be moved into ${folder} (${code})`,
       { advice: 'Check whether another process uses this folder. Nothing in it was changed.', cause },
@@ -265,7 +269,7 @@ async function chownStaged(
     // Only root can change owners. Another user keeps the files, as in a volume that is writable through its
     // group.
     if (code === 'EPERM' && process.geteuid?.() !== 0) return;
-    throw new PipelineError(
+    throw new SnapshotOperationError(
       'restore.data-dir-failed',
       `the ownership of the restored data cannot be changed to match ${exists ? folder : path.dirname(folder)} (${code})`,
       { advice: 'Restore as the user who owns that folder, or specify a new folder.', cause },

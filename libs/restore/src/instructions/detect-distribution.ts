@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { isKubernetesSnapshot } from '@etcd-kloset/pipeline';
+import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 
 /** The distributions, each with its own restore procedure. `etcd` is a standalone cluster. */
 export const DISTRIBUTIONS = ['kubeadm', 'k3s', 'rke2', 'openshift', 'talos', 'etcd'] as const;

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { type HostMember } from '@etcd-kloset/hosts';
-import { shellCommand } from '@etcd-kloset/pipeline';
+import { shellCommand } from '@etcd-kloset/snapshot-io';
 
 /** The snapshot that the distribution's own tool will restore. */
 interface HandedSnapshot {

@@ -1,4 +1,4 @@
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { detectDistribution } from './detect-distribution.ts';
 import { listRecoveryProcedures } from './recovery-procedures.ts';
 

@@ -1,5 +1,5 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { shellCommand } from '@etcd-kloset/pipeline';
+import { shellCommand } from '@etcd-kloset/snapshot-io';
 import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
 import { type RecoveredDistribution } from './detect-distribution.ts';
 import {

@@ -1,4 +1,4 @@
-import { sampleSummary } from '@etcd-kloset/pipeline/testing';
+import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { run } from '@etcd-kloset/testing';
 import { findDeclaredStatefulSet } from './declared-stateful-set.ts';
 import { listRecoveryProcedures } from './recovery-procedures.ts';

@@ -6,7 +6,7 @@ import {
   type ThawParameters,
   type Warmth,
 } from '@etcd-kloset/storage';
-import { bindStorageMethods } from '@etcd-kloset/pipeline/testing';
+import { bindStorageMethods } from '@etcd-kloset/snapshot-io/testing';
 
 /** Like S3, this storage supports listing older versions, but it has none. */
 const NO_VERSIONS: ObjectVersions = {

@@ -1,5 +1,5 @@
 import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
-import { PipelineError } from '@etcd-kloset/pipeline';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { totalAmount, type ColdChunk, staysThawedThroughRestore, type ThawPlan } from './thaw-plan.ts';
 
 /** The requests, time and cost of making all chunks of a plan readable with one retrieval tier. */
@@ -241,7 +241,7 @@ export function defaultPriceList(url: string): PriceList | undefined {
 /**
  * Parses a user's own price list, which is a {@link PriceList} in JSON.
  *
- * @throws PipelineError `thaw.bad-prices`
+ * @throws SnapshotOperationError `thaw.bad-prices`
  */
 export function parsePriceList(text: string): PriceList {
   let value: unknown;
@@ -297,8 +297,8 @@ function isPrice(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value) && value >= 0;
 }
 
-function badPriceListError(why: string, cause?: unknown): PipelineError {
-  return new PipelineError('thaw.bad-prices', `The price list cannot be used: ${why}.`, {
+function badPriceListError(why: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('thaw.bad-prices', `The price list cannot be used: ${why}.`, {
     advice: 'See docs/stores/cold.md for its format.',
     cause,
   });

@@ -16,7 +16,7 @@ import {
   type RequestOptions,
   type Storage,
 } from '@etcd-kloset/storage';
-import { type OpenedSnapshot } from '@etcd-kloset/pipeline';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 
 /** Chunk sizes by digest. A size is undefined if only a listing can supply it. */
 export type WantedChunks = ReadonlyMap<string, number | undefined>;

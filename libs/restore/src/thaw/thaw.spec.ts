@@ -7,7 +7,7 @@ import {
   StorageError,
   withRetry,
 } from '@etcd-kloset/storage';
-import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/pipeline/testing';
+import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { withSimulatedColdStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
 import { AWS_LIST, chunksToRequest, estimateThaw, defaultPriceList, parsePriceList } from './estimate.ts';
 import { chunksToRead, isThawComplete, planThaw, type ThawPlan } from './thaw-plan.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleepFor } from 'node:timers/promises';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type ColdObjects, isStorageError, type Storage, type ThawParameters } from '@etcd-kloset/storage';
-import { preferAbortReason, PipelineError, type Progress } from '@etcd-kloset/pipeline';
+import { preferAbortReason, SnapshotOperationError, type Progress } from '@etcd-kloset/snapshot-io';
 import { chunksToRequestAgain, chunksToRequest, chunksToSpeedUp, estimateThaw } from './estimate.ts';
 import { totalAmount, type ColdChunk, fetchChunkState, STATUS_REQUESTS, type ThawPlan } from './thaw-plan.ts';
 
@@ -28,7 +28,7 @@ interface ThawOptions {
  * Requests the retrieval of all frozen chunks in a plan. It also extends copies that would expire too soon,
  * and speeds up retrievals in progress if the tier is faster. It is safe to call again.
  *
- * @throws PipelineError `thaw.absent` and `thaw.no-such-tier` before any request; StorageError, possibly
+ * @throws SnapshotOperationError `thaw.absent` and `thaw.no-such-tier` before any request; StorageError, possibly
  * after some requests; the signal's reason
  */
 export async function thaw(
@@ -69,7 +69,7 @@ async function requestThaw(
 /**
  * Checks that thawing can succeed, before any request is made.
  *
- * @throws PipelineError `thaw.absent`, `thaw.no-such-tier`
+ * @throws SnapshotOperationError `thaw.absent`, `thaw.no-such-tier`
  */
 export function requireThawable(plan: ThawPlan, parameters: ThawParameters): void {
   requireNoMissingChunks(plan);
@@ -80,7 +80,7 @@ export function requireThawable(plan: ThawPlan, parameters: ThawParameters): voi
 function requireNoMissingChunks({ absent }: ThawPlan): void {
   if (absent.length === 0) return;
   const more = absent.length > 3 ? ', …' : '';
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'thaw.absent',
     `No retrieval was requested: ${absent.length} of the chunks are missing from the store or have the wrong size: ${absent.slice(0, 3).join(', ')}${more}.`,
     {
@@ -93,7 +93,7 @@ function requireNoMissingChunks({ absent }: ThawPlan): void {
 function requireSupportedTier(plan: ThawPlan, parameters: ThawParameters): void {
   const { refusedBy } = estimateThaw(plan, parameters, undefined);
   if (refusedBy.length === 0) return;
-  throw new PipelineError(
+  throw new SnapshotOperationError(
     'thaw.no-such-tier',
     `No retrieval was requested: chunks in ${refusedBy.join(' and ')} cannot be thawed with ${parameters.tier}.`,
     { advice: 'Use the standard tier, which every storage class supports.' },
@@ -114,7 +114,7 @@ interface WaitThawedOptions {
  * at growing intervals. A chunk that is frozen again, because its copy expired or its request was lost, is
  * requested again.
  *
- * @throws StorageError; PipelineError `thaw.absent`; the signal's reason
+ * @throws StorageError; SnapshotOperationError `thaw.absent`; the signal's reason
  */
 export async function waitUntilThawed(
   { cold }: Pick<Storage, 'cold'>,
@@ -203,8 +203,8 @@ async function pauseFor(ms: number, signal: AbortSignal | undefined): Promise<vo
   }
 }
 
-function chunkDeletedError(name: string): PipelineError {
-  return new PipelineError('thaw.absent', `${name} was deleted while it was being thawed.`, {
+function chunkDeletedError(name: string): SnapshotOperationError {
+  return new SnapshotOperationError('thaw.absent', `${name} was deleted while it was being thawed.`, {
     advice: 'Find out what deletes objects from the store, and choose another snapshot.',
   });
 }

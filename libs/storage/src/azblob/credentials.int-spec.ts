@@ -203,7 +203,9 @@ await describeWith(requireAzurite(), 'on a server that accepts bearer tokens', (
     await writeFile(file, 'token of the pod');
     const [port] = await freePorts(1);
     const pod = {
-      ...{ AZURE_FEDERATED_TOKEN_FILE: file, AZURE_CLIENT_ID: 'client', AZURE_TENANT_ID: TENANT },
+      AZURE_FEDERATED_TOKEN_FILE: file,
+      AZURE_CLIENT_ID: 'client',
+      AZURE_TENANT_ID: TENANT,
       AZURE_AUTHORITY_HOST: `https://127.0.0.1:${port}/`,
     };
     expect(await putAs(pod)).toMatchObject({ code: 'storage.unreachable', retryable: true });

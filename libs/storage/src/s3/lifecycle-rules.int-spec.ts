@@ -98,8 +98,12 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
     expect(found).toEqual([
       expect.objectContaining(moves),
       expect.objectContaining({
-        ...{ id: 'cheap', does: 'move', storageClass: 'ARCHIVE_ACCESS', afterDays: 120 },
-        ...{ prefix: 'clusters/', minBytes: 131_072 },
+        id: 'cheap',
+        does: 'move',
+        storageClass: 'ARCHIVE_ACCESS',
+        afterDays: 120,
+        prefix: 'clusters/',
+        minBytes: 131_072,
       }),
     ]);
   });

@@ -77,7 +77,11 @@ export function selectRules(
     return [
       ...(expires ? [{ ...filter, does: 'delete' as const, afterDays: days ?? 0 }] : []),
       ...(rule.Transitions ?? []).map(({ Days, StorageClass: storageClass }) => ({
-        ...{ ...filter, minBytes, does: 'move' as const, afterDays: Days ?? 0, storageClass },
+        ...filter,
+        minBytes,
+        does: 'move' as const,
+        afterDays: Days ?? 0,
+        storageClass,
       })),
     ];
   });

@@ -95,7 +95,9 @@ function buildConfiguration(
       listen: { host: '127.0.0.1', port },
       rateLimit: { requestsPerMinute: 1_000_000, unauthenticatedPerMinute: 1_000_000 },
       keys: keys.map(({ name, role, hash }) => ({
-        ...{ name, role, hash },
+        name,
+        role,
+        hash,
         ...(name === 'red' ? { clusters: { team: 'red' } } : {}),
       })),
     },

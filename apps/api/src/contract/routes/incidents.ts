@@ -132,7 +132,10 @@ const period = { begins: time, ends: time };
 
 const timelineSchema = z
   .object({
-    ...{ cluster, store, since: time, until: time },
+    cluster,
+    store,
+    since: time,
+    until: time,
     bucketSeconds: count.meta({ description: 'The period that one entry of `activity` covers.' }),
     activity: z
       .array(
@@ -182,7 +185,9 @@ export const readTimeline = defineRoute({
 
 const restorePointSchema = z
   .object({
-    ...{ cluster, store, revision },
+    cluster,
+    store,
+    revision,
     snapshot: snapshotId.meta({
       description: 'The base snapshot. Together with `revision`, it identifies the restore point.',
     }),

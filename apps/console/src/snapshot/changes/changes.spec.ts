@@ -5,8 +5,13 @@ const line = (
   resource: string | null,
   namespace: string | null,
 ) => ({
-  ...{ change, key: `/registry/${resource}/${namespace}/x`, group: null, resource, namespace },
-  ...{ name: 'x', lookAfter: null },
+  change,
+  key: `/registry/${resource}/${namespace}/x`,
+  group: null,
+  resource,
+  namespace,
+  name: 'x',
+  lookAfter: null,
 });
 
 describe('groupChanges', () => {

@@ -3,7 +3,11 @@ import { buildTreeNodes } from './tree-nodes.ts';
 const folder = (prefix: string, size: number) => ({ prefix, keys: 2, size });
 const key = (text: object, size: number) => ({
   ...text,
-  ...{ revision: 3, createRevision: 2, version: 1, size, lease: null },
+  revision: 3,
+  createRevision: 2,
+  version: 1,
+  size,
+  lease: null,
 });
 
 describe('buildTreeNodes', () => {
@@ -14,7 +18,10 @@ describe('buildTreeNodes', () => {
     };
     expect(buildTreeNodes(loaded, '')).toMatchObject([
       {
-        ...{ value: '/registry/pods/', label: '/registry/pods/', hasChildren: true, nodeProps: { share: 1 } },
+        value: '/registry/pods/',
+        label: '/registry/pods/',
+        hasChildren: true,
+        nodeProps: { share: 1 },
         children: [{ value: '/registry/pods/a\u202eb', label: 'a\\u{202e}b', nodeProps: { is: 'key' } }],
       },
       { value: `\0${btoa('\xff')}`, label: '\\xff', nodeProps: { share: 0.25 } },

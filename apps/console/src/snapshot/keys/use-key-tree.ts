@@ -22,13 +22,11 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
         params: {
           path: { snapshot: point.id },
           query: {
-            ...{
-              cluster: point.cluster,
-              store: point.store,
-              revision: point.atRevision,
-              limit: PAGE_SIZE,
-              cursor,
-            },
+            cluster: point.cluster,
+            store: point.store,
+            revision: point.atRevision,
+            limit: PAGE_SIZE,
+            cursor,
             ...(below !== '' && { prefix: below }),
             ...(search !== '' && { contains: search, recursive: true }),
           },

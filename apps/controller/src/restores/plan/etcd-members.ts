@@ -61,7 +61,10 @@ function describeMember(set: StatefulSet, pod: string, overrides: Overrides): Et
   };
   const peerUrls = require('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {
-    ...{ pod, container, peerUrls, name: read('name') ?? pod },
+    pod,
+    container,
+    peerUrls,
+    name: read('name') ?? pod,
     clientUrl: chooseClientUrl(
       set,
       pod,

@@ -45,7 +45,9 @@ describe('the members in a plan', () => {
 
   it('follow from flags that refer to the pod', async () => {
     expect(await planSecond()).toMatchObject({
-      ...{ name: 'etcd-1', claim: 'data-etcd-1', dataDir: '.' },
+      name: 'etcd-1',
+      claim: 'data-etcd-1',
+      dataDir: '.',
       peerUrls: ['https://etcd-1.etcd.clusters-prod.svc.cluster.local:2380'],
       endpoint: 'https://etcd-1.etcd.clusters-prod.svc.cluster.local:2379',
     });
@@ -53,7 +55,8 @@ describe('the members in a plan', () => {
 
   it('follow from variables, and not from a sidecar that runs etcd’s proxy', async () => {
     expect(await planSecond({}, addHyperShift)).toMatchObject({
-      ...{ name: 'etcd-1', dataDir: 'data' },
+      name: 'etcd-1',
+      dataDir: 'data',
       peerUrls: ['https://etcd-1.etcd-discovery.clusters-prod.svc:2380'],
       endpoint: 'https://etcd-1.etcd-discovery.clusters-prod.svc:2379',
     });
@@ -65,7 +68,9 @@ describe('the members in a plan', () => {
         --listen-client-urls http://0.0.0.0:4001 --advertise-client-urls http://etcd:4001 \\
         --initial-advertise-peer-urls http://$HOSTNAME.etcd:2380`;
     expect(await planSecond(withContainer({ command: ['sh', '-c', script] }))).toMatchObject({
-      ...{ name: 'm-etcd-1', dataDir: 'default.etcd', peerUrls: ['http://etcd-1.etcd:2380'] },
+      name: 'm-etcd-1',
+      dataDir: 'default.etcd',
+      peerUrls: ['http://etcd-1.etcd:2380'],
       endpoint: 'http://etcd-1.etcd.clusters-prod.svc:4001',
     });
   });
@@ -91,7 +96,8 @@ describe('the members in a plan', () => {
     expect(await findRefusal(addEtcd, configured)).toContain('into.peerUrl');
     const into = { statefulSet: 'etcd', dataDir: '/var/run/etcd/x', peerUrl: 'https://$(POD_NAME).p:2380' };
     expect(await planSecond({ ...configured, into })).toMatchObject({
-      ...{ dataDir: 'x', peerUrls: ['https://etcd-1.p:2380'] },
+      dataDir: 'x',
+      peerUrls: ['https://etcd-1.p:2380'],
     });
   });
 

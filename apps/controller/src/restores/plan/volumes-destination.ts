@@ -209,8 +209,12 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
   const own =
     existing !== undefined && volume?.spec.claimRef?.uid === existing.metadata.uid ? volume : undefined;
   return {
-    ...{ name, peerUrls, dataDir, claim },
-    ...{ volume: own?.metadata.name, nodes: own?.spec.nodeAffinity?.required?.nodeSelectorTerms },
+    name,
+    peerUrls,
+    dataDir,
+    claim,
+    volume: own?.metadata.name,
+    nodes: own?.spec.nodeAffinity?.required?.nodeSelectorTerms,
     claimLabels: { ...metadata.labels, ...set.spec.selector.matchLabels },
     claimAnnotations: Object.fromEntries(
       Object.entries(metadata.annotations ?? {}).filter(

@@ -33,7 +33,8 @@ const RULE = {
 };
 export function buildConfig(rule: Partial<ControllerConfig['rules'][number]> = {}): ControllerConfig {
   return {
-    ...{ apiUrl: 'http://api.test', clusterDomain: 'cluster.local' },
+    apiUrl: 'http://api.test',
+    clusterDomain: 'cluster.local',
     rules: [{ ...RULE, namespaces: ['clusters-*'], stores: ['main'], ...rule }],
     restores: { enabled: true, image: 'etcd-kloset', imagePullSecrets: [], jobMemory: '1Gi' },
   } as unknown as ControllerConfig;

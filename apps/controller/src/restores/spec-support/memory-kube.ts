@@ -140,7 +140,10 @@ export class MemoryKube {
   #newMetadata(path: string): KubeObject['metadata'] {
     const { resource, namespace, name } = parsePath(path);
     return {
-      ...{ name, uid: `uid-${this.#version}`, generation: 1, creationTimestamp: new Date().toISOString() },
+      name,
+      uid: `uid-${this.#version}`,
+      generation: 1,
+      creationTimestamp: new Date().toISOString(),
       ...(namespace !== undefined && { namespace }),
       ...(resource === 'persistentvolumeclaims' && { finalizers: ['kubernetes.io/pvc-protection'] }),
     };

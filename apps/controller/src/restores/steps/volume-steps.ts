@@ -80,8 +80,13 @@ export function describeFillJob(context: PlanContext, index: number): JobDescrip
   return {
     suffix: `fill-${index}`,
     task: {
-      ...{ task: 'fill-volume', source: describeTicketSource(context), etcd: describeEtcdAccess(context) },
-      ...{ ...buildInitialClusterSettings(plan), name, bumpRevision, dataDir: `${VOLUME_MOUNT}/${dataDir}` },
+      task: 'fill-volume',
+      source: describeTicketSource(context),
+      etcd: describeEtcdAccess(context),
+      ...buildInitialClusterSettings(plan),
+      name,
+      bumpRevision,
+      dataDir: `${VOLUME_MOUNT}/${dataDir}`,
       users: chooseUsers(context.run),
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
@@ -197,11 +202,9 @@ export const verifyCluster: Step = async (context) => {
   return runJob(context, {
     suffix: 'verify',
     task: {
-      ...{
-        task: 'verify-cluster',
-        etcd: describeEtcdAccess(context),
-        ...buildInitialClusterSettings(context.plan),
-      },
+      task: 'verify-cluster',
+      etcd: describeEtcdAccess(context),
+      ...buildInitialClusterSettings(context.plan),
       timeoutSeconds: Math.ceil(context.run.spec.stepTimeoutSeconds / 2),
     },
   });

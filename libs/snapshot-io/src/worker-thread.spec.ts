@@ -4,7 +4,7 @@ import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from './testing/etcd-file.ts';
 import { ScratchFolder } from './testing/scanned-file.ts';
 import { decryptStaged, encryptStaged, stagingAad, stagingKey } from './threads/staging-encryption.ts';
-import { PipelineThreads } from './threads/pipeline-threads.ts';
+import { WorkerThreads } from './threads/worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenedChunk } from './threads/thread-messages.ts';
 
 const ring = ownerRing(createMasterBundle());
@@ -14,12 +14,12 @@ const key = stagingKey(ring, cluster);
 const aad = stagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' });
 
 let scratch: ScratchFolder;
-let reader: PipelineThreads;
-let sealer: PipelineThreads;
+let reader: WorkerThreads;
+let sealer: WorkerThreads;
 beforeAll(() => {
   scratch = new ScratchFolder();
-  reader = new PipelineThreads(1);
-  sealer = new PipelineThreads(1);
+  reader = new WorkerThreads(1);
+  sealer = new WorkerThreads(1);
 });
 afterAll(async () => {
   await Promise.all([reader.close(), sealer.close()]);
@@ -162,7 +162,7 @@ describe('a chunk that one worker packs and another one encrypts', () => {
   });
 
   it('cannot be packed by a closed thread pool, which reports its failure', async () => {
-    const threads = new PipelineThreads(1);
+    const threads = new WorkerThreads(1);
     await threads.close();
     expect(threads.failure?.message).toBe('the threads were closed');
     await expect(threads.packChunk({ chunk: jobs[0]![1](), key, aad })).rejects.toBe(threads.failure);

@@ -1,5 +1,5 @@
 import { STORE_FILE } from '@etcd-kloset/kloset';
-import { PipelineError } from '../errors.ts';
+import { SnapshotOperationError } from '../errors.ts';
 
 /**
  * A file to store with a snapshot. It is read before anything is stored, so an unreadable file fails the
@@ -23,7 +23,7 @@ export interface AttachmentFile {
 export const MAX_ATTACHED_BYTES = 64 * 1024 * 1024;
 const SHOWN = 3;
 
-/** @throws PipelineError `backup.bad-attachment`, which names the largest files */
+/** @throws SnapshotOperationError `backup.bad-attachment`, which names the largest files */
 export function requireWithinSizeLimit(
   files: readonly { readonly name: string; readonly size: number }[],
 ): void {
@@ -41,8 +41,8 @@ export function badAttachmentError(
   message: string,
   advice = 'Check the paths given with --attach.',
   cause?: unknown,
-): PipelineError {
-  return new PipelineError('backup.bad-attachment', message, { advice, cause });
+): SnapshotOperationError {
+  return new SnapshotOperationError('backup.bad-attachment', message, { advice, cause });
 }
 
 /**
@@ -50,7 +50,7 @@ export function badAttachmentError(
  * and a backup store, which would end up containing itself.
  *
  * @param entries the names in the folder
- * @throws PipelineError `backup.bad-attachment`
+ * @throws SnapshotOperationError `backup.bad-attachment`
  */
 export function requireOrdinaryFolder(folder: string, entries: readonly string[]): void {
   if (entries.includes('snap') && entries.includes('wal')) {
@@ -96,7 +96,7 @@ function containsAgeIdentity(bytes: Uint8Array): boolean {
   return bytes.length <= MAX_IDENTITY_BYTES && IDENTITY.test(Buffer.from(bytes).toString('latin1'));
 }
 
-/** @throws PipelineError `backup.bad-attachment` */
+/** @throws SnapshotOperationError `backup.bad-attachment` */
 export function requireNoAgeIdentity(file: string, bytes: Uint8Array): void {
   if (!containsAgeIdentity(bytes)) return;
   throw badAttachmentError(

@@ -26,7 +26,7 @@ export const ID_KEY = new Uint8Array(32).fill(9);
 
 /** A temporary folder for one test file, with helpers that create files in it. */
 export class ScratchFolder {
-  readonly folder = mkdtempSync(path.join(tmpdir(), 'pipeline-spec-'));
+  readonly folder = mkdtempSync(path.join(tmpdir(), 'kloset-spec-'));
   readonly #open: number[] = [];
   #files = 0;
 

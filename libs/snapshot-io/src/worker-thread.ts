@@ -35,7 +35,7 @@ import {
   type ThreadJob,
   type ToThread,
 } from './threads/thread-messages.ts';
-import { PipelineError, corruptSpoolError } from './errors.ts';
+import { SnapshotOperationError, corruptSpoolError } from './errors.ts';
 import { decryptStaged, encryptStaged } from './threads/staging-encryption.ts';
 
 /**
@@ -163,7 +163,7 @@ const allocateValues = createReusableAllocator();
 /**
  * Reads a job's data from the spool file and encodes it in columns. The result is valid until the next call.
  *
- * @throws PipelineError `backup.spool-failed` if the data differs from the verified stream
+ * @throws SnapshotOperationError `backup.spool-failed` if the data differs from the verified stream
  */
 function readPayload(job: ChunkJob): PayloadSections {
   return job.kind === 'rows' ? readRows(job) : readBlocks(job);
@@ -236,7 +236,7 @@ export function packChunk({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer>
 }
 
 /**
- * Creates a store chunk from the output of {@link packChunk}. @throws PipelineError `staging.does-not-open`
+ * Creates a store chunk from the output of {@link packChunk}. @throws SnapshotOperationError `staging.does-not-open`
  */
 function finishPackedChunk({ bytes, key, aad, target, level }: SealPackedJob): EncryptedObject {
   const packed = decryptStaged(key, aad, bytes, allocate) as Buffer;
@@ -271,8 +271,8 @@ function decompressFrame(frame: Uint8Array, size: number): Buffer {
 }
 
 /** The data was encrypted with the right key, so a worker of another version must have packed it. */
-function unknownFormatError(cause?: unknown): PipelineError {
-  return new PipelineError(
+function unknownFormatError(cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError(
     'staging.does-not-open',
     'the staged data is not a chunk in the format of this version',
     {

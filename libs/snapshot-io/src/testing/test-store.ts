@@ -18,7 +18,7 @@ export interface TestStore {
 }
 
 export async function makeTestStore(): Promise<TestStore> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'pipeline-store-'));
+  const folder = await mkdtemp(path.join(tmpdir(), 'kloset-store-'));
   const storage = await openStorage(folder);
   const { store, bundle, ring } = await newStore(storage);
   const cluster = clusterByName(store, ring, 'prod');

@@ -11,7 +11,7 @@ import {
 import { crc32c } from '@etcd-kloset/mvcc';
 import { encodeRow, type Row } from '../testing/etcd-file.ts';
 import { ScratchFolder } from '../testing/scanned-file.ts';
-import { PipelineThreads } from './pipeline-threads.ts';
+import { WorkerThreads } from './worker-threads.ts';
 import { type ChunkJob, type MadeChunk, type OpenJob } from './thread-messages.ts';
 
 const ring = ownerRing(createMasterBundle());
@@ -27,7 +27,7 @@ const pieces = rows.flatMap(([key, value], i) =>
 
 let scratch: ScratchFolder;
 let spool: number;
-let threads: PipelineThreads;
+let threads: WorkerThreads;
 let listening: jest.SpiedFunction<Worker['on']>;
 beforeAll(() => {
   scratch = new ScratchFolder();
@@ -37,7 +37,7 @@ afterAll(() => scratch.remove());
 beforeEach(() => {
   // The pool adds a listener to every worker, so spying on `on` reveals the real workers.
   listening = jest.spyOn(Worker.prototype, 'on');
-  threads = new PipelineThreads(2);
+  threads = new WorkerThreads(2);
 });
 afterEach(async () => {
   jest.restoreAllMocks();
@@ -261,7 +261,7 @@ describe('worker threads', () => {
     const before = started().map(({ threadId }) => threadId);
     await threads.close();
     await expect(threads.makeChunk(rowsJob())).rejects.toThrow('closed');
-    threads = new PipelineThreads(2);
+    threads = new WorkerThreads(2);
     const digest = threads.startDigest();
     await digest.update(Uint8Array.of(2));
     await threads.makeChunk(rowsJob());
@@ -274,11 +274,9 @@ describe('worker threads', () => {
     const large = Buffer.concat(encodeRow({ main: 2, key: 'key', value: Buffer.alloc(40 * 1024 * 1024) }));
     await threads.makeChunk({
       ...rowsJob(0, 1),
-      ...{
-        spool: scratch.openUnlinkedFile(large),
-        locations: Float64Array.of(0),
-        lengths: Uint32Array.of(large.length),
-      },
+      spool: scratch.openUnlinkedFile(large),
+      locations: Float64Array.of(0),
+      lengths: Uint32Array.of(large.length),
       crcs: Uint32Array.of(crc32c(large)),
     });
     expect(started()).toHaveLength(1);

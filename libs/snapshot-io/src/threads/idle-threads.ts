@@ -38,7 +38,7 @@ const idleThreads: IdleThread[] = [];
 export function acquireThread(kind: ThreadKind): Worker {
   const at = idleThreads.findIndex((each) => each.kind === kind);
   if (at >= 0) return removeFromIdle(idleThreads[at]!);
-  return new Worker(workerUrl('pipeline-thread'), {
+  return new Worker(workerUrl('worker-thread'), {
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB, maxOldGenerationSizeMb: HEAP_MB[kind] },
   });
 }

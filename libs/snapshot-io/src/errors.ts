@@ -1,6 +1,6 @@
 import { KlosetError } from '@etcd-kloset/errors';
 
-export type PipelineErrorCode =
+export type SnapshotOperationErrorCode =
   | 'backup.spool-full'
   | 'backup.spool-failed'
   | 'backup.digest-mismatch'
@@ -61,16 +61,20 @@ export type PipelineErrorCode =
   | 'thaw.bad-prices';
 
 /** An error of a backup, a restore or another operation on snapshots. */
-export class PipelineError extends KlosetError<PipelineErrorCode> {}
+export class SnapshotOperationError extends KlosetError<SnapshotOperationErrorCode> {}
 
 /**
  * The error for a spool file that does not return what was written to it. The operating system does not
  * report delayed write failures or silent corruption, so every read from the spool is verified against
  * checksums of the stream.
  */
-export function corruptSpoolError(): PipelineError {
-  return new PipelineError('backup.spool-failed', 'the spool file does not contain what was written to it', {
-    advice:
-      'Check whether the disk of the spool folder is full or failing, or choose another folder with --spool-dir.',
-  });
+export function corruptSpoolError(): SnapshotOperationError {
+  return new SnapshotOperationError(
+    'backup.spool-failed',
+    'the spool file does not contain what was written to it',
+    {
+      advice:
+        'Check whether the disk of the spool folder is full or failing, or choose another folder with --spool-dir.',
+    },
+  );
 }

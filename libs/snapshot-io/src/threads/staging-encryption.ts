@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { type KeyRing } from '@etcd-kloset/kloset';
-import { PipelineError } from '../errors.ts';
+import { SnapshotOperationError } from '../errors.ts';
 
 const KEY_BYTES = 32;
 const INFO = 'etcd-kloset staging v1';
@@ -85,7 +85,7 @@ export function encryptStaged(
  * Decrypts the output of {@link encryptStaged}.
  *
  * @param allocate allocates the buffer for the plaintext; a frequent caller can return the same buffer each time
- * @throws PipelineError `staging.does-not-open`
+ * @throws SnapshotOperationError `staging.does-not-open`
  */
 export function decryptStaged(
   key: Uint8Array,
@@ -112,8 +112,8 @@ export function decryptStaged(
   return plain;
 }
 
-function decryptionError(cause?: unknown): PipelineError {
-  return new PipelineError(
+function decryptionError(cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError(
     'staging.does-not-open',
     'the staged data is corrupt, or was encrypted with another key or for another backup',
     {

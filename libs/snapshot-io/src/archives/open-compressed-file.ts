@@ -1,7 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { type AttachmentFile } from '../attachments/validate-attachments.ts';
-import { PipelineError } from '../errors.ts';
+import { SnapshotOperationError } from '../errors.ts';
 import { ArchiveFiles } from './archive-attachments.ts';
 import { HEAD_BYTES } from './database-head.ts';
 import {
@@ -40,7 +40,7 @@ export interface PackedFile {
    * Yields the unpacked content, and can be called only once. Each part is valid until the next one is
    * requested.
    *
-   * @throws PipelineError `import.cut-off`, `import.damaged`
+   * @throws SnapshotOperationError `import.cut-off`, `import.damaged`
    */
   parts(): AsyncGenerator<Uint8Array, void, undefined>;
   close(): Promise<void>;
@@ -52,7 +52,7 @@ export interface PackedFile {
  * @param options.input is read instead of the file, and `file` is then only its name in messages
  * @param options.attached the snapshot's other attachments, which count towards the size limit for an
  * archive's files
- * @throws PipelineError `import.bad-file`, `import.cut-off`, `import.damaged`
+ * @throws SnapshotOperationError `import.bad-file`, `import.cut-off`, `import.damaged`
  */
 export async function openPackedFile(
   file: string,
@@ -148,10 +148,14 @@ function readGzipTime(head: Buffer): Date | undefined {
   return seconds === 0 ? undefined : new Date(seconds * 1000);
 }
 
-function zipFromPipeError(file: string): PipelineError {
-  return new PipelineError('import.bad-file', `${file} is a zip archive, which cannot be read from a pipe`, {
-    advice: 'Save the archive as a file, and import that file.',
-  });
+function zipFromPipeError(file: string): SnapshotOperationError {
+  return new SnapshotOperationError(
+    'import.bad-file',
+    `${file} is a zip archive, which cannot be read from a pipe`,
+    {
+      advice: 'Save the archive as a file, and import that file.',
+    },
+  );
 }
 
 async function* withImportErrors(
@@ -167,7 +171,7 @@ async function* withImportErrors(
 
 function toImportError(file: string, error: unknown): unknown {
   if (error instanceof NotOneSnapshot) {
-    return new PipelineError('import.bad-file', `${file} is an archive, and ${error.message}`, {
+    return new SnapshotOperationError('import.bad-file', `${file} is an archive, and ${error.message}`, {
       advice: 'Extract the snapshot that you want, and import that file.',
     });
   }
@@ -177,8 +181,8 @@ function toImportError(file: string, error: unknown): unknown {
     : corruptFileError(file, error.message, error);
 }
 
-export function badFileError(message: string, cause?: unknown): PipelineError {
-  return new PipelineError('import.bad-file', message, {
+export function badFileError(message: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('import.bad-file', message, {
     advice: 'Specify the path of a snapshot file.',
     cause,
   });
@@ -200,31 +204,35 @@ function toHex(text: string): string {
 }
 
 /** The error for content that is not an etcd database. It names the format when the first bytes show it. */
-export function notADatabaseError(file: string, head: Uint8Array, reason: string): PipelineError {
+export function notADatabaseError(file: string, head: Uint8Array, reason: string): SnapshotOperationError {
   const start = Buffer.from(head.subarray(0, 32)).toString('hex');
   if (start.startsWith(toHex('SQLite format 3'))) {
-    return new PipelineError('import.bad-file', `${file} is an SQLite database, not an etcd snapshot`, {
-      advice:
-        'k3s uses SQLite unless it is started with --cluster-init. Only snapshots of etcd can be imported.',
-    });
+    return new SnapshotOperationError(
+      'import.bad-file',
+      `${file} is an SQLite database, not an etcd snapshot`,
+      {
+        advice:
+          'k3s uses SQLite unless it is started with --cluster-init. Only snapshots of etcd can be imported.',
+      },
+    );
   }
   const [, is, unpack] = OTHER_FORMATS.find(([signature]) => start.startsWith(signature)) ?? [];
   if (is === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
-  return new PipelineError('import.bad-file', `${file} is ${is}, which import cannot read`, {
+  return new SnapshotOperationError('import.bad-file', `${file} is ${is}, which import cannot read`, {
     advice: `Pipe it in: ${unpack!} | etcd-kloset import - --time TIME`,
   });
 }
 
-export function truncatedFileError(file: string, reason: string, cause?: unknown): PipelineError {
-  return new PipelineError('import.cut-off', `${file} is truncated: ${reason}`, {
+export function truncatedFileError(file: string, reason: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('import.cut-off', `${file} is truncated: ${reason}`, {
     advice:
       'If the file is still being written, wait until it is complete. Otherwise use another copy: a partial database cannot be restored.',
     cause,
   });
 }
 
-export function corruptFileError(file: string, reason: string, cause?: unknown): PipelineError {
-  return new PipelineError('import.damaged', `${file} is corrupt: ${reason}`, {
+export function corruptFileError(file: string, reason: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('import.damaged', `${file} is corrupt: ${reason}`, {
     advice: 'Use another copy of the file. etcd could not start from this one.',
     cause,
   });

@@ -59,7 +59,7 @@ export interface DigestedStream {
 /**
  * The pool of worker threads of one backup or restore. Threads are started on demand and released by `close`.
  */
-export class PipelineThreads {
+export class WorkerThreads {
   readonly most: number;
   readonly #enough: number;
   readonly #threads: Thread[] = [];
@@ -114,7 +114,7 @@ export class PipelineThreads {
   }
 
   /**
-   * Creates a store chunk from a packed one, and takes ownership of its bytes. @throws PipelineError
+   * Creates a store chunk from a packed one, and takes ownership of its bytes. @throws SnapshotOperationError
    * `staging.does-not-open`
    */
   async encryptPackedChunk(job: Omit<SealPackedJob, 'kind'>): Promise<MadeChunk> {

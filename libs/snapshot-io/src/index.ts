@@ -28,7 +28,7 @@ export {
 } from './attachments/validate-attachments.ts';
 export { type AttachPreset, isPresetLocation, type PresetPaths, presetPaths } from './attachments/presets.ts';
 export { isSafeName } from './attachments/safe-name.ts';
-export { PipelineError, type PipelineErrorCode, corruptSpoolError } from './errors.ts';
+export { SnapshotOperationError, type SnapshotOperationErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';
 export {
   createChunkOpener,
@@ -62,11 +62,7 @@ export { readCompactRevision } from './scan/stream-scan.ts';
 export { shellCommand } from '@etcd-kloset/errors';
 export { MAX_CLOCK_SKEW_MS, clockOffset, requireSaneClock } from './check-clock-skew.ts';
 export { decryptAndDecompressChunk } from './threads/decrypt-chunk-job.ts';
-export {
-  type DigestedStream,
-  PipelineThreads,
-  MIN_BYTES_FOR_HASH_THREAD,
-} from './threads/pipeline-threads.ts';
+export { type DigestedStream, WorkerThreads, MIN_BYTES_FOR_HASH_THREAD } from './threads/worker-threads.ts';
 export {
   decryptStaged,
   encryptStaged,

@@ -9,11 +9,7 @@ import {
 import { type OpenedChunk, type OpenJob } from '../threads/thread-messages.ts';
 import { type OpenedSnapshot } from './opened-snapshot.ts';
 import { toTransferable, verifyAndOpenChunk } from '../threads/decrypt-chunk-job.ts';
-import {
-  type DigestedStream,
-  PipelineThreads,
-  MIN_BYTES_FOR_HASH_THREAD,
-} from '../threads/pipeline-threads.ts';
+import { type DigestedStream, WorkerThreads, MIN_BYTES_FOR_HASH_THREAD } from '../threads/worker-threads.ts';
 
 /** The size limit for a chunk of an attachment, whose blocks are 4 MiB. */
 const MAX_ATTACHMENT_CHUNK_BYTES = 32 * 1024 * 1024;
@@ -59,7 +55,7 @@ export function createChunkReader<Done>(
 }
 
 /** Does the CPU-heavy work of a restore: opening chunks and hashing the restored file. */
-export interface ChunkWork extends Pick<PipelineThreads, 'openChunk'> {
+export interface ChunkWork extends Pick<WorkerThreads, 'openChunk'> {
   /** @param bytes the expected length of the stream */
   startDigest(bytes: number): DigestedStream;
 }
@@ -97,7 +93,7 @@ export const mainThreadWork: ChunkWork = {
  * hashing takes as long as the rest of the restore.
  */
 export async function withHashingThread<T>(restore: (work: ChunkWork) => Promise<T>): Promise<T> {
-  const threads = new PipelineThreads(1);
+  const threads = new WorkerThreads(1);
   try {
     return await restore({
       ...mainThreadWork,

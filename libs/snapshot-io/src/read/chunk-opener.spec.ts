@@ -11,19 +11,19 @@ import {
   withDigest,
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { PipelineThreads } from '../threads/pipeline-threads.ts';
+import { WorkerThreads } from '../threads/worker-threads.ts';
 import { createChunkOpener, withHashingThread, mainThreadWork } from './chunk-opener.ts';
 import { type OpenJob } from '../threads/thread-messages.ts';
 
 describe('createChunkOpener', () => {
   let folder: string;
   let storage: Storage;
-  let threads: PipelineThreads;
+  let threads: WorkerThreads;
   const ring = ownerRing(createMasterBundle());
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'kloset-opener-'));
     storage = await openStorage(folder);
-    threads = new PipelineThreads(1);
+    threads = new WorkerThreads(1);
   });
   afterEach(async () => {
     await threads.close();
