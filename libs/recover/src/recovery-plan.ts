@@ -178,8 +178,8 @@ function computeChecksum(lines: readonly string[]): string {
   return createHash('sha256').update(lines.join('\n')).digest('hex').slice(0, 12);
 }
 
-function badPlanError(file: string, why: string): RecoverError {
-  return new RecoverError('recover.bad-plan', `${file} is not a valid recovery plan: ${why}`, {
+function badPlanError(file: string, reason: string): RecoverError {
+  return new RecoverError('recover.bad-plan', `${file} is not a valid recovery plan: ${reason}`, {
     advice: `Copy the file again from the host on which \`${PROGRAM} recover\` ran first.`,
   });
 }

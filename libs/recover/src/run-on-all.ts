@@ -9,9 +9,9 @@ export async function runOnAll<Item, Result>(
   items: readonly Item[],
   work: (item: Item, index: number) => Promise<Result>,
 ): Promise<Result[]> {
-  const settled = await Promise.allSettled(items.map(work));
-  const errors = settled.flatMap((each): unknown[] => (each.status === 'rejected' ? [each.reason] : []));
-  if (errors.length === 0) return settled.map((each) => (each as PromiseFulfilledResult<Result>).value);
+  const outcomes = await Promise.allSettled(items.map(work));
+  const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
+  if (errors.length === 0) return outcomes.map((outcome) => (outcome as PromiseFulfilledResult<Result>).value);
   signal.throwIfAborted();
   for (const error of errors.slice(1))
     report.warn(isKlosetError(error) ? error.message : describeError(error));

@@ -28,7 +28,7 @@ export async function checkBackups(
   try {
     const { snapshots } = await listClusterObjects(cluster);
     for (const id of snapshots
-      .filter((each) => !isBackdatedId(each))
+      .filter((id) => !isBackdatedId(id))
       .slice(-NEWEST)
       .reverse()) {
       const { etcd, time, proof, attachments } = await readSummary(cluster, id);

@@ -129,8 +129,8 @@ export class KubernetesChecks {
     const renewed = await this.#listRenewedLeases('kube-node-lease');
     const { items } = await this.#read<{ items: Pick<Lease, 'metadata'>[] | null }>('/api/v1/nodes');
     const nodes = (items ?? []).map(({ metadata }) => metadata.name);
-    const silent = nodes.filter((name) => !renewed.has(name));
-    const unexpected = silent.filter((name) => !this.#leftBehind.includes(name));
+    const silentNodes = nodes.filter((name) => !renewed.has(name));
+    const unexpected = silentNodes.filter((name) => !this.#leftBehind.includes(name));
     if (nodes.length === 0)
       return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
     if (unexpected.length > 0) {
@@ -139,11 +139,11 @@ export class KubernetesChecks {
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
-    const detail = `the kubelets of ${plural(nodes.length - silent.length, 'node')} renew their leases`;
-    if (silent.length === 0) return passedOutcome(detail);
+    const detail = `the kubelets of ${plural(nodes.length - silentNodes.length, 'node')} renew their leases`;
+    if (silentNodes.length === 0) return passedOutcome(detail);
     return {
       status: 'warning',
-      detail: `${detail}; ${formatNameList(silent)} did not take part in the recovery`,
+      detail: `${detail}; ${formatNameList(silentNodes)} did not take part in the recovery`,
       remedy: `Rejoin each with \`${PROGRAM} recover --ssh MEMBER --rejoin HOST\`, or run \`kubectl delete node NAME\`.`,
     };
   }

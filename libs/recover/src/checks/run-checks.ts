@@ -63,11 +63,11 @@ export async function runChecks(
       etcd === undefined
         ? ofKubernetes
         : [etcd.check, ...ofKubernetes, await checkBackups(cluster, etcd.clusterId, units)];
-    const failing = checks.find(hasFailed);
-    if (failing === undefined || isLast) return checks;
-    if (failing.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
-      report.note(`waiting for the ${failing.name} check: ${failing.detail}`);
-      lastNote = { check: failing.name, at: Date.now() };
+    const failedCheck = checks.find(hasFailed);
+    if (failedCheck === undefined || isLast) return checks;
+    if (failedCheck.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
+      report.note(`waiting for the ${failedCheck.name} check: ${failedCheck.detail}`);
+      lastNote = { check: failedCheck.name, at: Date.now() };
     }
     return undefined;
   };
@@ -81,13 +81,13 @@ const NO_KUBERNETES: Check = {
 };
 
 async function findApiHosts(hosts: readonly CheckedHost[]): Promise<ApiHost[]> {
-  const found = await Promise.all(
+  const kubernetesHosts = await Promise.all(
     hosts.map(async ({ name, probes }) => {
       const addresses = await probes.findKubernetes();
       return addresses === undefined ? [] : [{ name, probes, ...addresses }];
     }),
   );
-  return found.flat();
+  return kubernetesHosts.flat();
 }
 
 async function listBackupServiceUnits(hosts: readonly CheckedHost[]): Promise<string[]> {
@@ -108,10 +108,10 @@ async function checkEtcdOnHosts(
     const detail = `etcd does not run on ${formatNameList(hosts.map(({ name }) => name))}`;
     return { check: { name: 'etcd', status: 'skipped', detail } };
   }
-  const others = hosts.flatMap(({ member }) =>
+  const otherMembers = hosts.flatMap(({ member }) =>
     member === undefined || member === first.member
       ? []
       : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
   );
-  return first.probes.checkEtcd({ host: first.member, others, leftBehind });
+  return first.probes.checkEtcd({ host: first.member, others: otherMembers, leftBehind });
 }

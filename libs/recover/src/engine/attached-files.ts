@@ -103,11 +103,11 @@ export class AttachedFiles {
     );
   }
 
-  async #findHostFiles(which: 'own' | 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
+  async #findHostFiles(snapshotChoice: 'own' | 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
     const { requireStore, report, signal } = this.#session;
     let source = this.#snapshot;
-    if (source !== undefined && which !== 'own') {
-      const before = which === 'earlier' ? source.summary.id : undefined;
+    if (source !== undefined && snapshotChoice !== 'own') {
+      const before = snapshotChoice === 'earlier' ? source.summary.id : undefined;
       const summary = await findNewestSnapshot(source.cluster, hasHostFiles, { before, limit: Infinity });
       source = summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
     }
@@ -128,23 +128,23 @@ export async function compareWithHost(
   files: readonly AttachedFile[],
   snapshotId: string,
 ): Promise<FileComparison> {
-  const found = await run.compareFiles(files.map((file) => ({ ...file, bytes: new Uint8Array(0) })));
+  const comparison = await run.compareFiles(files.map((file) => ({ ...file, bytes: new Uint8Array(0) })));
   const different = files
-    .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(found.sha256s[name]))
+    .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(comparison.sha256s[name]))
     .map(({ name }) => name);
-  const describe = (text: string, names: readonly string[], more = ''): string[] =>
-    names.length === 0 ? [] : [`${text}: ${names.map((name) => `/${name}`).join(', ')}${more}`];
+  const describe = (text: string, names: readonly string[], suffix = ''): string[] =>
+    names.length === 0 ? [] : [`${text}: ${names.map((name) => `/${name}`).join(', ')}${suffix}`];
   return {
-    missing: files.filter(({ name }) => found.missing.includes(name)),
+    missing: files.filter(({ name }) => comparison.missing.includes(name)),
     lines: [
-      ...describe(`The recovery gives ${host} the attached files that it lacks`, found.missing),
+      ...describe(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
       ...describe(
         `It leaves ${plural(different.length, 'file')} on ${host} unchanged, although the backup has other content`,
         different,
       ),
       ...describe(
         'Not restored, because they are outside the folders of every preset',
-        found.elsewhere,
+        comparison.elsewhere,
         `. \`restore ${snapshotId} --attachments DIR\` writes them into a folder.`,
       ),
     ],

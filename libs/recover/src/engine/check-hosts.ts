@@ -26,7 +26,7 @@ export async function checkHosts(session: Session, { hosts, unreachable }: Hosts
       ? []
       : listExcludedMembers(journal.oldMembers ?? [], parseJournalPlan(journal).members, journal.host);
   const leftBehind = excluded.filter(
-    (old) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, old)),
+    (oldMember) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, oldMember)),
   );
   const clusterChecks = await verifyCluster(session, {
     hosts: hosts.map(({ name, run, member }) => ({ name, probes: run, member })),

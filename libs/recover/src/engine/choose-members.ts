@@ -40,41 +40,41 @@ export async function findOldMembers(
   snapshot: OpenedSnapshot | undefined,
   before: Journal | undefined,
 ): Promise<OldMembers> {
-  const answered = cluster?.members ?? [];
-  const chosen = snapshot?.summary.etcd.members ?? [];
-  const stored = typeof data === 'string' ? [] : data.members;
+  const liveMembers = cluster?.members ?? [];
+  const snapshotMembers = snapshot?.summary.etcd.members ?? [];
+  const storedMembers = typeof data === 'string' ? [] : data.members;
   // After a restore with etcdctl 3.4, the database also lists the members from before that restore.
-  const confirmed = stored.filter(({ id }) => answered.some((each) => each.id === id));
-  const inDatabase = confirmed.length > 0 ? confirmed : stored;
-  const known = [...inDatabase, ...chosen];
+  const confirmed = storedMembers.filter(({ id }) => liveMembers.some((liveMember) => liveMember.id === id));
+  const inDatabase = confirmed.length > 0 ? confirmed : storedMembers;
+  const knownMembers = [...inDatabase, ...snapshotMembers];
   // Two different clusters may have been backed up under one name, so the snapshot must share a member.
   const newest =
     snapshot &&
     (await findNewestSnapshot(snapshot.cluster, ({ etcd: { members } }) =>
-      members.some((member) => known.length === 0 || known.some((each) => isSameMember(each, member))),
+      members.some((member) => knownMembers.length === 0 || knownMembers.some((knownMember) => isSameMember(knownMember, member))),
     ));
-  const saved = newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
+  const backupMembers = newest?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
   const isLater =
     typeof data !== 'string' &&
-    saved.some(({ id }) => inDatabase.some((each) => each.id === id)) &&
+    backupMembers.some(({ id }) => inDatabase.some((databaseMember) => databaseMember.id === id)) &&
     data.writtenAt.getTime() > Date.parse(newest?.time ?? '');
-  const all = [...answered, ...known, ...saved, ...(before === undefined ? [] : listJournalMembers(before))];
-  const named = all.filter(({ name }) => name !== '');
+  const allMembers = [...liveMembers, ...knownMembers, ...backupMembers, ...(before === undefined ? [] : listJournalMembers(before))];
+  const namedMembers = allMembers.filter(({ name }) => name !== '');
   // A voter never becomes a learner again, and a database may have missed the promotion: any source that says "voter" is right.
-  const voterIds = new Set(all.filter(({ learner }) => !learner).map(({ id }) => id));
+  const voterIds = new Set(allMembers.filter(({ learner }) => !learner).map(({ id }) => id));
   // A member that was planned but never started has no name in the cluster.
   const withKnownNames = (members: readonly KnownMember[]): readonly KnownMember[] =>
     members.map((member) => ({
       ...member,
-      name: member.name || (named.find((each) => isSameMember(each, member))?.name ?? ''),
+      name: member.name || (namedMembers.find((namedMember) => isSameMember(namedMember, member))?.name ?? ''),
       learner: member.learner && !voterIds.has(member.id),
     }));
   return {
     inDatabase: withKnownNames(inDatabase),
-    last: withKnownNames(isLater || saved.length === 0 ? inDatabase : saved),
-    all: uniqueMembers(withKnownNames(all)),
+    last: withKnownNames(isLater || backupMembers.length === 0 ? inDatabase : backupMembers),
+    all: uniqueMembers(withKnownNames(allMembers)),
   };
 }
 
@@ -85,15 +85,15 @@ export async function findOldMembers(
 export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
   // A file has no raft log that could correct a stale learner flag, and leaving a voter out is worse than promoting a learner.
-  return members.every(({ name }) => name !== '') ? members.map((each) => ({ ...each, learner: false })) : [];
+  return members.every(({ name }) => name !== '') ? members.map((member) => ({ ...member, learner: false })) : [];
 }
 
 function listJournalMembers(journal: Journal): readonly KnownMember[] {
   // After an undo, the data knows its members again, and the undone plan may have been another cluster's.
   if (journal.state === 'undone') return [];
-  const planned = journal.plan === undefined ? [] : [...parseJournalPlan(journal).members];
+  const plannedMembers = journal.plan === undefined ? [] : [...parseJournalPlan(journal).members];
   return [
-    ...planned.map(([name, peerUrls]) => ({ id: '', name, learner: false, peerUrls: [...peerUrls] })),
+    ...plannedMembers.map(([name, peerUrls]) => ({ id: '', name, learner: false, peerUrls: [...peerUrls] })),
     ...(journal.oldMembers ?? []),
   ];
 }
@@ -105,25 +105,25 @@ function listJournalMembers(journal: Journal): readonly KnownMember[] {
  * @throws UsageError if the members cannot be determined
  */
 export function chooseNewMembers(
-  known: readonly (readonly KnownMember[])[],
+  memberLists: readonly (readonly KnownMember[])[],
   host: Pick<RecoverableMember, 'name' | 'peerUrls'>,
   { initialCluster, alone }: Pick<PlanChoices, 'initialCluster' | 'alone'>,
 ): InitialCluster {
   const { name } = host;
-  const voters = known
-    .map((members) => members.filter((each) => !each.learner && each.name !== '' && each.peerUrls.length > 0))
-    .find((members) => members.some((each) => each.name === name));
-  const before = voters?.find((each) => each.name === name);
+  const voters = memberLists
+    .map((members) => members.filter((member) => !member.learner && member.name !== '' && member.peerUrls.length > 0))
+    .find((members) => members.some((member) => member.name === name));
+  const before = voters?.find((voter) => voter.name === name);
   // This host's address may have changed.
-  const own = host.peerUrls.length > 0 ? host.peerUrls : before?.peerUrls;
+  const ownPeerUrls = host.peerUrls.length > 0 ? host.peerUrls : before?.peerUrls;
   const members = alone
-    ? new Map(own && [[name, own]])
+    ? new Map(ownPeerUrls && [[name, ownPeerUrls]])
     : initialCluster !== undefined
       ? parseInitialCluster(initialCluster)
       : new Map(
           [...(voters ?? [])]
             .sort((a, b) => (a.name < b.name ? -1 : 1))
-            .map((each) => [each.name, each === before ? own! : each.peerUrls]),
+            .map((member) => [member.name, member === before ? ownPeerUrls! : member.peerUrls]),
         );
   if (members.has(name)) return members;
   if (alone) {
@@ -142,15 +142,15 @@ export function chooseNewMembers(
 
 /** Returns the old members that will not be in the new cluster. They could keep running on their old data. */
 export function listExcludedMembers(
-  all: readonly KnownMember[],
+  allMembers: readonly KnownMember[],
   members: ReadonlyMap<string, readonly string[]>,
   { name, peerUrls }: Pick<RecoverableMember, 'name' | 'peerUrls'>,
 ): readonly KnownMember[] {
-  const staying = [...members, [name, peerUrls] as const].map(([each, urls]) => ({
-    name: each,
+  const remainingMembers = [...members, [name, peerUrls] as const].map(([memberName, urls]) => ({
+    name: memberName,
     peerUrls: urls,
   }));
-  return all.filter((member) => !staying.some((each) => isSameMember(each, member)));
+  return allMembers.filter((member) => !remainingMembers.some((remainingMember) => isSameMember(remainingMember, member)));
 }
 
 /** With SSH, the new cluster consists of the hosts that were reached. @throws UsageError */
@@ -204,9 +204,9 @@ export async function requireMembersStopped(
   excluded: readonly KnownMember[],
   unreachable: readonly UnreachableHost[],
 ): Promise<void> {
-  const running = await run.findRunningMembers({ member: journal.host, others: excluded });
-  if (running.length === 0) return;
-  const danger = `etcd is running on ${formatNameList(running.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
+  const runningMembers = await run.findRunningMembers({ member: journal.host, others: excluded });
+  if (runningMembers.length === 0) return;
+  const danger = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
   const howToStop =
     'Stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
     'or run `systemctl disable --now etcd`. Then run this command again.';
@@ -221,6 +221,6 @@ export async function requireMembersStopped(
 
 export function uniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
   return members
-    .filter((member, at) => !members.slice(0, at).some((each) => isSameMember(each, member)))
+    .filter((member, at) => !members.slice(0, at).some((earlierMember) => isSameMember(earlierMember, member)))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -11,8 +11,8 @@ import { type Session } from './session.ts';
 
 /** Returns the highest revision in this member's data or in the answer of any member. */
 export function findLiveRevision({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): number {
-  const answered = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
-  return Math.max(typeof data === 'string' ? 0 : data.revision, ...answered);
+  const liveRevisions = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
+  return Math.max(typeof data === 'string' ? 0 : data.revision, ...liveRevisions);
 }
 
 /**
@@ -193,13 +193,13 @@ export async function offerNewestWrite({
       if (!isKlosetError(error)) throw error;
       return undefined;
     });
-  const newer = snapshot && (await findNewestWriteAfterSnapshot(snapshot, signal));
-  if (snapshot === undefined || newer === undefined) return false;
+  const newestWrite = snapshot && (await findNewestWriteAfterSnapshot(snapshot, signal));
+  if (snapshot === undefined || newestWrite === undefined) return false;
   const { id, revision, time } = snapshot.summary;
   report.explain(
     [
       'The store has two recent restore points:',
-      `  1. the newest stored write: revision ${formatCount(newer.revision)} of ${formatTime(newer.time.toISOString())}`,
+      `  1. the newest stored write: revision ${formatCount(newestWrite.revision)} of ${formatTime(newestWrite.time.toISOString())}`,
       `  2. the latest snapshot, ${id}: revision ${formatCount(revision)} of ${formatTime(time)}`,
       'To undo a mistake, cancel and give a time before it with --time.',
     ].join('\n'),

@@ -7,11 +7,11 @@ import { type Session } from './session.ts';
 export function suggestRecoveryTo(
   { options, repeatedOptions }: Session,
   { snapshot, revision }: RestorePlan,
-  more: CommandOptions['recover'] = {},
+  extraOptions: CommandOptions['recover'] = {},
 ): string {
   if (options.recoveryPlan !== undefined)
-    return suggestCommand('recover', [], { ...repeatedOptions, ...more });
-  return suggestCommand('recover', [snapshot.summary.id], { revision, ...repeatedOptions, ...more });
+    return suggestCommand('recover', [], { ...repeatedOptions, ...extraOptions });
+  return suggestCommand('recover', [snapshot.summary.id], { revision, ...repeatedOptions, ...extraOptions });
 }
 
 export function suggestRecoveryFromMember({ repeatedOptions }: Session, cluster: string | undefined): string {

@@ -125,7 +125,7 @@ export function requireConsentToExclude({ options }: Session, missing: readonly 
 }
 
 export function noMemberError({ name, role, cause }: Host): RecoverError {
-  const [what, advice] = {
+  const [problem, advice] = {
     'api-server': [
       'runs an API server, but no etcd',
       'Name the etcd hosts, and stop the API servers by hand first.',
@@ -138,5 +138,5 @@ export function noMemberError({ name, role, cause }: Host): RecoverError {
     ],
     member: [],
   }[role];
-  return new RecoverError('recover.no-member', `${name} ${what}`, { advice });
+  return new RecoverError('recover.no-member', `${name} ${problem}`, { advice });
 }

@@ -33,18 +33,18 @@ export function inspectMembers(
   session: Session,
   hosts: readonly Host[],
   snapshot: OpenedSnapshot | undefined,
-  attached: AttachedFiles,
+  attachedFiles: AttachedFiles,
 ): Promise<MemberHost[]> {
   const existing = hosts.flatMap(({ member }) => member ?? []);
   const vacantAddresses = (snapshot?.summary.etcd.members ?? [])
-    .filter((old) => old.peerUrls.length > 0 && !existing.some((each) => isSameMember(each, old)))
+    .filter((oldMember) => oldMember.peerUrls.length > 0 && !existing.some((existingMember) => isSameMember(existingMember, oldMember)))
     .map(({ peerUrls }) => parsePeerAddress(peerUrls));
   const isCompared = session.isLocal && session.options.recoveryPlan === undefined;
   return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
     if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
     const setup =
       host.member === undefined
-        ? await attached.planBlankHost(host, vacantAddresses)
+        ? await attachedFiles.planBlankHost(host, vacantAddresses)
         : { member: host.member };
     const { member } = setup;
     const [state, kubernetes] = await Promise.all([
@@ -65,7 +65,7 @@ export async function setUpReplacementHost(
   session: Session,
   host: Host,
   snapshot: OpenedSnapshot | undefined,
-  attached: AttachedFiles,
+  attachedFiles: AttachedFiles,
 ): Promise<Host> {
   const noEtcdError = ({ searched, cause }: Host): RecoverError =>
     new RecoverError('recover.no-member', `found no etcd on this host; searched ${searched.join(', ')}`, {
@@ -73,7 +73,7 @@ export async function setUpReplacementHost(
         cause ??
         'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
     });
-  const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attached.readHostFiles('newest');
+  const set = (await host.run.hasFile(MICROK8S)) ? undefined : await attachedFiles.readHostFiles('newest');
   if (set === undefined) throw noEtcdError(host);
   const { id, time } = set.summary;
   const { missing, lines } = await compareWithHost(host, selectAttachments(set.files, undefined), id);
@@ -125,7 +125,7 @@ export function chooseNewestHost(
     if (typeof state.data === 'string') return 0;
     return hasLostData(state, summary) ? 1 : 2 + state.data.revision;
   };
-  return hosts.reduce((best, host) => (rank(host) > rank(best) ? host : best));
+  return hosts.reduce((bestHost, host) => (rank(host) > rank(bestHost) ? host : bestHost));
 }
 
 export function formatHosts(
@@ -142,7 +142,7 @@ export function formatHosts(
     return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${writtenAt}${loss}`;
   };
   if (isLocal) return formatLocalHost(hosts[0]!, describeData(hosts[0]!));
-  const stored = summary?.etcd.members ?? [];
+  const storedMembers = summary?.etcd.members ?? [];
   const describeEtcd = ({ cluster, runningIn }: MemberState): string =>
     cluster?.quorum === true ? 'serves' : (cluster ?? runningIn) === undefined ? 'down' : 'no quorum';
   return formatTable(
@@ -151,9 +151,9 @@ export function formatHosts(
       host.name,
       host.member.name,
       host.member.peerUrls.join(','),
-      stored.length === 0
+      storedMembers.length === 0
         ? 'unknown'
-        : !isOtherCluster && stored.some((each) => isSameMember(each, host.member))
+        : !isOtherCluster && storedMembers.some((storedMember) => isSameMember(storedMember, host.member))
           ? 'yes'
           : 'NO',
       describeEtcd(host.state),
@@ -166,10 +166,10 @@ export function formatHosts(
 function formatLocalHost({ member, state: { cluster } }: MemberHost, data: string): string {
   const { name, peerUrls, version, kind, configuredIn, dataDir } = member;
   const members = cluster?.members ?? [];
-  const silent = members.filter(({ status }) => status === undefined).map((each) => each.name || each.id);
+  const silentMembers = members.filter(({ status }) => status === undefined).map((member) => member.name || member.id);
   const answers =
-    `${members.length - silent.length} of ${plural(members.length, 'member')} answer` +
-    `${silent.length === 0 ? '' : ` (no answer from ${silent.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;
+    `${members.length - silentMembers.length} of ${plural(members.length, 'member')} answer` +
+    `${silentMembers.length === 0 ? '' : ` (no answer from ${silentMembers.join(', ')})`}; ${cluster?.quorum === true ? 'it is serving' : 'there is no quorum'}`;
   return [
     `This host has etcd ${version ?? 'of an unknown version'} (${kind}, configured in ${configuredIn})`,
     formatFields([

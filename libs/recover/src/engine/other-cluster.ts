@@ -16,7 +16,7 @@ export async function isOtherClustersBackup(
   { signal }: Pick<Session, 'signal'>,
   allHosts: readonly MemberHost[],
   snapshot: OpenedSnapshot,
-  attached: Pick<AttachedFiles, 'readHostFiles'>,
+  attachedFiles: Pick<AttachedFiles, 'readHostFiles'>,
 ): Promise<boolean> {
   const hosts = allHosts.filter(
     ({ newHost, kubernetes, state: { data } }) =>
@@ -39,7 +39,7 @@ export async function isOtherClustersBackup(
   const rows = hosts.flatMap(({ state: { data } }) => (typeof data === 'string' ? [] : data.oldestRows));
   if (await hasAnyRow(snapshot, rows, signal)) return false;
 
-  const files = (await attached.readHostFiles('earlier'))?.files ?? [];
+  const files = (await attachedFiles.readHostFiles('earlier'))?.files ?? [];
   const authorityMatches = hosts.flatMap(({ kubernetes: { authorities } }) =>
     files
       .filter(({ name }) => name in authorities)

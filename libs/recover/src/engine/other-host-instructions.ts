@@ -27,7 +27,7 @@ export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | '
 /**
  * Returns the plan's notes about the other hosts, which a recovery of this host does not touch.
  *
- * @param old the members of the old cluster
+ * @param oldMembers the members of the old cluster
  * @param excluded the old members that will not be in the new cluster
  * @param isFirst whether this host creates the plan. The operator is then warned that another host may
  * already have one
@@ -35,7 +35,7 @@ export function describeNewCluster(journal: Pick<Journal, 'plan' | 'members' | '
 export function listOtherHostNotes(
   { name, apiServer, manifests }: Pick<RecoverableMember, 'name' | 'apiServer' | 'manifests'>,
   { members }: Pick<NewCluster, 'members'>,
-  old: readonly KnownMember[],
+  oldMembers: readonly KnownMember[],
   excluded: readonly KnownMember[],
   isFirst: boolean,
 ): string[] {
@@ -51,16 +51,16 @@ export function listOtherHostNotes(
     );
   }
   if (!isFirst) return lines;
-  const others = [...members.keys()].filter((each) => each !== name);
-  if (others.length > 0) {
+  const otherNames = [...members.keys()].filter((memberName) => memberName !== name);
+  if (otherNames.length > 0) {
     lines.push(
       'This host is treated as the first one. If another host is already recovered, cancel, copy its etcd-recovery-plan.txt here, and',
       'give it with --recovery-plan. Members of different recoveries reject each other.',
-      `Recover ${others.join(' and ')} right after this one, with the plan that it writes. Until then they keep their old data, and any write that they accept is lost.`,
+      `Recover ${otherNames.join(' and ')} right after this one, with the plan that it writes. Until then they keep their old data, and any write that they accept is lost.`,
     );
-    if (canOldClusterKeepQuorum(old, members)) {
+    if (canOldClusterKeepQuorum(oldMembers, members)) {
       lines.push(
-        `Stop etcd and the API server on ${others.join(' and ')} first: the new cluster has additional members, so both clusters could have a quorum.`,
+        `Stop etcd and the API server on ${otherNames.join(' and ')} first: the new cluster has additional members, so both clusters could have a quorum.`,
       );
     } else {
       lines.push(
@@ -91,12 +91,12 @@ export function describeUnmanagedClients({
  * Whether the members that are not yet recovered can still be a quorum of the old cluster when the new
  * cluster reaches its own.
  */
-function canOldClusterKeepQuorum(old: readonly KnownMember[], members: RecoveryPlan['members']): boolean {
-  const voters = old.filter(({ learner }) => !learner);
-  const staying = voters.filter(({ name }) => members.has(name)).length;
-  const fresh = members.size - staying;
-  const recovered = Math.max(1, quorumSize(members.size) - fresh);
-  return staying - recovered >= quorumSize(voters.length);
+function canOldClusterKeepQuorum(oldMembers: readonly KnownMember[], members: RecoveryPlan['members']): boolean {
+  const voters = oldMembers.filter(({ learner }) => !learner);
+  const remainingVoterCount = voters.filter(({ name }) => members.has(name)).length;
+  const newMemberCount = members.size - remainingVoterCount;
+  const recovered = Math.max(1, quorumSize(members.size) - newMemberCount);
+  return remainingVoterCount - recovered >= quorumSize(voters.length);
 }
 
 /**
@@ -111,16 +111,16 @@ export function listRejoinInstructions(
   excluded: readonly KnownMember[],
   via: string,
 ): string[] {
-  const named = excluded.filter(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
-  const [first, ...others] = named;
+  const namedMembers = excluded.filter(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
+  const [first, ...otherMembers] = namedMembers;
   if (first === undefined) return [];
-  const names = named.map(formatMemberName);
+  const names = namedMembers.map(formatMemberName);
   const rejoin = [
     `Before ${names.join(' or ')} is powered on, take it out of the load balancer and of clients' endpoints. It starts etcd on its old data.`,
     `Power on ${first.name} only, and run: ${suggestCommand('recover', [], { ssh: via, rejoin: first.name })}${
-      others.length === 0
+      otherMembers.length === 0
         ? ''
-        : `\n     When that has finished, do the same for ${others.map(formatMemberName).join(', then ')}.`
+        : `\n     When that has finished, do the same for ${otherMembers.map(formatMemberName).join(', then ')}.`
     }`,
   ];
   if (kind === 'kubeadm') {
@@ -141,19 +141,19 @@ export function listRejoinInstructions(
     `Or, without ssh or with a new host: stop etcd on ${first.name} and move its data directory away.` +
       `\n     Add it on ${via}: ${etcdctl} member add ${first.name} --learner --peer-urls=${first.peerUrls.join(',')}` +
       '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
-      `\n     Promote it on ${via}: ${etcdctl} member promote ID${others.length === 0 ? '' : `. Then the same for ${others.map(formatMemberName).join(' and ')}`}`,
+      `\n     Promote it on ${via}: ${etcdctl} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
   ];
 }
 
 /** Tells the operator how to continue a recovery without SSH on the hosts that are still waiting. */
 export function listStepsForOtherHosts(
   planFile: string,
-  waiting: readonly string[],
+  waitingMembers: readonly string[],
   journal: Journal,
 ): string[] {
   const { storeWords, isServing, replacedFiles } = journal;
   const { snapshot, cluster } = parseJournalPlan(journal);
-  const names = waiting.join(' and ');
+  const names = waitingMembers.join(' and ');
   const choices = {
     restoreManifests: replacedFiles && true,
     otherCluster: journal.choices.isOtherCluster || undefined,
@@ -165,7 +165,7 @@ export function listStepsForOtherHosts(
     `Copy ${planFile} to ${names}, and run on each host in turn: ${withStore(followPlan)}`,
     ...(isServing === false
       ? [
-          `Or, if ${names} ${waiting.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${withStore(dropOthers)}`,
+          `Or, if ${names} ${waitingMembers.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${withStore(dropOthers)}`,
         ]
       : []),
   ];

@@ -22,7 +22,7 @@ export function runStepOnAll(
   participants: readonly Participant[],
   runStep: RunStep,
 ): Promise<unknown> {
-  return runOnAll(session, participants, async (each) => (each.journal = await runStep(each)));
+  return runOnAll(session, participants, async (participant) => (participant.journal = await runStep(participant)));
 }
 
 /** The time after which a member with etcd's default settings gives up on a peer that does not answer. */
@@ -38,13 +38,13 @@ export async function startEtcdInTurn(
   participants: readonly Participant[],
   start: RunStep,
 ): Promise<void> {
-  const waiting = [...participants];
-  for (let isAnswering = true; isAnswering && waiting.length > 1;) {
-    const next = waiting.shift()!;
+  const waitingParticipants = [...participants];
+  for (let isAnswering = true; isAnswering && waitingParticipants.length > 1;) {
+    const next = waitingParticipants.shift()!;
     await runStepOnAll(session, [next], start);
     isAnswering = await next.run.waitForPeerPort({ host: next.journal.host, timeoutMs: PEER_TIMEOUT_MS });
   }
-  await runStepOnAll(session, waiting, start);
+  await runStepOnAll(session, waitingParticipants, start);
 }
 
 /** Applies a change to every host's journal and writes it. */
@@ -53,9 +53,9 @@ export function updateJournals(
   participants: readonly Participant[],
   change: (journal: Journal) => Partial<Journal> = () => ({}),
 ): Promise<unknown> {
-  return runOnAll(session, participants, async (each) => {
-    each.journal = await each.run.writeJournal({ ...each.journal, ...change(each.journal) });
-    each.hasJournal = true;
+  return runOnAll(session, participants, async (participant) => {
+    participant.journal = await participant.run.writeJournal({ ...participant.journal, ...change(participant.journal) });
+    participant.hasJournal = true;
   });
 }
 

@@ -272,8 +272,8 @@ async function listParticipants(
   session: Session,
   hosts: readonly MemberHost[],
   point: RestorePlan | undefined,
-  attached: AttachedFiles,
-  common: ReturnType<typeof newJournal>,
+  attachedFiles: AttachedFiles,
+  sharedFields: ReturnType<typeof newJournal>,
 ): Promise<Participant[]> {
   const memberBytes = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
   const bytes = point === undefined ? Math.max(...memberBytes) : countRestoredBytes(point.snapshot.summary);
@@ -286,12 +286,12 @@ async function listParticipants(
     point && (await createToolCheck(point.snapshot)),
   );
   return runOnAll(session, hosts, async ({ name, run, member, newHost }, at): Promise<Participant> => {
-    const isReplacing = common.choices.restoresManifests === true && newHost === undefined;
-    const own = isReplacing ? await planReplacedFiles(member, attached) : { host: member };
+    const isReplacing = sharedFields.choices.restoresManifests === true && newHost === undefined;
+    const hostFields = isReplacing ? await planReplacedFiles(member, attachedFiles) : { host: member };
     // The programs get their paths when they are installed, which is before the journal is first written.
     const journal = {
-      ...common,
-      ...own,
+      ...sharedFields,
+      ...hostFields,
       ...(newHost && { newHost }),
       tools: { restore: '', etcd: undefined },
     };
@@ -312,7 +312,7 @@ async function requireAllHostsOrConsent(
   members: InitialCluster,
   unreachable: Hosts['unreachable'],
 ): Promise<void> {
-  const listExcluded = (old: readonly KnownMember[]) => listExcludedMembers(old, members, first.journal.host);
+  const listExcluded = (oldMembers: readonly KnownMember[]) => listExcludedMembers(oldMembers, members, first.journal.host);
   await requireMembersStopped(first, listExcluded(all), unreachable);
   const missingVoters = listExcluded(last.filter(({ learner }) => !learner))
     .map(formatMemberName)

@@ -41,11 +41,11 @@ export async function decideUndo(session: Session, participants: readonly Partic
   const newest = chooseSourceIndex(participants, oldData);
   const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
   const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
-  const interrupted = participants.find(({ journal }) =>
+  const interruptedJournal = participants.find(({ journal }) =>
     ['undoing', 'undone'].includes(journal.state),
   )?.journal;
-  if (interrupted !== undefined) {
-    const { undoPlan, servedRevision = 0, undone = [] } = interrupted;
+  if (interruptedJournal !== undefined) {
+    const { undoPlan, servedRevision = 0, undone = [] } = interruptedJournal;
     // An earlier release recorded the undo before it had made the copy.
     const source = undoPlan !== undefined && !undone.includes('bump') ? participants[newest] : undefined;
     return { undoPlan, servedRevision, source, oldRevision, discardedRevisions: undefined, laterMembers: [] };
@@ -59,9 +59,9 @@ export async function decideUndo(session: Session, participants: readonly Partic
   const liveRevision = Math.max(0, ...states.map(findLiveRevision));
   const servedRevision = Math.max(
     liveRevision,
-    ...participants.map((each) => findJournalRevision(each.journal)),
+    ...participants.map((participant) => findJournalRevision(participant.journal)),
   );
-  const swappedNames = swapped.map((each) => each.journal.host.name);
+  const swappedNames = swapped.map((participant) => participant.journal.host.name);
   const undoPlan = planBump(
     { ...journal, servedRevision },
     oldData[newest],
@@ -69,7 +69,7 @@ export async function decideUndo(session: Session, participants: readonly Partic
     session.options.bumpRevision,
   );
   const { host, before = [] } = journal;
-  const running =
+  const runningNames =
     states[0]?.cluster?.members.filter(({ status }) => status !== undefined).map(({ name }) => name) ?? [];
   return {
     undoPlan,
@@ -78,7 +78,7 @@ export async function decideUndo(session: Session, participants: readonly Partic
     oldRevision,
     discardedRevisions: swapped.length === 0 ? 0 : countWritesSince(swapped[0]!.journal, liveRevision),
     laterMembers: session.isLocal
-      ? running.filter((name) => name !== host.name && !before.includes(name))
+      ? runningNames.filter((name) => name !== host.name && !before.includes(name))
       : [],
   };
 }
@@ -108,13 +108,13 @@ function countWritesSince(journal: Journal, liveRevision: number): number | unde
 
 function requireNoJoinedMember(journal: Journal, states: readonly MemberState[]): void {
   const plannedUrls = [...describeNewCluster(journal).members.values()].flat();
-  const joined = states
+  const joinedMember = states
     .flatMap(({ cluster }) => cluster?.members ?? [])
     .find(({ peerUrls }) => !peerUrls.some((url) => plannedUrls.includes(url)));
-  if (joined === undefined) return;
+  if (joinedMember === undefined) return;
   throw new RecoverError(
     'recover.still-runs',
-    `${formatMemberName(joined)} joined the cluster after the recovery, and would keep the recovered data`,
+    `${formatMemberName(joinedMember)} joined the cluster after the recovery, and would keep the recovered data`,
     {
       advice:
         'Nothing was changed. To return to an earlier state, recover all hosts from a snapshot of that time.',
@@ -140,23 +140,23 @@ function chooseRepresentativeJournal(participants: readonly Participant[]): Jour
  */
 function planBump(
   journal: Journal,
-  old: OldData | undefined,
+  oldData: OldData | undefined,
   undone: readonly string[],
   requestedBump: number | undefined,
 ): UndoPlan | undefined {
-  if (old === undefined || !mayHaveServed(journal)) return undefined;
+  if (oldData === undefined || !mayHaveServed(journal)) return undefined;
   const bumpRevision = planUndoBump({
-    oldRevision: old.revision,
+    oldRevision: oldData.revision,
     servedRevision: findJournalRevision(journal),
     recoveryBump: parseJournalPlan(journal).bumpRevision,
     requestedBump,
   });
   if (bumpRevision === 0) return undefined;
-  const voters = old.members.filter(({ learner }) => !learner);
+  const voters = oldData.members.filter(({ learner }) => !learner);
   const names = voters.map(({ name }) => name);
   if (names.toSorted().join() !== undone.toSorted().join()) return undefined;
   return {
-    revision: old.revision,
+    revision: oldData.revision,
     token: newClusterToken(`undo-${journal.id}`),
     members: formatInitialCluster(new Map(voters.map(({ name, peerUrls }) => [name, peerUrls]))),
     bumpRevision,

@@ -60,20 +60,20 @@ export async function planTools(
     });
     if (givenFile !== undefined) return [fromThisMachine(givenFile, givenTool)];
     const { tool } = host;
-    const own = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
-    if (matches(tool)) return own;
+    const ownCandidates = tool === undefined ? [] : [{ tool, install: () => host.run.keepTool(tool.path) }];
+    if (matches(tool)) return ownCandidates;
     if (donor?.tool !== undefined) {
       const { program, path: file } = donor.tool;
       return [
         { tool: donor.tool, install: () => uploadTool(host, program, receiveFile(donor.run, file)) },
-        ...own,
+        ...ownCandidates,
       ];
     }
     const isPathToolBetter = pathTool !== undefined && (tool === undefined || matches(pathTool));
-    return isPathToolBetter ? [fromThisMachine(pathTool.path, pathTool), ...own] : own;
+    return isPathToolBetter ? [fromThisMachine(pathTool.path, pathTool), ...ownCandidates] : ownCandidates;
   };
-  const lacking = hosts.filter((host) => listCandidates(host).length === 0);
-  if (lacking.length > 0) throw noToolError(session, lacking, version);
+  const hostsWithoutTool = hosts.filter((host) => listCandidates(host).length === 0);
+  if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
   return hosts.map((host) => {
     const candidates = listCandidates(host);
     if (candidates[0]!.tool !== undefined) requireCompatible(candidates[0]!.tool);
@@ -88,15 +88,15 @@ export async function planTools(
 async function installFirstWorking(
   session: Session,
   target: Target,
-  [first, ...others]: readonly Candidate[],
+  [first, ...otherCandidates]: readonly Candidate[],
 ): Promise<RestoreTool> {
   try {
     return await target.run.identifyTool(await first!.install());
   } catch (error) {
     // A program from another machine may be built for another platform.
-    if (others.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.')) throw error;
+    if (otherCandidates.length === 0 || !isKlosetError(error) || !error.code.startsWith('restore.')) throw error;
     session.report.warn(error.message);
-    return installFirstWorking(session, target, others);
+    return installFirstWorking(session, target, otherCandidates);
   }
 }
 

@@ -44,8 +44,8 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
     await removePlaintextFolders(report);
     // Talos has no SSH and no shell, so there is no host to inspect.
     if (options.distribution === 'talos' && options.undo !== true && options.check !== true)
-      return await withOpenStore(session, async (opened) =>
-        handOverToDistribution(opened, undefined, await openSource(opened)),
+      return await withOpenStore(session, async (sessionWithStore) =>
+        handOverToDistribution(sessionWithStore, undefined, await openSource(sessionWithStore)),
       );
     return await withHosts(session, (hosts) => runOnHosts(session, hosts));
   } catch (error) {
@@ -74,12 +74,12 @@ async function runOnHosts(session: Session, connected: Hosts): Promise<0 | 1> {
     adviseOnUndoFailure(session, listJournalHolders(hosts, undoing.journal!));
     throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoing.name}`);
   }
-  const interrupted = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
-  if (interrupted === undefined) return withOpenStore(session, (opened) => beginRecovery(opened, connected));
-  adviseOnRecoveryFailure(session, listJournalHolders(hosts, interrupted));
+  const interruptedJournal = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
+  if (interruptedJournal === undefined) return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
+  adviseOnRecoveryFailure(session, listJournalHolders(hosts, interruptedJournal));
   const resume = async (current: Session): Promise<0 | 1> =>
-    runRecovery(current, await resumeRecovery(current, connected, interrupted));
-  return needsStoreToResume(session, hosts, interrupted) ? withOpenStore(session, resume) : resume(session);
+    runRecovery(current, await resumeRecovery(current, connected, interruptedJournal));
+  return needsStoreToResume(session, hosts, interruptedJournal) ? withOpenStore(session, resume) : resume(session);
 }
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {

@@ -41,13 +41,13 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
   const first = participants[0]!;
   const { way, host, id, choices } = first.journal;
   const withClients = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
-  const everywhere = onAllHosts(session);
+  const hostsSuffix = onAllHosts(session);
   const toStep =
     (step: RecoveryStep): RunStep =>
     ({ run, journal }) =>
       run.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
   const runStep = (step: RecoveryStep): Promise<unknown> => runStepOnAll(session, participants, toStep(step));
-  const stop = `stop etcd${withClients.length > 0 ? ' and the control plane' : ''}${everywhere}`;
+  const stop = `stop etcd${withClients.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
 
   const saveMember: Phase[] = [
     {
@@ -64,7 +64,7 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
     },
   ];
   const startClients: Phase = {
-    what: `start the control plane${everywhere}`,
+    what: `start the control plane${hostsSuffix}`,
     act: async () => {
       const { members, revision, bumpRevision } = parseJournalPlan(first.journal);
       // While other members wait for their turn, the control plane of their hosts may still run.
@@ -79,7 +79,7 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
   return [
     ...(way === 'member' ? saveMember : []),
     {
-      what: `restore the snapshot${everywhere}, beside the old data`,
+      what: `restore the snapshot${hostsSuffix}, beside the old data`,
       act: async () => {
         await installTools(session, participants);
         await restoreSnapshotOnHosts(session, participants, point?.snapshot);
@@ -88,10 +88,10 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
     {
       what: 'restore the attached files that are missing, if any',
       act: () =>
-        runStepOnAll(session, participants, async (each) => {
-          const { run, journal } = each;
+        runStepOnAll(session, participants, async (participant) => {
+          const { run, journal } = participant;
           if (journal.done.includes('files')) return journal;
-          const { missing } = await attached.compare(each, journal);
+          const { missing } = await attached.compare(participant, journal);
           return run.putFiles({
             journal,
             attached: missing,
@@ -100,7 +100,7 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
         }),
     },
     {
-      what: way === 'member' ? `make sure that etcd is still stopped${everywhere}` : stop,
+      what: way === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stop,
       act: () => runStep('stop'),
     },
     {
@@ -111,7 +111,7 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
       what: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
       act: () => runStep('place'),
     },
-    { what: `start etcd${everywhere}`, act: () => startEtcdInTurn(session, participants, toStep('start')) },
+    { what: `start etcd${hostsSuffix}`, act: () => startEtcdInTurn(session, participants, toStep('start')) },
     { what: 'wait for etcd, and compare its hash with the snapshot', act: () => runStep('check') },
     ...(withClients.length > 0 ? [startClients] : []),
   ];
@@ -119,9 +119,9 @@ export function listRecoveryPhases(session: Session, { participants, attached, p
 
 /** Programs inside etcd's container disappear when it stops, so they are copied before anything is stopped. */
 function installTools(session: Session, participants: readonly Participant[]): Promise<unknown> {
-  return runOnAll(session, participants, async (each) => {
-    if (each.installTools === undefined) return;
-    each.journal = { ...each.journal, tools: await each.installTools() };
-    each.installTools = undefined;
+  return runOnAll(session, participants, async (participant) => {
+    if (participant.installTools === undefined) return;
+    participant.journal = { ...participant.journal, tools: await participant.installTools() };
+    participant.installTools = undefined;
   });
 }

@@ -41,8 +41,8 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   const via = requireServing(members);
   const cluster = via.state.cluster!;
   const returning: ReturningHost[] = [];
-  for (const host of inspected.filter((each) => !members.includes(each))) {
-    const entry = cluster.members.find((each) => isSameMember(each, host.member));
+  for (const host of inspected.filter((host) => !members.includes(host))) {
+    const entry = cluster.members.find((member) => isSameMember(member, host.member));
     if (host.joinState === undefined && entry?.status !== undefined && !entry.learner) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
@@ -82,7 +82,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   );
   await runPhases(session, phases);
 
-  const present = [...cluster.members, ...inspected.map(({ member }) => member)];
+  const presentMembers = [...cluster.members, ...inspected.map(({ member }) => member)];
   const checks = await verifyCluster(session, {
     hosts: [via, ...inspected.filter((host) => host !== via)].map(({ name, run, member }) => ({
       name,
@@ -90,7 +90,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       member,
     })),
     leftBehind: (via.journal?.oldMembers ?? []).filter(
-      (old) => !present.some((each) => isSameMember(each, old)),
+      (oldMember) => !presentMembers.some((presentMember) => isSameMember(presentMember, oldMember)),
     ),
     clusterName: via.journal?.choices.cluster,
     startsBackup: options.dryRun !== true,

@@ -29,31 +29,31 @@ import { type Session } from './session.ts';
  * The step `restore`. The journals are written only when every host has the data, so a failure before that leaves the
  * hosts as they were.
  *
- * @param opened undefined if the plan was made after the store was inspected, as with `--from-member`
+ * @param openedSnapshot undefined if the plan was made after the store was inspected, as with `--from-member`
  */
 export async function restoreSnapshotOnHosts(
   session: Session,
   participants: readonly Participant[],
-  opened: OpenedSnapshot | undefined,
+  openedSnapshot: OpenedSnapshot | undefined,
 ): Promise<void> {
-  const waiting = participants.filter(({ journal }) => !journal.done.includes('restore'));
-  if (waiting.length === 0) return;
-  const plan = parseJournalPlan(waiting[0]!.journal);
-  const snapshot = opened ?? (await openPlannedPoint(session, plan)).snapshot;
+  const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('restore'));
+  if (pendingParticipants.length === 0) return;
+  const plan = parseJournalPlan(pendingParticipants[0]!.journal);
+  const snapshot = openedSnapshot ?? (await openPlannedPoint(session, plan)).snapshot;
   const options = {
     token: plan.token,
     members: formatInitialCluster(plan.members),
     bumpRevision: plan.bumpRevision,
   };
   let prediction: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
-  await restoreOnHosts(session, waiting, 'ready', options, async (destinations) => {
+  await restoreOnHosts(session, pendingParticipants, 'ready', options, async (destinations) => {
     await writeSnapshot(session, snapshot, destinations);
     // The prediction is computed while the hosts run etcdutl.
     prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
     prediction.catch(() => undefined);
   });
   const predicted = await prediction;
-  await updateJournals(session, waiting, ({ done }) => ({ ...predicted, done: [...done, 'restore'] }));
+  await updateJournals(session, pendingParticipants, ({ done }) => ({ ...predicted, done: [...done, 'restore'] }));
 }
 
 /**
@@ -63,24 +63,24 @@ export async function restoreSnapshotOnHosts(
 export async function restoreOnHosts(
   session: Session,
   participants: readonly Participant[],
-  into: 'ready' | 'bumped',
+  targetFolder: 'ready' | 'bumped',
   options: NewClusterOptions,
   write: (destinations: readonly Destination[]) => Promise<void>,
 ): Promise<void> {
   const discard = ({ run, journal }: Participant): Promise<void> =>
-    run.discardPrepared({ journal, kind: into });
+    run.discardPrepared({ journal, kind: targetFolder });
   try {
-    const destinations = await runOnAll(session, participants, async (each) => {
-      await discard(each);
-      return { host: each.run, file: await each.run.placeDatabase(each.journal) };
+    const destinations = await runOnAll(session, participants, async (participant) => {
+      await discard(participant);
+      return { host: participant.run, file: await participant.run.placeDatabase(participant.journal) };
     });
     await write(destinations);
     await runOnAll(session, participants, ({ run, journal }, at) =>
       // Only a file from the store ends with a checksum. The old data of an undo is a copy of a member's database.
       run.restoreDatabase({
         journal,
-        source: { file: destinations[at]!.file, hasChecksum: into === 'ready' },
-        into,
+        source: { file: destinations[at]!.file, hasChecksum: targetFolder === 'ready' },
+        into: targetFolder,
         options,
       }),
     );
@@ -141,8 +141,8 @@ export async function saveNewestMember(
       await run.removeMemberCopy(journal).catch(() => undefined);
     }
   }
-  const waiting = participants.filter(({ journal }) => !journal.done.includes('save'));
-  await updateJournals(session, waiting, ({ done }) => ({ plan, done: [...done, 'save'] }));
+  const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('save'));
+  await updateJournals(session, pendingParticipants, ({ done }) => ({ plan, done: [...done, 'save'] }));
 }
 
 async function findNewestMember(

@@ -27,13 +27,13 @@ export function listJournalHolders(hosts: readonly Host[], { id }: Journal): Par
 }
 
 /** The step `files` is the last one that reads the store. After it, the store is opened only to compare the command with the journal. */
-export function needsStoreToResume(session: Session, hosts: readonly Host[], interrupted: Journal): boolean {
+export function needsStoreToResume(session: Session, hosts: readonly Host[], interruptedJournal: Journal): boolean {
   const { store } = session.options;
-  if (needsSnapshot(hosts, interrupted)) return true;
+  if (needsSnapshot(hosts, interruptedJournal)) return true;
   if (store === undefined) return false;
   return (
-    hash('sha256', store) !== interrupted.choices.storeAddressSha256 ||
-    !isPointAsRequested(session, interrupted)
+    hash('sha256', store) !== interruptedJournal.choices.storeAddressSha256 ||
+    !isPointAsRequested(session, interruptedJournal)
   );
 }
 
@@ -49,41 +49,41 @@ function needsSnapshot(hosts: readonly Host[], { id }: Journal): boolean {
 export async function resumeRecovery(
   session: Session,
   { hosts, unreachable }: Hosts,
-  found: Journal,
+  foundJournal: Journal,
 ): Promise<Recovery> {
-  const holders = listJournalHolders(hosts, found);
+  const holders = listJournalHolders(hosts, foundJournal);
   // With --from-member only some hosts may have received the plan.
   const planText = holders.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   const shared = {
     ...(await readMemberLists(holders[0]!)),
     ...(planText !== undefined && { plan: planText }),
   };
-  const interrupted = { ...found, ...shared };
+  const interruptedJournal = { ...foundJournal, ...shared };
   const cannotResumeError = (reason: string, advice?: string): RecoverError =>
     new RecoverError(
       'recover.under-way',
-      `the recovery of ${found.choices.cluster} that began at ${found.startedAt} was interrupted, and ${reason}`,
+      `the recovery of ${foundJournal.choices.cluster} that began at ${foundJournal.startedAt} was interrupted, and ${reason}`,
       { advice },
     );
 
-  const storeId = session.opened?.store.id ?? found.choices.store;
-  const isOtherStore = storeId !== found.choices.store;
+  const storeId = session.opened?.store.id ?? foundJournal.choices.store;
+  const isOtherStore = storeId !== foundJournal.choices.store;
   adviseOnRecoveryFailure(session, holders, isOtherStore);
   const difference = isOtherStore
-    ? `uses the store ${found.choices.store}, not ${storeId}`
-    : await findDifference(session, interrupted);
+    ? `uses the store ${foundJournal.choices.store}, not ${storeId}`
+    : await findDifference(session, interruptedJournal);
   if (difference !== undefined)
     throw cannotResumeError(
       `this command asks for a different recovery. The interrupted one ${difference}`,
       'Finish or undo that recovery first.',
     );
-  const other = hosts.find(({ journal }) =>
-    journal?.id === found.id ? journal.state === 'undone' : journal?.state === 'under way',
+  const conflictingHost = hosts.find(({ journal }) =>
+    journal?.id === foundJournal.id ? journal.state === 'undone' : journal?.state === 'under way',
   );
-  if (other !== undefined) throw cannotResumeError(`${other.name} has since undone it or begun another one`);
+  if (conflictingHost !== undefined) throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
 
   const plan =
-    planText !== undefined && needsSnapshot(hosts, found) ? parseJournalPlan(interrupted) : undefined;
+    planText !== undefined && needsSnapshot(hosts, foundJournal) ? parseJournalPlan(interruptedJournal) : undefined;
   const point =
     plan &&
     (await assessRestorePoint(session, await openPlannedPoint(session, plan), {
@@ -91,13 +91,13 @@ export async function resumeRecovery(
       bumpRevision: plan.bumpRevision,
       isBumpFixed: true,
     }));
-  const attached = new AttachedFiles(session, point?.snapshot);
-  const { members } = describeNewCluster(interrupted);
+  const attachedFiles = new AttachedFiles(session, point?.snapshot);
+  const { members } = describeNewCluster(interruptedJournal);
   const participants = await runOnAll(session, hosts, async (host): Promise<Participant> => {
     const holder = holders.find(({ name }) => name === host.name);
     const journal =
       holder === undefined
-        ? await createLateJournal(host, interrupted, attached)
+        ? await createLateJournal(host, interruptedJournal, attachedFiles)
         : { ...holder.journal, ...shared };
     if (!members.has(journal.host.name))
       throw cannotResumeError(`${host.name} is not part of it`, `Remove ${host.name} from --ssh.`);
@@ -113,29 +113,29 @@ export async function resumeRecovery(
     };
     return { ...participant, installTools };
   });
-  const absent = [...members.keys()].filter(
+  const absentMembers = [...members.keys()].filter(
     (name) => !participants.some(({ journal }) => journal.host.name === name),
   );
-  if (!session.isLocal && absent.length > 0) {
+  if (!session.isLocal && absentMembers.length > 0) {
     const reasons = unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}\n`).join('');
     throw cannotResumeError(
-      `it needs ${formatNameList(absent)}`,
+      `it needs ${formatNameList(absentMembers)}`,
       `${reasons}Name all of its hosts in --ssh. If one is permanently lost, undo with --drop-other-members, then recover without it.`,
     );
   }
   return {
     participants,
     unreachable,
-    attached,
+    attached: attachedFiles,
     point,
     isResumed: true,
-    lastMembers: interrupted.oldMembers ?? [],
+    lastMembers: interruptedJournal.oldMembers ?? [],
     warnings: point?.warnings ?? [],
     lines:
       planText === undefined
         ? []
         : [
-            `Restore point: ${point === undefined ? `revision ${formatCount(parseJournalPlan(interrupted).revision)}` : formatRestorePoint(point)}.`,
+            `Restore point: ${point === undefined ? `revision ${formatCount(parseJournalPlan(interruptedJournal).revision)}` : formatRestorePoint(point)}.`,
           ],
   };
 }
@@ -143,8 +143,8 @@ export async function resumeRecovery(
 /** Returns the journal of a host that the interruption kept from getting one. */
 async function createLateJournal(
   host: Host,
-  interrupted: Journal,
-  attached: AttachedFiles,
+  interruptedJournal: Journal,
+  attachedFiles: AttachedFiles,
 ): Promise<Journal> {
   if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
   const {
@@ -160,8 +160,8 @@ async function createLateJournal(
     nextSteps,
     tools,
     state,
-  } = interrupted;
-  const common = {
+  } = interruptedJournal;
+  const sharedFields = {
     format,
     id,
     startedAt,
@@ -177,18 +177,18 @@ async function createLateJournal(
     done: [],
   };
   if (host.member !== undefined) {
-    const own =
+    const hostFields =
       choices.restoresManifests === true
-        ? await planReplacedFiles(host.member, attached)
+        ? await planReplacedFiles(host.member, attachedFiles)
         : { host: host.member };
-    return { ...common, ...own };
+    return { ...sharedFields, ...hostFields };
   }
-  const peerUrls = describeNewCluster(interrupted).members.get(host.hostname);
-  const { member, newHost } = await attached.planBlankHost(
+  const peerUrls = describeNewCluster(interruptedJournal).members.get(host.hostname);
+  const { member, newHost } = await attachedFiles.planBlankHost(
     host,
     peerUrls === undefined ? [] : [parsePeerAddress(peerUrls)],
   );
-  return { ...common, host: member, newHost };
+  return { ...sharedFields, host: member, newHost };
 }
 
 /** Returns the member lists that the journal of an earlier release lacks. */
@@ -224,7 +224,7 @@ async function findDifference(session: Session, journal: Journal): Promise<strin
     ['--restore-manifests', options.restoreManifests, choices.restoresManifests ?? false],
   ] as const;
   const [flag] =
-    recordedOptions.find(([, given, recorded]) => given !== undefined && given !== recorded) ?? [];
+    recordedOptions.find(([, givenValue, recordedValue]) => givenValue !== undefined && givenValue !== recordedValue) ?? [];
   return flag && `began with another value of ${flag}`;
 }
 

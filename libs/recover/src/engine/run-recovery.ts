@@ -118,12 +118,12 @@ function describeRecovery(
     restoredRevision: plan === undefined ? null : plan.revision + plan.bumpRevision,
     warnings,
     resumed: isResumed,
-    hosts: participants.map(({ name, journal: own }) => ({
+    hosts: participants.map(({ name, journal: hostJournal }) => ({
       host: name,
-      member: own.host.name,
-      peerUrls: own.host.peerUrls,
-      blank: own.newHost !== undefined,
-      oldData: oldDataFolder(own),
+      member: hostJournal.host.name,
+      peerUrls: hostJournal.host.peerUrls,
+      blank: hostJournal.newHost !== undefined,
+      oldData: oldDataFolder(hostJournal),
     })),
     unreachable,
     leftBehind: excluded.map(formatMemberName),
@@ -151,13 +151,13 @@ async function formatPlan(
           `The revision is bumped by ${formatCount(plan.bumpRevision)}, so the cluster starts at revision ${formatCount(plan.revision + plan.bumpRevision)}.`,
         ]),
   ];
-  for (const each of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
-    const { newHost } = each.journal;
-    const comparison = await attached.compare(each, each.journal);
+  for (const participant of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
+    const { newHost } = participant.journal;
+    const comparison = await attached.compare(participant, participant.journal);
     if (newHost === undefined) lines.push(...comparison.lines);
     else {
       lines.push(
-        `${each.name} is blank and becomes the control-plane node ${newHost.name} at ${newHost.address}, with new certificates and ` +
+        `${participant.name} is blank and becomes the control-plane node ${newHost.name} at ${newHost.address}, with new certificates and ` +
           `${plural(comparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
         ...comparison.lines.slice(1),
       );
@@ -184,19 +184,19 @@ function listNextSteps(
 ): string[] {
   const { name, journal } = recovery.participants[0]!;
   const { host, alarms = [], isServing } = journal;
-  const waiting = listWaitingMembers(session, journal);
+  const waitingMembers = listWaitingMembers(session, journal);
   const hasReplacedHosts =
-    excluded.length > 0 && recovery.participants.some((each) => each.journal.newHost !== undefined);
-  const excludedNames = excluded.map((member) => member.name).filter((each) => each !== '');
+    excluded.length > 0 && recovery.participants.some((participant) => participant.journal.newHost !== undefined);
+  const excludedNames = excluded.map((member) => member.name).filter((memberName) => memberName !== '');
   return [
-    ...(waiting.length === 0 ? [] : listStepsForOtherHosts(planFile!, waiting, journal)),
+    ...(waitingMembers.length === 0 ? [] : listStepsForOtherHosts(planFile!, waitingMembers, journal)),
     // Alarms cannot be disarmed before etcd serves.
     ...(isServing === false || alarms.length === 0
       ? []
       : [
           `Review the restored alarms (${alarms.join(', ')}) with \`etcdctl alarm list\`, then run \`etcdctl alarm disarm\`. Add --user root if authentication is enabled.`,
         ]),
-    ...(waiting.length > 0
+    ...(waitingMembers.length > 0
       ? [`When all hosts are recovered, check the cluster: ${suggestForSameHosts(session, { check: true })}`]
       : []),
     ...(hasReplacedHosts
@@ -204,7 +204,7 @@ function listNextSteps(
           `If the old hosts are gone for good, remove their nodes: kubectl delete node ${excludedNames.join(' ')}`,
         ]
       : []),
-    ...(waiting.length > 0 ? [] : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
+    ...(waitingMembers.length > 0 ? [] : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
     ...(journal.nextSteps ?? []),
     `To undo the recovery: ${suggestForSameHosts(session, { undo: true })}`,
     `When the cluster has worked for some days, delete the old data in ${oldDataFolder(journal)}${session.isLocal ? '' : ' on each host'}.`,

@@ -72,7 +72,7 @@ export interface RecoverRequest {
     readonly passphraseFile: readonly string[];
   };
   /** Opens the store for the duration of `work`. */
-  readonly withStore: <Result>(work: (opened: OwnerStore) => Promise<Result>) => Promise<Result>;
+  readonly withStore: <Result>(work: (store: OwnerStore) => Promise<Result>) => Promise<Result>;
   /** Shows the plan, and rejects unless the operator confirms it. */
   readonly confirm: (plan: string) => Promise<void>;
   /** Undefined without a terminal. */
@@ -128,5 +128,5 @@ export function withOpenStore<Result>(
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
   if (session.opened !== undefined) return work(session);
-  return session.withStore((opened) => work({ ...session, opened, requireStore: () => opened }));
+  return session.withStore((store) => work({ ...session, opened: store, requireStore: () => store }));
 }

@@ -51,7 +51,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
 
   const names = participants.map(({ name }) => name);
   // Without SSH, the other hosts are undone by their own commands.
-  const absent = isLocal ? [] : listAbsentMembers(hosts, participants, last);
+  const absentMembers = isLocal ? [] : listAbsentMembers(hosts, participants, last);
   const phases = await listUndoPhases(session, participants, undo);
   const text = [
     `This undoes the recovery of ${last.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
@@ -61,14 +61,14 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
           `Undo it on ${formatNameList(undo.laterMembers)} first: they joined later and still serve the restored data.`,
         ]),
     ...unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}`),
-    ...(absent.length === 0
+    ...(absentMembers.length === 0
       ? []
       : [
-          `${formatNameList(absent)} keep the recovered data. Keep them off, or they can form a second cluster.`,
+          `${formatNameList(absentMembers)} keep the recovered data. Keep them off, or they can form a second cluster.`,
         ]),
     formatPhases(session, phases),
   ];
-  requireConsentToExclude(session, absent);
+  requireConsentToExclude(session, absentMembers);
   const document = { undone: last.id, hosts: names, unreachable };
   await confirmPlan(session, text.join('\n'), { ...document, steps: phases.map(({ what }) => what) });
   adviseOnUndoFailure(session, participants);
@@ -120,7 +120,7 @@ async function listUndoPhases(
 ): Promise<Phase[]> {
   const first = participants[0]!;
   const { host, id, choices } = first.journal;
-  const everywhere = onAllHosts(session);
+  const hostsSuffix = onAllHosts(session);
   const toStep =
     (step: UndoStep): RunStep =>
     ({ run, journal }) =>
@@ -131,17 +131,17 @@ async function listUndoPhases(
     participants.map(({ run, journal }) => run.listRestoredFiles(journal.id)),
   );
   const copy: Phase = {
-    what: `restore a copy of the old data of ${undo.source?.name}${everywhere}, at revision ${formatCount(revision)}`,
+    what: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(revision)}`,
     act: () => copyPreRecoveryData(session, participants, undo),
   };
   const stop: Phase = {
-    what: `stop etcd and the control plane${everywhere}`,
+    what: `stop etcd and the control plane${hostsSuffix}`,
     act: async () => {
       const { undoPlan, servedRevision } = undo;
-      const waiting = participants.filter(
+      const pendingParticipants = participants.filter(
         ({ journal }) => undo.source !== undefined || !['undoing', 'undone'].includes(journal.state),
       );
-      await updateJournals(session, waiting, () => ({
+      await updateJournals(session, pendingParticipants, () => ({
         undoPlan,
         servedRevision,
         state: 'undoing',
@@ -163,7 +163,7 @@ async function listUndoPhases(
     },
     ...(restoredFiles.flat().length > 0 ? [{ what: REMOVE_FILES, act: () => runStep('files') }] : []),
     {
-      what: `start etcd and the control plane${everywhere}`,
+      what: `start etcd and the control plane${hostsSuffix}`,
       act: async () => {
         await startEtcdInTurn(session, participants, toStep('start'));
         if (undo.undoPlan !== undefined) await first.run.deleteStaleLeases({ host, revision });
@@ -209,10 +209,10 @@ function listAbsentMembers(
   last: Journal,
 ): string[] {
   // Before anything is stopped, a host without the journal has not been touched.
-  const reached = participants.some(({ journal }) => journal.done.includes('stop'))
+  const affectedMembers = participants.some(({ journal }) => journal.done.includes('stop'))
     ? participants.map(({ journal }) => journal.host.name)
     : hosts.flatMap(({ member }) => member?.name ?? []);
-  return [...describeNewCluster(last).members.keys()].filter((name) => !reached.includes(name));
+  return [...describeNewCluster(last).members.keys()].filter((name) => !affectedMembers.includes(name));
 }
 
 function describeDiscardedWrites(revisions: number | undefined): string {

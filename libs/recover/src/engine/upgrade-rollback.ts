@@ -43,7 +43,7 @@ export async function compareKubernetesVersions(
   session: Session,
   hosts: readonly MemberHost[],
   snapshot: OpenedSnapshot,
-  attached: AttachedFiles,
+  attachedFiles: AttachedFiles,
   rollbackCommand: string,
 ): Promise<VersionFindings> {
   const isRollback = session.options.restoreManifests === true;
@@ -55,7 +55,7 @@ export async function compareKubernetesVersions(
     hosts.filter(({ kubernetes }) => ![undefined, version].includes(kubernetes.controlPlaneVersion));
   const dataVersion = await readVersionInData(snapshot, session.signal);
   const needsFiles = isRollback || dataVersion === undefined || listDiffering(dataVersion).length > 0;
-  const set = needsFiles ? await attached.readHostFiles('earlier') : undefined;
+  const set = needsFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
   const filesVersion = findControlPlaneVersion(selectFiles(set?.files ?? []).map(({ bytes }) => bytes));
   const version = dataVersion ?? filesVersion;
   const obstacle = findObstacle(hosts, set, version, filesVersion);
@@ -66,11 +66,11 @@ export async function compareKubernetesVersions(
     });
   }
   if (version === undefined) return NO_FINDINGS;
-  const differing = listDiffering(version);
-  const difference = `the restore point is from Kubernetes ${version}, but ${describeVersions(differing, 'controlPlaneVersion')}`;
+  const differingHosts = listDiffering(version);
+  const difference = `the restore point is from Kubernetes ${version}, but ${describeVersions(differingHosts, 'controlPlaneVersion')}`;
   const kubeletSteps = listKubeletSteps(hosts, version);
   if (!isRollback) {
-    if (differing.length === 0) return { warnings: [], lines: kubeletSteps, next: kubeletSteps };
+    if (differingHosts.length === 0) return { warnings: [], lines: kubeletSteps, next: kubeletSteps };
     const remedy =
       obstacle === undefined
         ? `To roll the control plane back as well, run: ${rollbackCommand}`
@@ -82,13 +82,13 @@ export async function compareKubernetesVersions(
   }
   return {
     warnings:
-      differing.length > 0
+      differingHosts.length > 0
         ? []
         : [
             `the hosts already have the restore point's Kubernetes version, ${version}. To roll an upgrade back, choose a restore point from before it`,
           ],
     lines: [
-      ...(differing.length === 0
+      ...(differingHosts.length === 0
         ? []
         : [
             `This rolls the control plane back: ${difference}. The hosts must have or be able to pull the images of ${version}.`,
@@ -111,14 +111,14 @@ export async function compareKubernetesVersions(
 /** Returns the host's part of a journal for `--restore-manifests`. A manifest that the host has lost is added to its member. */
 export async function planReplacedFiles(
   member: RecoverableMember,
-  attached: AttachedFiles,
+  attachedFiles: AttachedFiles,
 ): Promise<Pick<Journal, 'host' | 'replacedFiles'>> {
   const folder = member.manifestFolder ?? path.posix.dirname(member.manifests.at(-1)!);
   const manifests = [...member.manifests];
-  const replacedFiles = selectFiles((await attached.readHostFiles('earlier'))!.files).map(({ name }) => {
+  const replacedFiles = selectFiles((await attachedFiles.readHostFiles('earlier'))!.files).map(({ name }) => {
     if (name === KUBELET_CONFIG) return `/${name}`;
     const fileName = path.posix.basename(name);
-    const manifest = manifests.find((each) => path.posix.basename(each) === fileName);
+    const manifest = manifests.find((manifest) => path.posix.basename(manifest) === fileName);
     if (manifest !== undefined) return manifest;
     manifests.unshift(path.posix.join(folder, fileName));
     return manifests[0]!;
@@ -129,10 +129,10 @@ export async function planReplacedFiles(
 /** Returns the content of a journal's `replacedFiles`, adapted to the name and address of its host. */
 export async function readReplacements(
   { host, replacedFiles }: Journal,
-  attached: AttachedFiles,
+  attachedFiles: AttachedFiles,
 ): Promise<Uint8Array[]> {
   if (replacedFiles === undefined) return [];
-  const { files, origin } = (await attached.readHostFiles('earlier'))!;
+  const { files, origin } = (await attachedFiles.readHostFiles('earlier'))!;
   const identity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
   const adapted = adaptFilesToNewHost(selectFiles(files), origin!, identity).files;
   return replacedFiles.map(
@@ -151,8 +151,8 @@ function findObstacle(
   version: string | undefined,
   filesVersion: string | undefined,
 ): string | undefined {
-  const other = hosts.find(({ member }) => member.kind !== 'kubeadm');
-  if (other !== undefined) return `${other.name} does not run etcd as a static pod of kubeadm`;
+  const nonKubeadmHost = hosts.find(({ member }) => member.kind !== 'kubeadm');
+  if (nonKubeadmHost !== undefined) return `${nonKubeadmHost.name} does not run etcd as a static pod of kubeadm`;
   if (set?.origin === undefined || filesVersion === undefined)
     return 'no snapshot up to the restore point has the manifests of a kubeadm host attached';
   return filesVersion === version
@@ -199,21 +199,21 @@ function describeVersions(
 
 function listKubeletSteps(hosts: readonly MemberHost[], version: string): string[] {
   const toMinor = (text: string): string => text.replace(/\.\d+$/, '');
-  const newer = hosts.filter(
+  const newerHosts = hosts.filter(
     ({ kubernetes: { kubeletVersion } }) =>
       compareVersions(toMinor(kubeletVersion ?? version), toMinor(version)) > 0,
   );
-  if (newer.length === 0) return [];
+  if (newerHosts.length === 0) return [];
   return [
-    `A kubelet must not be newer than the API server, but ${describeVersions(newer, 'kubeletVersion')}. Install kubelet and kubeadm ${version} there, then run \`systemctl restart kubelet\`.`,
+    `A kubelet must not be newer than the API server, but ${describeVersions(newerHosts, 'kubeletVersion')}. Install kubelet and kubeadm ${version} there, then run \`systemctl restart kubelet\`.`,
   ];
 }
 
 function describeNewerEtcd(hosts: readonly MemberHost[], backupVersion: string | undefined): string[] {
-  const newer = hosts.filter(({ member }) => parseMinor(member.version) > parseMinor(backupVersion));
-  if (backupVersion === undefined || newer.length === 0) return [];
+  const newerHosts = hosts.filter(({ member }) => parseMinor(member.version) > parseMinor(backupVersion));
+  if (backupVersion === undefined || newerHosts.length === 0) return [];
   return [
-    `etcd stays at ${newer[0]!.member.version!} on ${formatNameList(newer.map(({ name }) => name))}. It reads the backup of etcd ${backupVersion}, so you need not change it. ` +
+    `etcd stays at ${newerHosts[0]!.member.version!} on ${formatNameList(newerHosts.map(({ name }) => name))}. It reads the backup of etcd ${backupVersion}, so you need not change it. ` +
       'If that etcd does not start, cancel, and first put the old image into its manifest. --undo cannot start the newer data under that image.',
   ];
 }

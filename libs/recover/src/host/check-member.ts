@@ -45,20 +45,20 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
     onTimeout: () => Promise.reject(notServingError(`etcd did not start on ${host.name}`)),
     signal,
   });
-  const others = [...members].filter(([name]) => name !== host.name);
-  const { recovered, unknown } = await findRecoveredMembers(context, journal, others);
-  const left = others.map(([name]) => name).filter((name) => !recovered.includes(name));
+  const otherMembers = [...members].filter(([name]) => name !== host.name);
+  const { recovered, unknown } = await findRecoveredMembers(context, journal, otherMembers);
+  const unrecoveredNames = otherMembers.map(([name]) => name).filter((name) => !recovered.includes(name));
   // A member whose cluster is unknown may already be recovered, unless this host is the first.
   const recoveredCount = recovered.length + (madeOn === host.name ? 0 : unknown.length);
   if (recoveredCount + 1 < quorum) {
     report.note(
-      `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${left.join(' and ')} next. ` +
+      `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${unrecoveredNames.join(' and ')} next. ` +
         'The host that completes the quorum compares the data with the snapshot',
     );
     return { before: [], isServing: false };
   }
   const client = await connectToMember(context, journal, {
-    retryTimeoutMs: others.length === 0 ? START_MS : ELECTION_MS,
+    retryTimeoutMs: otherMembers.length === 0 ? START_MS : ELECTION_MS,
     others: true,
   });
   if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
@@ -69,7 +69,7 @@ export async function checkMember(context: HostContext, journal: Journal): Promi
     );
     return { before: [] };
   }
-  if (others.length === 0) throw notServingError(`etcd is running but not serving: ${client.message}`);
+  if (otherMembers.length === 0) throw notServingError(`etcd is running but not serving: ${client.message}`);
   report.warn(
     `etcd is running here but not serving yet. Of the other members, ${recovered.length} are recovered and ${unknown.length} did not report their cluster. If they are all recovered, read the log of etcd`,
   );
@@ -94,15 +94,15 @@ export async function checkRestoredMember(context: HostContext, journal: Journal
     return { before };
   }
   try {
-    const known = await client.members();
-    const own = known.find((member) => isSameMember(member, host));
-    if (own === undefined)
+    const listedMembers = await client.members();
+    const ownMember = listedMembers.find((member) => isSameMember(member, host));
+    if (ownMember === undefined)
       throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
-    if (expected !== undefined) await compareWithSnapshot(client, own, expected, context);
+    if (expected !== undefined) await compareWithSnapshot(client, ownMember, expected, context);
     return {
       before,
       isServing: true,
-      alarms: await disarmRestoredAlarms(client, known, alarms, context.report),
+      alarms: await disarmRestoredAlarms(client, listedMembers, alarms, context.report),
     };
   } finally {
     client.close();
@@ -115,20 +115,20 @@ export async function checkRestoredMember(context: HostContext, journal: Journal
 async function findRecoveredMembers(
   { files }: HostContext,
   { host, plan }: Journal,
-  others: readonly (readonly [name: string, peerUrls: readonly string[]])[],
+  otherMembers: readonly (readonly [name: string, peerUrls: readonly string[]])[],
 ): Promise<{ readonly recovered: readonly string[]; readonly unknown: readonly string[] }> {
   const tls = resolveTlsPaths(files, host.tls);
-  const own = await fetchPeerCluster(parseJournalPlan({ plan }).members.get(host.name)!, tls);
+  const ownCluster = await fetchPeerCluster(parseJournalPlan({ plan }).members.get(host.name)!, tls);
   const answers = await Promise.all(
-    others.map(async ([name, urls]) => {
-      const found = await fetchPeerCluster(urls, tls);
-      if (own === undefined || found === undefined)
+    otherMembers.map(async ([name, urls]) => {
+      const peerCluster = await fetchPeerCluster(urls, tls);
+      if (ownCluster === undefined || peerCluster === undefined)
         return { name, is: (await isListening(urls)) ? 'unknown' : 'off' };
-      return { name, is: found.clusterId === own.clusterId ? 'recovered' : 'old' };
+      return { name, is: peerCluster.clusterId === ownCluster.clusterId ? 'recovered' : 'old' };
     }),
   );
-  const namesWithState = (is: string): string[] =>
-    answers.flatMap((each) => (each.is === is ? [each.name] : []));
+  const namesWithState = (state: string): string[] =>
+    answers.flatMap((answer) => (answer.is === state ? [answer.name] : []));
   return { recovered: namesWithState('recovered'), unknown: namesWithState('unknown') };
 }
 
@@ -138,15 +138,15 @@ async function verifyServingMember(
   context: HostContext,
 ): Promise<Partial<Journal>> {
   try {
-    const known = await client.members();
-    const own = known.find(({ name }) => name === host.name);
-    if (expected !== undefined && own !== undefined)
-      await compareWithSnapshot(client, own, expected, context);
+    const listedMembers = await client.members();
+    const ownMember = listedMembers.find(({ name }) => name === host.name);
+    if (expected !== undefined && ownMember !== undefined)
+      await compareWithSnapshot(client, ownMember, expected, context);
     // A member has client URLs only once it has started.
-    const started = known.filter(({ name, clientUrls }) => name !== host.name && clientUrls.length > 0);
-    if (own !== undefined && started.length > 0) await compareWithOtherMembers(client, own, started, context);
-    const left = await disarmRestoredAlarms(client, known, alarms, context.report);
-    return { before: started.map(({ name }) => name), isServing: true, alarms: left };
+    const started = listedMembers.filter(({ name, clientUrls }) => name !== host.name && clientUrls.length > 0);
+    if (ownMember !== undefined && started.length > 0) await compareWithOtherMembers(client, ownMember, started, context);
+    const remainingAlarms = await disarmRestoredAlarms(client, listedMembers, alarms, context.report);
+    return { before: started.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
   } finally {
     client.close();
   }
@@ -208,8 +208,8 @@ async function compareWithSnapshot(
     throw error;
   });
   if (answer === undefined || answer instanceof EtcdError) {
-    const why = answer?.message ?? 'clients have already written to it';
-    report.warn(`the data in etcd could not be compared with the snapshot: ${why}`);
+    const reason = answer?.message ?? 'clients have already written to it';
+    report.warn(`the data in etcd could not be compared with the snapshot: ${reason}`);
     return;
   }
   if (answer.hash !== expected.hash) {
@@ -233,21 +233,21 @@ async function compareWithSnapshot(
  */
 async function compareWithOtherMembers(
   client: EtcdClient,
-  own: Member,
-  others: readonly Member[],
+  ownMember: Member,
+  otherMembers: readonly Member[],
   { report }: HostContext,
 ): Promise<void> {
-  const equal = [own.name];
+  const equal = [ownMember.name];
   try {
-    const { hash, revision, compactRevision } = await client.hashKV(own, 0n);
+    const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
     const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
-    for (const member of others) {
+    for (const member of otherMembers) {
       const answer = await fetchHashAtRevision(client, member, point);
       if (answer === undefined) continue;
       if (answer.hash !== hash) {
         throw new RecoverError(
           'recover.not-equal',
-          `${member.name} and ${own.name} have different data: their HashKV at revision ${revision} is ${answer.hash} and ${hash}`,
+          `${member.name} and ${ownMember.name} have different data: their HashKV at revision ${revision} is ${answer.hash} and ${hash}`,
           {
             advice: `Check the disks of both hosts. Then recover ${member.name} again, or rejoin it with --rejoin.`,
           },
@@ -274,7 +274,7 @@ export async function fetchHashAtRevision(
 ): Promise<MemberHash | undefined> {
   const now = await client.hashKV(member, 0n);
   if (now.revision === BigInt(revision)) return now;
-  const then = await client.hashKV(member, BigInt(revision));
+  const memberHash = await client.hashKV(member, BigInt(revision));
   // etcd reports -1 if it has never compacted.
-  return Math.max(0, Number(then.compactRevision)) === compactRevision ? then : undefined;
+  return Math.max(0, Number(memberHash.compactRevision)) === compactRevision ? memberHash : undefined;
 }

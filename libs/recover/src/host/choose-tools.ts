@@ -32,8 +32,8 @@ interface RestoreTools {
   readonly inImage: EtcdTool | undefined;
 }
 
-function selectRestoreTool(all: readonly EtcdTool[], version: string | undefined): RestoreTools {
-  const tools = all.filter(canRestore);
+function selectRestoreTool(allTools: readonly EtcdTool[], version: string | undefined): RestoreTools {
+  const tools = allTools.filter(canRestore);
   return {
     tool: selectBestTool(tools.filter(isNotFromImage), version),
     inImage: selectBestTool(
@@ -60,19 +60,19 @@ export async function findHostTools(
   snapshot: string | undefined,
 ): Promise<HostTools> {
   const version = snapshot ?? member.version;
-  const choose = (all: readonly EtcdTool[]) => ({
-    ...selectRestoreTool(all, version),
+  const choose = (allTools: readonly EtcdTool[]) => ({
+    ...selectRestoreTool(allTools, version),
     etcd: selectBestTool(
-      all.filter((tool) => tool.program === 'etcd' && isNotFromImage(tool)),
+      allTools.filter((tool) => tool.program === 'etcd' && isNotFromImage(tool)),
       member.version,
     ),
   });
-  const all = await findTools(files, member.dataDir);
-  const first = choose(all);
+  const allTools = await findTools(files, member.dataDir);
+  const first = choose(allTools);
   const fits = isSameMinor(first.tool?.version, version) && isSameMinor(first.etcd?.version, member.version);
   const { tool, etcd, inImage } = fits
     ? first
-    : choose([...all, ...(await copyToolsOfImage(files, member.image))]);
+    : choose([...allTools, ...(await copyToolsOfImage(files, member.image))]);
   return { restore: tool?.path, etcd: etcd?.path, inImage };
 }
 
@@ -183,8 +183,8 @@ export function selectBestTool(
   // Order: the nearest minor version, with older ones last; the host's own program; etcdutl before etcdctl;
   // the newest patch.
   const versionDistance = (tool: EtcdTool): number => {
-    const by = parseMinor(tool.version) - requiredMinor;
-    return by < 0 ? 1000 - by : by;
+    const minorDifference = parseMinor(tool.version) - requiredMinor;
+    return minorDifference < 0 ? 1000 - minorDifference : minorDifference;
   };
   return [...tools].sort(
     (a, b) =>

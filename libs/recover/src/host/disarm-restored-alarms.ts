@@ -26,14 +26,14 @@ export async function disarmRestoredAlarms(
         'the restored NOSPACE alarm is disarmed, so etcd accepts writes. Unless the old database was only fragmented, raise --quota-backend-bytes',
       );
     }
-    const left = restored.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
-    if (left.includes('CORRUPT')) {
+    const remainingAlarms = restored.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
+    if (remainingAlarms.includes('CORRUPT')) {
       report.warn(
         'the CORRUPT alarm was restored with the data, so etcd rejects almost every request. All members now have the same data. ' +
           'If the restore point was verified, or you trust it, run `etcdctl alarm disarm`. Otherwise run `recover --undo` and recover from an older snapshot',
       );
     }
-    return left;
+    return remainingAlarms;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     report.warn(`the restored alarms could not be disarmed: ${error.message}`);

@@ -29,14 +29,14 @@ export async function checkEtcd(
   context: HostContext,
   { host, others, leftBehind }: EtcdCheckRequest,
 ): Promise<EtcdCheck> {
-  const known = [...others, ...leftBehind];
+  const knownMembers = [...others, ...leftBehind];
   const client = await connectToMember(context, { host }, { retryTimeoutMs: 0, others: true });
   if (client instanceof EtcdError) return { check: describeFailure(client) };
   try {
     const { clusterId } = client;
     const tls = resolveTlsPaths(context.files, host.tls);
-    const answers = await Promise.all(known.map(({ peerUrls }) => fetchPeerCluster(peerUrls, tls)));
-    const strangers = known
+    const answers = await Promise.all(knownMembers.map(({ peerUrls }) => fetchPeerCluster(peerUrls, tls)));
+    const strangers = knownMembers
       .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
       .map(formatMemberName);
     const otherNames = others.map(({ name }) => name);
@@ -63,14 +63,14 @@ export async function compareMembers(
 ): Promise<Check> {
   const voters = (await client.members()).filter(({ isLearner }) => !isLearner);
   const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
-  const silent = voters.filter((_, at) => statuses[at] === undefined);
-  if (silent.length > 0) {
-    const names = silent.map(({ name, peerUrls }) => name || peerUrls.join(','));
+  const silentVoters = voters.filter((_, at) => statuses[at] === undefined);
+  if (silentVoters.length > 0) {
+    const names = silentVoters.map(({ name, peerUrls }) => name || peerUrls.join(','));
     return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
   }
-  const own = voters.find(({ name }) => name === ownName);
-  const outsider = [ownName, ...otherNames].find((each) => !voters.some(({ name }) => name === each));
-  if (own === undefined || outsider !== undefined)
+  const ownMember = voters.find(({ name }) => name === ownName);
+  const outsider = [ownName, ...otherNames].find((memberName) => !voters.some(({ name }) => name === memberName));
+  if (ownMember === undefined || outsider !== undefined)
     return failedCheck(`${outsider!} is not a voting member`, 'See `etcdctl member list`.');
   const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
   if (alarms.length > 0) {
@@ -79,15 +79,15 @@ export async function compareMembers(
       'Remove the cause, then run `etcdctl alarm disarm`.',
     );
   }
-  const { hash, revision, compactRevision } = await client.hashKV(own, 0n);
+  const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
   const point = { revision: Number(revision), compactRevision: Math.max(0, Number(compactRevision)) };
-  for (const member of voters.filter((each) => each !== own)) {
+  for (const member of voters.filter((voter) => voter !== ownMember)) {
     const answer = await fetchHashAtRevision(client, member, point);
     if (answer === undefined)
       return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
     if (answer.hash !== hash) {
       return failedCheck(
-        `${member.name} and ${own.name} have different hashes at revision ${revision}`,
+        `${member.name} and ${ownMember.name} have different hashes at revision ${revision}`,
         'Check the disks of both hosts, then recover the cluster again.',
       );
     }

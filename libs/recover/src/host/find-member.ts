@@ -62,7 +62,7 @@ export async function findMember(
   const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;
   const settings = { name, initialAdvertisePeerUrls, dataDir };
   const questions = missing
-    .map((each) => MISSING[each])
+    .map((setting) => MISSING[setting])
     .filter(({ option }) => settings[option] === undefined);
   for (const { option, question } of questions) {
     settings[option] = (await ask?.(question))?.trim() || undefined;

@@ -52,21 +52,21 @@ export async function stopEtcdAndControlPlane({
   if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
   const heldManifests = member.manifests.map((manifest) => heldManifestPath(files, member, manifest));
   const start = Date.now();
-  let running: string[] = [];
+  let runningProcesses: string[] = [];
   const hasStopped = async (): Promise<boolean> => {
     // The first round only looks. The pause after it lets the kubelet notice that the manifests are gone.
-    if (running.length > 0)
+    if (runningProcesses.length > 0)
       await terminateStaticPodProcesses(files, heldManifests, Date.now() > start + ETCD_GRACE_MS);
     const users = await describeProcessesUsing(files, await listDatabaseFiles(files, member));
-    running = [...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))])];
-    if (running.length > 0) report?.waitingFor(`${running.join(', ')} must stop`);
-    return running.length === 0;
+    runningProcesses = [...new Set([...users, ...(await describeProcessesStartedFrom(files, heldManifests))])];
+    if (runningProcesses.length > 0) report?.waitingFor(`${runningProcesses.join(', ')} must stop`);
+    return runningProcesses.length === 0;
   };
   await pollUntil(hasStopped, {
     intervalMs: POLL_MS,
     timeoutMs: STOP_MS,
     onTimeout: () => {
-      throw new RecoverError('recover.still-runs', `${running.join(', ')} did not stop`, {
+      throw new RecoverError('recover.still-runs', `${runningProcesses.join(', ')} did not stop`, {
         advice: 'Stop it.',
       });
     },
@@ -103,8 +103,8 @@ async function terminateStaticPodProcesses(
  */
 async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMember): Promise<string[]> {
   const { here } = resolveHostPath(files, dataDir);
-  const own = (await readdir(here).catch(() => [])).filter((name) => name.startsWith(OWN_PREFIX));
-  return ['', ...own].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
+  const ownNames = (await readdir(here).catch(() => [])).filter((name) => name.startsWith(OWN_PREFIX));
+  return ['', ...ownNames].map((folder) => path.join(here, folder, 'member', 'snap', 'db'));
 }
 
 /**
@@ -120,8 +120,8 @@ export async function startEtcd({ files, member, signal }: MemberContext): Promi
     });
   }
   // etcd's own manifest is the last in the list.
-  const own = member.unit === undefined ? member.manifests.at(-1) : undefined;
-  if (own !== undefined) await enableStaticPod(files, member, own);
+  const etcdManifest = member.unit === undefined ? member.manifests.at(-1) : undefined;
+  if (etcdManifest !== undefined) await enableStaticPod(files, member, etcdManifest);
   // A kubelet remembers crashes of the old pods, and would delay their start by up to five minutes.
   if (member.manifests.length > 0 && runsOnHostItself(files))
     await runOnHost('systemctl', ['restart', 'kubelet'], signal);

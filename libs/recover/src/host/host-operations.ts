@@ -97,9 +97,9 @@ function createInspectOperations(context: HostContext) {
     placeTool: async (name: string) => path.join(await makeToolFolder(files), name),
     identifyTool: (file: string) => findRestoreTool(file, signal),
     /** Attached files can contain private keys, so the caller may leave their content out. */
-    async compareFiles(attached: readonly AttachedFile[]) {
+    async compareFiles(attachedFiles: readonly AttachedFile[]) {
       const { missing, different, present, elsewhere } = await compareAttachmentsWithHost(
-        attached,
+        attachedFiles,
         files.root,
       );
       const sha256s: Record<string, string> = {};
@@ -176,7 +176,7 @@ function createRecoveryOperations(context: HostContext) {
       return writeJournal(files, { ...journal, done: [...journal.done, 'files'] });
     },
     /** Restores files on a host that has no journal, or none yet. */
-    restoreFiles: (attached: readonly AttachedFile[]) => restoreAttachedFiles(context, attached, undefined),
+    restoreFiles: (attachedFiles: readonly AttachedFile[]) => restoreAttachedFiles(context, attachedFiles, undefined),
     listRestoredFiles: (recovery: string | undefined) => Promise.resolve(listRestoredFiles(files, recovery)),
     removeRestoredFiles: () => removeRestoredFiles(context, undefined),
     runRecoveryStep: (request: StepRequest<RecoveryStep>) => runRecoveryStep(context, request),

@@ -59,12 +59,12 @@ export async function inspectHost(
   const joinState = readJoinState(files);
   const isBusy = journal?.state === 'under way' || journal?.state === 'undoing';
   const journalMember = isBusy || (options.isUndo && journal?.state === 'done') ? journal.host : undefined;
-  const found = joinState?.host ?? journalMember ?? (await findMember(context, options));
+  const foundMember = joinState?.host ?? journalMember ?? (await findMember(context, options));
   const facts = { hostname: hostname().toLowerCase(), journal, joinState };
-  if (!('searched' in found))
-    return { ...facts, member: found, role: 'member', searched: [], cause: undefined };
+  if (!('searched' in foundMember))
+    return { ...facts, member: foundMember, role: 'member', searched: [], cause: undefined };
   const cause = await explainMissingMember(files, options);
-  return { ...facts, member: undefined, role: await findRole(context), searched: found.searched, cause };
+  return { ...facts, member: undefined, role: await findRole(context), searched: foundMember.searched, cause };
 }
 
 async function findRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
@@ -125,9 +125,9 @@ async function tryProbeCluster(
  * to the first of them. No packet is sent.
  */
 export async function chooseAddress(oldAddresses: readonly string[]): Promise<string> {
-  const own = listOwnAddresses();
-  const kept = oldAddresses.find((address) => own.includes(address));
-  if (kept !== undefined) return kept;
+  const ownAddresses = listOwnAddresses();
+  const keptAddress = oldAddresses.find((address) => ownAddresses.includes(address));
+  if (keptAddress !== undefined) return keptAddress;
   const socket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
   try {
     socket.connect(2380, oldAddresses[0]);

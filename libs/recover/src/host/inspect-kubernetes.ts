@@ -21,14 +21,14 @@ export async function inspectKubernetes(
   { files, signal }: HostContext,
   member: RecoverableMember,
 ): Promise<KubernetesFacts> {
-  const read = (file: string): Promise<Buffer | undefined> =>
+  const readIfPresent = (file: string): Promise<Buffer | undefined> =>
     readFile(resolveHostPath(files, file).here).catch(() => undefined);
   const authorities: Record<string, string> = {};
   for (const name of AUTHORITIES) {
-    const certificate = await read(`/${name}`);
+    const certificate = await readIfPresent(`/${name}`);
     if (certificate !== undefined) authorities[name] = hash('sha256', certificate);
   }
-  const manifests = await Promise.all(member.manifests.map(read));
+  const manifests = await Promise.all(member.manifests.map(readIfPresent));
   const kubelet = member.kind === 'kubeadm' ? await runOnHost('kubelet', ['--version'], signal) : undefined;
   return {
     controlPlaneVersion: findControlPlaneVersion(manifests.flatMap((manifest) => manifest ?? [])),

@@ -125,8 +125,8 @@ export function addLearner(
   joining: RecoverableMember,
 ): Promise<string> {
   return runMembershipChange(context, via, async (client) => {
-    for (const stale of (await client.members()).filter((each) => isSameMember(each, joining)))
-      await client.removeMember(stale);
+    for (const staleMember of (await client.members()).filter((listedMember) => isSameMember(listedMember, joining)))
+      await client.removeMember(staleMember);
     await client.addLearner(joining.peerUrls);
     const members = await client.members();
     const memberName = (member: Member): string =>
@@ -141,7 +141,7 @@ export function promoteLearner(
   joining: RecoverableMember,
 ): Promise<void> {
   return runMembershipChange(context, via, async (client) => {
-    const learner = (await client.members()).find((each) => isSameMember(each, joining));
+    const learner = (await client.members()).find((listedMember) => isSameMember(listedMember, joining));
     if (learner === undefined) {
       throw new RecoverError(
         'recover.no-member',

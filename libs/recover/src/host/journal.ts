@@ -94,14 +94,14 @@ export function newRecoveryId(now = new Date()): string {
 
 /** Returns the part of a new journal that is the same on every host. */
 export function newJournal(
-  decided: Required<Pick<Journal, 'way' | 'choices' | 'members' | 'oldMembers' | 'storeWords'>>,
+  decisions: Required<Pick<Journal, 'way' | 'choices' | 'members' | 'oldMembers' | 'storeWords'>>,
 ): Omit<Journal, 'host' | 'tools'> {
   const now = new Date();
   return {
     format: 1,
     id: newRecoveryId(now),
     startedAt: now.toISOString(),
-    ...decided,
+    ...decisions,
     done: [],
     state: 'under way',
   };
@@ -188,12 +188,12 @@ export function findJournalRevision(journal: Journal | undefined): number {
   return Math.max(
     journal.choices.highestRevision ?? 0,
     journal.servedRevision ?? 0,
-    ...[plan, journal.undoPlan].map((each) => (each === undefined ? 0 : each.revision + each.bumpRevision)),
+    ...[plan, journal.undoPlan].map((recoveryPlan) => (recoveryPlan === undefined ? 0 : recoveryPlan.revision + recoveryPlan.bumpRevision)),
   );
 }
 
-function stateFileError(file: string, how: string, cause: unknown): RecoverError {
-  return new RecoverError('recover.journal-failed', `the recovery state file ${file} ${how}`, {
+function stateFileError(file: string, problem: string, cause: unknown): RecoverError {
+  return new RecoverError('recover.journal-failed', `the recovery state file ${file} ${problem}`, {
     advice: 'Run the recovery as root on the host, and check the file and its folder.',
     cause,
   });

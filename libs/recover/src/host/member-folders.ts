@@ -11,7 +11,7 @@ export type RecoverableMember = HostMember & { readonly name: string; readonly d
 export function recoveryFolderNames(
   id: string,
 ): Record<'ready' | 'before' | 'undone' | 'saved' | 'bumped', string> {
-  const folderName = (what: string): string => `${OWN_PREFIX}${what}-${id}`;
+  const folderName = (purpose: string): string => `${OWN_PREFIX}${purpose}-${id}`;
   return {
     ready: folderName('ready'),
     before: folderName('before'),
@@ -35,13 +35,13 @@ export async function readHostMemberData(
 /** Returns the member as if its data directory were the subfolder `name`, in which a recovery keeps data. */
 export function withDataInSubfolder(member: RecoverableMember, name: string): RecoverableMember {
   const { dataDir, walDir } = member;
-  const moved = path.join(dataDir, name);
-  if (walDir === undefined) return { ...member, dataDir: moved };
-  const within = path.relative(dataDir, walDir);
+  const movedDataDir = path.join(dataDir, name);
+  if (walDir === undefined) return { ...member, dataDir: movedDataDir };
+  const relativeWalDir = path.relative(dataDir, walDir);
   return {
     ...member,
-    dataDir: moved,
-    walDir: within.startsWith('..') ? path.join(walDir, name) : path.join(moved, within),
+    dataDir: movedDataDir,
+    walDir: relativeWalDir.startsWith('..') ? path.join(walDir, name) : path.join(movedDataDir, relativeWalDir),
   };
 }
 
@@ -104,8 +104,8 @@ export async function isFolder(at: string): Promise<boolean> {
 }
 
 async function moveStrayEntryAside(folder: string, entry: string): Promise<void> {
-  const aside = await mkdtemp(path.join(folder, `${OWN_PREFIX}stray-`));
-  await withOpenFolder(aside, (place) => rename(path.join(folder, entry), path.join(place, entry)));
+  const strayFolder = await mkdtemp(path.join(folder, `${OWN_PREFIX}stray-`));
+  await withOpenFolder(strayFolder, (place) => rename(path.join(folder, entry), path.join(place, entry)));
 }
 
 async function exists(file: string): Promise<boolean> {

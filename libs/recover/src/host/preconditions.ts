@@ -15,13 +15,13 @@ import { listMemberFolders, isFolder, type RecoverableMember } from './member-fo
  */
 export async function requireNoNestedMounts(files: HostFiles, member: RecoverableMember): Promise<void> {
   const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
-  const within = listMemberFolders(files, member).flatMap((folder) =>
+  const nestedMounts = listMemberFolders(files, member).flatMap((folder) =>
     mounts.filter((mount) => mount.startsWith(`${folder}${path.sep}`)),
   );
-  if (within.length === 0) return;
+  if (nestedMounts.length === 0) return;
   throw new RecoverError(
     'recover.host-failed',
-    `a disk is mounted inside etcd's data directory, at ${within.join(', ')}`,
+    `a disk is mounted inside etcd's data directory, at ${nestedMounts.join(', ')}`,
     {
       advice:
         'It cannot be moved aside. Mount it elsewhere (and set --wal-dir for etcd if it holds the write-ahead log), or restore by hand with `restore --data-dir`.',
@@ -53,15 +53,15 @@ export function countRestoredBytes({ buckets }: Pick<SnapshotSummary, 'buckets'>
  * @throws RecoverError `recover.host-failed`
  */
 export async function requireSpace(dataDir: string, databaseBytes: number): Promise<void> {
-  const needed = 2 * databaseBytes + LOG_BYTES;
+  const neededBytes = 2 * databaseBytes + LOG_BYTES;
   let folder = dataDir;
   while (!(await isFolder(folder))) folder = path.dirname(folder);
   const { bavail, bsize } = await statfs(folder);
-  const free = bavail * bsize;
-  if (free >= needed) return;
+  const freeBytes = bavail * bsize;
+  if (freeBytes >= neededBytes) return;
   throw new RecoverError(
     'recover.host-failed',
-    `the disk of ${dataDir} has ${formatBytes(free)} free, but the recovery needs ${formatBytes(needed)}`,
+    `the disk of ${dataDir} has ${formatBytes(freeBytes)} free, but the recovery needs ${formatBytes(neededBytes)}`,
     {
       advice:
         "Nothing was changed. Free some space on that disk, but do not delete etcd's data: --undo needs it.",

@@ -45,15 +45,15 @@ export async function waitForPeerPort(
 }
 
 async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<PeerAnswer | undefined> {
-  const read = async (file: string | undefined): Promise<Buffer | undefined> =>
+  const readIfPresent = async (file: string | undefined): Promise<Buffer | undefined> =>
     file === undefined ? undefined : readFile(file);
   const options = {
     timeout: ANSWER_MS,
     signal: AbortSignal.timeout(2 * ANSWER_MS),
     agent: false,
-    ca: await read(tls?.caFile),
-    cert: await read(tls?.certFile),
-    key: await read(tls?.keyFile),
+    ca: await readIfPresent(tls?.caFile),
+    cert: await readIfPresent(tls?.certFile),
+    key: await readIfPresent(tls?.keyFile),
   } as const;
   const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
     const request = (url.startsWith('https:') ? https : http).get(url, options, resolve);
@@ -102,5 +102,5 @@ export function parsePeerAddress(peerUrls: readonly string[]): string {
 }
 
 export function listOwnAddresses(): string[] {
-  return Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
+  return Object.values(networkInterfaces()).flatMap((addresses) => addresses?.map(({ address }) => address) ?? []);
 }

@@ -80,7 +80,7 @@ async function saveVersion(
 ): Promise<void> {
   const folder = versionFolder(files, journal, version);
   const draft = `${folder}.new`;
-  for (const each of [draft, folder]) await removeTree(each);
+  for (const staleFolder of [draft, folder]) await removeTree(staleFolder);
   await mkdir(draft, { recursive: true, mode: 0o700 });
   for (const [at, file] of journal.replacedFiles!.entries())
     await writeOrRemove(path.join(draft, path.basename(file)), contents[at]);

@@ -31,16 +31,16 @@ const MANIFESTS = /^etc\/kubernetes\/manifests\//;
  * files, and its manifests go to the folder of held manifests
  */
 export function selectAttachments(
-  attached: readonly AttachedFile[],
+  attachedFiles: readonly AttachedFile[],
   member: string | undefined,
 ): AttachedFile[] {
   if (member === undefined) {
-    return attached.map((file) => ({
+    return attachedFiles.map((file) => ({
       ...file,
       name: file.name.replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`),
     }));
   }
-  return (areFromMemberHost(attached, member) ? attached : selectSharedHostFiles(attached)).filter(
+  return (areFromMemberHost(attachedFiles, member) ? attachedFiles : selectSharedHostFiles(attachedFiles)).filter(
     ({ name }) => !MANIFESTS.test(name),
   );
 }
@@ -75,8 +75,8 @@ export async function restoreAttachedFiles(
     folders: [...folders],
   };
   await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
-  const written = await restoreHostFiles(missing, root);
-  if (written.length > 0) context.report.note(`restored ${plural(written.length, 'attached file')}`);
+  const restoredFiles = await restoreHostFiles(missing, root);
+  if (restoredFiles.length > 0) context.report.note(`restored ${plural(restoredFiles.length, 'attached file')}`);
 }
 
 /**

@@ -17,12 +17,12 @@ await describeWith(requireEtcd(), "the copy of a member's data", (tools) => {
     });
     const ended = once(child, 'close');
     try {
-      let said = '';
+      let output = '';
       for await (const text of child.stderr.setEncoding('utf8')) {
-        said += text as string;
-        if (/ready to serve client requests/.test(said)) break;
+        output += text as string;
+        if (/ready to serve client requests/.test(output)) break;
       }
-      expect(said).toContain('disabled backend quota');
+      expect(output).toContain('disabled backend quota');
     } finally {
       child.kill('SIGKILL');
       await ended;

@@ -6,7 +6,7 @@ import { surviveHangup } from '@etcd-kloset/snapshot-io';
 import { removeTree } from '@etcd-kloset/restore';
 
 /** etcd logs this when it has applied its whole log. */
-const READY = /ready to serve client requests/;
+const READY_MESSAGE = /ready to serve client requests/;
 
 export const COMMON_FLAGS = [
   '--logger=zap',
@@ -48,7 +48,7 @@ export async function runEtcdUntilReady(
     const isReady = await new Promise<boolean>((resolve, reject) => {
       let wasReady = false;
       child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        if (!wasReady && READY.test(log + text)) {
+        if (!wasReady && READY_MESSAGE.test(log + text)) {
           wasReady = true;
           stop();
         }

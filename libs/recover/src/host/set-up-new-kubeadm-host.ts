@@ -59,12 +59,12 @@ export async function findMemberInFiles(
 /** Rewrites the old host's files for a host with another name or address. */
 export function adaptFilesToNewHost(
   files: readonly AttachedFile[],
-  old: HostIdentity,
+  oldIdentity: HostIdentity,
   next: HostIdentity,
 ): { readonly files: AttachedFile[]; readonly setup: NewHostSetup } {
-  const address = new RegExp(`(?<![\\w.])${escapeRegExp(old.address)}(?![\\w.])`, 'g');
+  const address = new RegExp(`(?<![\\w.])${escapeRegExp(oldIdentity.address)}(?![\\w.])`, 'g');
   const name = new RegExp(
-    `(--(?:name|hostname-override)=|--initial-cluster=(?:\\S*,)?)${escapeRegExp(old.name)}(?![\\w.-])`,
+    `(--(?:name|hostname-override)=|--initial-cluster=(?:\\S*,)?)${escapeRegExp(oldIdentity.name)}(?![\\w.-])`,
     'g',
   );
   const replaceNameAndAddress = (bytes: Uint8Array): Buffer =>
@@ -85,7 +85,7 @@ export function adaptFilesToNewHost(
           ? { ...file, bytes: replaceNameAndAddress(file.bytes) }
           : file,
       ),
-    setup: { ...next, certSans: certSans.filter((san) => san !== old.name && san !== old.address) },
+    setup: { ...next, certSans: certSans.filter((san) => san !== oldIdentity.name && san !== oldIdentity.address) },
   };
 }
 
@@ -149,7 +149,7 @@ async function writeKubeadmConfig(
   return writeStateFile(
     files,
     'kubeadm.yaml',
-    documents.map((each) => `---\n${JSON.stringify(each)}\n`).join(''),
+    documents.map((document) => `---\n${JSON.stringify(document)}\n`).join(''),
   );
 }
 

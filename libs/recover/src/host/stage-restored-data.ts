@@ -26,7 +26,7 @@ export async function restoreFileIntoSubfolder(
   { token, members, bumpRevision }: NewClusterOptions,
 ): Promise<void> {
   report.waitingFor('etcdutl is creating the data directory');
-  const planned = await planFileRestore({
+  const restorePlan = await planFileRestore({
     ...(await prepareRestoreFolders(files, host, name)),
     initialCluster: members,
     initialClusterToken: token,
@@ -34,7 +34,7 @@ export async function restoreFileIntoSubfolder(
     etcdutl: tools.restore,
     signal,
   });
-  await restoreFileToDataDir(source, withFolderOwner(planned, host), { signal });
+  await restoreFileToDataDir(source, withFolderOwner(restorePlan, host), { signal });
 }
 
 /** Returns where `etcdutl` should write. */
@@ -47,8 +47,8 @@ async function prepareRestoreFolders(
   for (const folder of folders) await makeFolder(folder, member);
   const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
   for (const folder of folders) await removePartialRestore(folder, name);
-  const within = findNestedWalDir(files, member);
-  return { dataDir: dataDir!, walDir: walDir ?? (within && path.join(dataDir!, within)), name: member.name };
+  const nestedWalDir = findNestedWalDir(files, member);
+  return { dataDir: dataDir!, walDir: walDir ?? (nestedWalDir && path.join(dataDir!, nestedWalDir)), name: member.name };
 }
 
 /**
@@ -57,8 +57,8 @@ async function prepareRestoreFolders(
  */
 function findNestedWalDir(files: HostFiles, { dataDir, walDir }: RecoverableMember): string | undefined {
   if (walDir === undefined) return undefined;
-  const within = path.relative(resolveHostPath(files, dataDir).here, resolveHostPath(files, walDir).here);
-  return within.startsWith('..') || within === path.join('member', 'wal') ? undefined : within;
+  const relativeWalDir = path.relative(resolveHostPath(files, dataDir).here, resolveHostPath(files, walDir).here);
+  return relativeWalDir.startsWith('..') || relativeWalDir === path.join('member', 'wal') ? undefined : relativeWalDir;
 }
 
 function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): FileRestorePlan {
@@ -72,9 +72,9 @@ export async function makeFolder(folder: string, { owner }: RecoverableMember): 
 }
 
 /** Deletes the incomplete output of an interrupted restore. */
-async function removePartialRestore(folder: string, ready: string): Promise<void> {
+async function removePartialRestore(folder: string, stagingName: string): Promise<void> {
   for (const entry of await readdir(folder).catch(() => [])) {
-    if (entry !== ready && !entry.startsWith(`${OWN_PREFIX}restore-`)) continue;
+    if (entry !== stagingName && !entry.startsWith(`${OWN_PREFIX}restore-`)) continue;
     await removeTree(path.join(folder, entry));
   }
 }

@@ -37,7 +37,7 @@ export interface ConnectOptions {
 const SSH_OPTIONS = [
   '-T',
   ...['RemoteCommand=none', 'ConnectTimeout=20', 'ServerAliveInterval=10', 'ServerAliveCountMax=6'].flatMap(
-    (each) => ['-o', each],
+    (option) => ['-o', option],
   ),
 ];
 
@@ -57,11 +57,11 @@ export class SshConnection<Operations extends object> {
   readonly #options: ConnectOptions;
   readonly #ssh: ChildProcessWithoutNullStreams;
   readonly #reader: FrameReader;
-  readonly #ended: Promise<number | null>;
+  readonly #exitCode: Promise<number | null>;
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
   #stderr = '';
   #lastId = 0;
-  #lost: Error | undefined;
+  #connectionError: Error | undefined;
 
   private constructor(name: string, options: ConnectOptions) {
     this.name = name;
@@ -77,7 +77,7 @@ export class SshConnection<Operations extends object> {
     // Write errors are ignored, because the reader detects the end of the session.
     this.#ssh.stdin.on('error', () => undefined);
     this.#ssh.on('error', (error) => (this.#stderr += `\ncannot run ssh: ${error.message}`));
-    this.#ended = new Promise((resolve) => this.#ssh.on('close', resolve));
+    this.#exitCode = new Promise((resolve) => this.#ssh.on('close', resolve));
     this.#reader = new FrameReader(this.#ssh.stdout);
     this.run = new Proxy({} as Operations, {
       get: (_, operation: string) => (argument: unknown) =>
@@ -104,7 +104,7 @@ export class SshConnection<Operations extends object> {
   async close(): Promise<void> {
     this.#ssh.stdin.end();
     const timer = setTimeout(() => this.#ssh.kill(), CLOSE_MS);
-    await this.#ended;
+    await this.#exitCode;
     clearTimeout(timer);
   }
 
@@ -152,7 +152,7 @@ export class SshConnection<Operations extends object> {
     for (let line; (line = await this.#reader.readLine()) !== undefined;) {
       if (line.includes(MARKER)) return line.slice(line.indexOf(MARKER) + MARKER.length);
     }
-    const code = await this.#ended;
+    const code = await this.#exitCode;
     this.#options.signal.throwIfAborted();
     if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#lastError());
     throw new RecoverError('recover.host-failed', `${this.name}: ${this.#lastError()}`, { advice });
@@ -163,7 +163,7 @@ export class SshConnection<Operations extends object> {
   }
 
   #call(operation: string, argument: unknown): Promise<unknown> {
-    if (this.#lost !== undefined) return Promise.reject(this.#lost);
+    if (this.#connectionError !== undefined) return Promise.reject(this.#connectionError);
     const call = Promise.withResolvers<unknown>();
     this.#calls.set(++this.#lastId, call);
     this.#send({ id: this.#lastId, operation, argument });
@@ -183,12 +183,12 @@ export class SshConnection<Operations extends object> {
       this.#ssh.kill();
     }
     clearInterval(pings);
-    await this.#ended;
-    this.#lost = new RecoverError(
+    await this.#exitCode;
+    this.#connectionError = new RecoverError(
       'recover.connection-lost',
       `lost the connection to ${this.name}: ${this.#lastError()}`,
     );
-    for (const call of this.#calls.values()) call.reject(this.#lost);
+    for (const call of this.#calls.values()) call.reject(this.#connectionError);
   }
 
   #handle(reply: Reply): void {

@@ -43,7 +43,7 @@ export function encodeFrame(message: Request | Reply): Uint8Array[] {
     }
     if (Array.isArray(value)) return value.map(replace);
     if (typeof value !== 'object' || value === null) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, replace(each)]));
+    return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, replace(field)]));
   };
   const json = Buffer.from(JSON.stringify(replace(message)));
   const header = Buffer.alloc(HEADER_BYTES);
@@ -92,10 +92,10 @@ export class FrameReader {
 
   async #take(length: number): Promise<Buffer | undefined> {
     while (this.#buffered < length) if (!(await this.#fill())) return undefined;
-    const all = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
-    this.#parts = [all.subarray(length)];
+    const buffered = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
+    this.#parts = [buffered.subarray(length)];
     this.#buffered -= length;
-    return all.subarray(0, length);
+    return buffered.subarray(0, length);
   }
 
   async #fill(): Promise<boolean> {

@@ -30,14 +30,14 @@ const MAX_ARCHIVE_BYTES = 512 * 1024 * 1024;
 export const USE_RELEASE_ARCHIVE =
   "Give the release archive for the hosts' platform with --ssh-program FILE (`npm run bundle` makes it).";
 
-/** @param given the value of `--ssh-program` */
-export function createProgramFinder(given: string | undefined): FindProgram {
+/** @param givenPath the value of `--ssh-program` */
+export function createProgramFinder(givenPath: string | undefined): FindProgram {
   let archive: Promise<ProgramArchive> | undefined;
   return (platform) => {
-    if (given !== undefined) return (archive ??= readArchive(given));
-    const own = `${process.platform}-${process.arch}`;
-    if (PLATFORMS[platform] === own) return (archive ??= describeOwnProgram());
-    const message = `this program is built for ${own}, but the host is ${platform}`;
+    if (givenPath !== undefined) return (archive ??= readArchive(givenPath));
+    const ownPlatform = `${process.platform}-${process.arch}`;
+    if (PLATFORMS[platform] === ownPlatform) return (archive ??= describeOwnProgram());
+    const message = `this program is built for ${ownPlatform}, but the host is ${platform}`;
     return Promise.reject(new RecoverError('recover.no-tool', message, { advice: USE_RELEASE_ARCHIVE }));
   };
 }

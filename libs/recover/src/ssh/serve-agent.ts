@@ -33,8 +33,8 @@ export async function serveAgent(
   const send = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
   };
-  const ending = new AbortController();
-  const signal = AbortSignal.any([interrupt, ending.signal]);
+  const shutdown = new AbortController();
+  const signal = AbortSignal.any([interrupt, shutdown.signal]);
   const reader = new FrameReader(input);
   const operations = createOperations({
     files,
@@ -46,7 +46,7 @@ export async function serveAgent(
     },
     readHeartbeat: () => reader.received,
   });
-  const running = new Set<Promise<void>>();
+  const runningCalls = new Set<Promise<void>>();
   const serve = async (): Promise<void> => {
     for (let frame; (frame = await reader.readFrame()) !== undefined && !signal.aborted;) {
       const request = frame as Request;
@@ -57,14 +57,14 @@ export async function serveAgent(
           (result) => send({ id, result }),
           (error: unknown) => send({ id, error: describeFailure(error) }),
         )
-        .finally(() => running.delete(call));
-      running.add(call);
+        .finally(() => runningCalls.delete(call));
+      runningCalls.add(call);
     }
   };
   output.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
   await Promise.race([serve(), waitForHeartbeatTimeout(reader, signal)]);
-  ending.abort();
-  await Promise.race([Promise.all(running), sleep(GRACE_MS)]);
+  shutdown.abort();
+  await Promise.race([Promise.all(runningCalls), sleep(GRACE_MS)]);
 }
 
 /**
@@ -72,9 +72,9 @@ export async function serveAgent(
  * this process.
  */
 async function waitForHeartbeatTimeout(reader: FrameReader, signal: AbortSignal): Promise<void> {
-  for (let missed = 0; missed < MISSED_PINGS && !signal.aborted;) {
+  for (let missedPings = 0; missedPings < MISSED_PINGS && !signal.aborted;) {
     const before = reader.received;
     await sleep(PING_MS, undefined, { signal }).catch(() => undefined);
-    missed = reader.received === before ? missed + 1 : 0;
+    missedPings = reader.received === before ? missedPings + 1 : 0;
   }
 }

@@ -38,8 +38,8 @@ export function createFileOperations(): FileOperations {
     },
     async writeBlock({ offset, block }) {
       const bytes = await decompress(block);
-      for (let done = 0; done < bytes.length;) {
-        done += (await incoming!.handle.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
+      for (let copiedBytes = 0; copiedBytes < bytes.length;) {
+        copiedBytes += (await incoming!.handle.write(bytes, copiedBytes, bytes.length - copiedBytes, offset + copiedBytes)).bytesWritten;
       }
     },
     async endFile() {
@@ -79,10 +79,10 @@ export async function sendFile(
   };
   const inFlight: Promise<void>[] = [];
   for await (const block of cutIntoBlocks(parts)) {
-    const sending = send(block).then(() => onProgress?.(block.offset + block.bytes.length));
+    const pendingSend = send(block).then(() => onProgress?.(block.offset + block.bytes.length));
     // Its failure is thrown when its turn comes.
-    sending.catch(() => undefined);
-    if (inFlight.push(sending) >= BLOCKS_IN_FLIGHT) await inFlight.shift();
+    pendingSend.catch(() => undefined);
+    if (inFlight.push(pendingSend) >= BLOCKS_IN_FLIGHT) await inFlight.shift();
   }
   await Promise.all(inFlight);
   await Promise.all(destinations.map(({ host }) => host.endFile()));
@@ -102,18 +102,18 @@ interface Block {
 }
 
 async function* cutIntoBlocks(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Block> {
-  let [offset, filled] = [0, 0];
+  let [offset, filledBytes] = [0, 0];
   let bytes = Buffer.allocUnsafe(BLOCK_BYTES);
   for await (const part of parts) {
     for (let at = 0; at < part.length;) {
-      const piece = part.subarray(at, at + BLOCK_BYTES - filled);
-      bytes.set(piece, filled);
+      const piece = part.subarray(at, at + BLOCK_BYTES - filledBytes);
+      bytes.set(piece, filledBytes);
       at += piece.length;
-      filled += piece.length;
-      if (filled < BLOCK_BYTES) continue;
+      filledBytes += piece.length;
+      if (filledBytes < BLOCK_BYTES) continue;
       yield { offset, bytes };
-      [offset, filled, bytes] = [offset + filled, 0, Buffer.allocUnsafe(BLOCK_BYTES)];
+      [offset, filledBytes, bytes] = [offset + filledBytes, 0, Buffer.allocUnsafe(BLOCK_BYTES)];
     }
   }
-  if (filled > 0) yield { offset, bytes: bytes.subarray(0, filled) };
+  if (filledBytes > 0) yield { offset, bytes: bytes.subarray(0, filledBytes) };
 }
