@@ -86,18 +86,18 @@ for (const version of testedEtcdVersions()) {
           return state!.revision;
         };
         /** Keeps writing until a restore point that satisfies the predicate is available. */
-        const writeUntil = async (isSo: (moment: OpenedSnapshot) => boolean): Promise<number> => {
+        const writeUntil = async (isSo: (restorePoint: OpenedSnapshot) => boolean): Promise<number> => {
           for (;;) {
             const revision = await write(3);
-            let moment: OpenedSnapshot | undefined;
-            while (moment === undefined) {
+            let restorePoint: OpenedSnapshot | undefined;
+            while (restorePoint === undefined) {
               await Promise.race([sleep(EVERY_MS / 4), following]);
-              moment = await deriveSnapshotAtRevision(snapshot, revision).catch((error: unknown) => {
+              restorePoint = await deriveSnapshotAtRevision(snapshot, revision).catch((error: unknown) => {
                 if (isKlosetError(error) && error.code === 'moment.ahead') return undefined;
                 throw error;
               });
             }
-            if (isSo(moment)) return revision;
+            if (isSo(restorePoint)) return revision;
           }
         };
         // Kill each of the other members once, so that both the watched member and the leader fail.

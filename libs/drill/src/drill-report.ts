@@ -42,16 +42,16 @@ export async function readNewestReports<Type extends string>(
   isWanted: (report: Marker) => boolean = () => true,
 ): Promise<Partial<Record<Type, Marker>>> {
   const newestFirst = ids.toSorted().reverse().slice(0, MAX_REPORTS_READ);
-  const found: Partial<Record<Type, Marker>> = {};
+  const newestMarkers: Partial<Record<Type, Marker>> = {};
   for (let at = 0; at < newestFirst.length; at += AT_ONCE) {
-    if (types.every((type) => found[type] !== undefined)) break;
-    const some = newestFirst.slice(at, at + AT_ONCE);
-    for (const marker of (await readMarkers(cluster, 'report', some)).values()) {
+    if (types.every((type) => newestMarkers[type] !== undefined)) break;
+    const batch = newestFirst.slice(at, at + AT_ONCE);
+    for (const marker of (await readMarkers(cluster, 'report', batch)).values()) {
       const type = types.find((each) => each === marker['type']);
-      if (type !== undefined && isWanted(marker)) found[type] ??= marker;
+      if (type !== undefined && isWanted(marker)) newestMarkers[type] ??= marker;
     }
   }
-  return found;
+  return newestMarkers;
 }
 
 export function isDrillReport(marker: Marker): marker is Marker & DrillReport {

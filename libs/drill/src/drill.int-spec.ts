@@ -51,7 +51,7 @@ for (const version of testedEtcdVersions()) {
     let scratch: ScratchFolder;
     let test: TestStore;
     let temporaryFolder: string;
-    let proven: SnapshotSummary;
+    let verifiedSnapshot: SnapshotSummary;
     let database: string;
 
     beforeAll(async () => {
@@ -66,7 +66,7 @@ for (const version of testedEtcdVersions()) {
         await client.put('/leased', 'soon gone', await client.grantLease(1));
         database = path.join(scratch.folder, 'saved.db');
         await cluster.etcdctl(['snapshot', 'save', database]);
-        proven = await backupCluster({
+        verifiedSnapshot = await backupCluster({
           store: test.cluster.store,
           ring: test.ring,
           cluster: 'prod',
@@ -90,23 +90,23 @@ for (const version of testedEtcdVersions()) {
       });
 
     it('restores a cluster with authentication disabled, and stores the result', async () => {
-      expect(proven.proof).toBe('proven');
+      expect(verifiedSnapshot.proof).toBe('proven');
       const looked = path.join(scratch.folder, 'looked');
       const command = `[ "$DRILL_CLUSTER" = prod ] && ${tools.etcdctl} get --print-value-only /k/8 > ${looked}`;
-      const result = await runDrill(proven.id, { probe: { command } });
+      const result = await runDrill(verifiedSnapshot.id, { probe: { command } });
       expect(result).toMatchObject({
         passed: true,
         failure: undefined,
         confirmedBy: 'members',
         keys: 20,
-        revision: proven.revision,
+        revision: verifiedSnapshot.revision,
         warnings: [],
       });
       expect(Object.keys(result.stages)).toEqual(['restore', 'data-dir', 'start', 'compare', 'probe']);
       expect(readFileSync(looked, 'utf8')).toBe('value 28\n');
       expect(await readMarker(test.cluster, 'report', result.report!)).toMatchObject({
         type: 'drill',
-        snapshot: proven.id,
+        snapshot: verifiedSnapshot.id,
         passed: true,
         keys: 20,
       });
@@ -114,16 +114,16 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('restores an earlier revision, which no member has verified', async () => {
-      const revision = proven.revision - 5;
+      const revision = verifiedSnapshot.revision - 5;
       const options = { revision, record: false };
-      expect(await runDrill(proven.id, options)).toMatchObject({
+      expect(await runDrill(verifiedSnapshot.id, options)).toMatchObject({
         passed: true,
         failure: undefined,
         confirmedBy: 'rows',
         proof: 'unproven',
         revision,
       });
-      const ahead = runDrill(proven.id, { ...options, revision: proven.revision + 1 });
+      const ahead = runDrill(verifiedSnapshot.id, { ...options, revision: verifiedSnapshot.revision + 1 });
       await expect(ahead).rejects.toMatchObject({ code: 'moment.ahead' });
     });
 
@@ -141,33 +141,33 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('detects a corrupt chunk in the store', async () => {
-      const { map } = await readSnapshot(test.cluster, proven.id);
+      const { map } = await readSnapshot(test.cluster, verifiedSnapshot.id);
       const file = path.join(test.folder, chunkName(test.cluster.id, map.rowChunks[0]!.digest));
-      const sound = await readFile(file);
+      const intactBytes = await readFile(file);
       await chmod(file, 0o600);
-      const spoilt = Buffer.from(sound);
-      spoilt[sound.length >> 1]! ^= 1;
+      const spoilt = Buffer.from(intactBytes);
+      spoilt[intactBytes.length >> 1]! ^= 1;
       await writeFile(file, spoilt);
       try {
-        const { passed, failure, report } = await runDrill(proven.id);
+        const { passed, failure, report } = await runDrill(verifiedSnapshot.id);
         expect({ passed, code: failure?.code }).toEqual({ passed: false, code: 'object.rotten' });
-        const said = await readMarker(test.cluster, 'report', report!);
-        expect(said).toMatchObject({ passed: false, code: 'object.rotten' });
+        const reportMarker = await readMarker(test.cluster, 'report', report!);
+        expect(reportMarker).toMatchObject({ passed: false, code: 'object.rotten' });
       } finally {
-        await writeFile(file, sound);
+        await writeFile(file, intactBytes);
       }
     });
 
     it('detects a missing table even if the cache has it', async () => {
       const cache = { folder: path.join(scratch.folder, 'cache'), warn: () => undefined };
       const cached = { ...test.cluster, store: await openStore(test.storage, { cache }) };
-      const { digest } = (await readSnapshot(cached, proven.id)).map.tables[0]!;
+      const { digest } = (await readSnapshot(cached, verifiedSnapshot.id)).map.tables[0]!;
       await readTable(cached, digest);
       const file = path.join(test.folder, tableName(test.cluster.id, digest));
       await rename(file, `${file}.gone`);
       try {
         await readTable(cached, digest);
-        const { failure } = await runDrill(proven.id, {}, cached);
+        const { failure } = await runDrill(verifiedSnapshot.id, {}, cached);
         expect(failure).toMatchObject({ code: 'object.missing' });
       } finally {
         await rename(`${file}.gone`, file);
@@ -184,11 +184,11 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('rejects a record that was forged with a writer key', async () => {
-      const { record, map } = await readSnapshot(test.cluster, proven.id);
+      const { record, map } = await readSnapshot(test.cluster, verifiedSnapshot.id);
       const ring = createCredentialRing(issueWriterCredential(test.bundle));
       const id = newTimestampedId(new Date());
-      const hashKV = proven.hashKV.map((answer) => ({ ...answer, hash: 1 }));
-      const summary = { ...proven, id, hashKV };
+      const hashKV = verifiedSnapshot.hashKV.map((answer) => ({ ...answer, hash: 1 }));
+      const summary = { ...verifiedSnapshot, id, hashKV };
       const name = snapshotName(test.cluster.id, id);
       await test.storage.put(name, encryptRecord(ring, test.cluster.id, summary, map, record.needs));
       const { failure } = await runDrill(id);
@@ -252,7 +252,7 @@ for (const version of testedEtcdVersions()) {
       const before = { type: 'drill', snapshot: 'the one before', passed: true, keys: 41 };
       await putReport(test.cluster, before, new Date());
       for (const _ of ['the first time', 'and again']) {
-        const { passed, warnings } = await runDrill(proven.id);
+        const { passed, warnings } = await runDrill(verifiedSnapshot.id);
         expect({ passed, warnings }).toEqual({
           passed: true,
           warnings: [expect.stringMatching(/has 20 keys, .* the one before, had 41/)],

@@ -121,28 +121,28 @@ export async function drillSnapshot(
     warnings.push(sentence);
     options.warn?.(sentence);
   };
-  const found: PartialResult = { stages: {} };
+  const partialResult: PartialResult = { stages: {} };
   let failure: KlosetError | undefined;
   // Bypass the cache, because a real disaster recovery will not have one.
   const store = { ...cluster.store, cache: undefined };
   try {
-    await runStages({ ...cluster, store }, id, { ...options, warn }, found);
+    await runStages({ ...cluster, store }, id, { ...options, warn }, partialResult);
   } catch (error) {
     const reason = preferAbortReason(error, signal);
     if (!isDrillFailure(reason)) throw reason;
     failure = reason;
   }
   const before = last.drill !== undefined && isDrillReport(last.drill) ? last.drill : undefined;
-  const missed = warnIfKeysVanished(found, before, warn);
-  const { restore, 'data-dir': dataDir, start } = found.stages;
+  const earlierCounts = warnIfKeysVanished(partialResult, before, warn);
+  const { restore, 'data-dir': dataDir, start } = partialResult.stages;
   const result = {
     snapshot: id,
     passed: failure === undefined,
-    confirmedBy: failure === undefined ? found.confirmedBy : undefined,
-    revision: found.answer?.revision,
-    keys: found.answer?.keys,
+    confirmedBy: failure === undefined ? partialResult.confirmedBy : undefined,
+    revision: partialResult.answer?.revision,
+    keys: partialResult.answer?.keys,
     recoveryMs: start === undefined ? undefined : restore! + dataDir! + start,
-    stages: found.stages,
+    stages: partialResult.stages,
     etcd: options.tools.etcd.version,
     warnings,
   };
@@ -150,13 +150,13 @@ export async function drillSnapshot(
   const report: DrillReport & { tool: string } = {
     type: 'drill',
     ...result,
-    ...(missed && { before: missed }),
-    ...(found.changeLog && { changeLog: [{ snapshot: id, ...found.changeLog }] }),
+    ...(earlierCounts && { before: earlierCounts }),
+    ...(partialResult.changeLog && { changeLog: [{ snapshot: id, ...partialResult.changeLog }] }),
     ...(failure && { code: failure.code, message: failure.message }),
     ...(typeof output === 'string' && output !== '' && { output: encryptOutput(cluster, output) }),
     tool: `etcd-kloset ${version}`,
   };
-  const { proof, proofReason } = found.summary ?? {};
+  const { proof, proofReason } = partialResult.summary ?? {};
   return {
     ...result,
     failure,
@@ -195,26 +195,26 @@ async function runStages(
   cluster: Cluster,
   id: string,
   options: DrillOptions,
-  found: PartialResult,
+  partialResult: PartialResult,
 ): Promise<void> {
   const { tools, temporaryFolder = tmpdir(), temporaryBytes, probe, signal, warn } = options;
   const runTimedStage = async <T>(stage: DrillStage, work: () => Promise<T>): Promise<T> => {
-    const begun = performance.now();
+    const startedAt = performance.now();
     const result = await work();
-    found.stages[stage] = Math.round(performance.now() - begun);
+    partialResult.stages[stage] = Math.round(performance.now() - startedAt);
     return result;
   };
-  const begun = performance.now();
+  const startedAt = performance.now();
   const { markers } = await listClusterObjects(cluster, signal);
-  const taken = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
-  found.summary = taken.summary;
-  const { revision = taken.summary.revision } = options;
+  const resolvedSnapshot = { cluster, ...(await resolveSnapshot({ cluster, id, markers })) };
+  partialResult.summary = resolvedSnapshot.summary;
+  const { revision = resolvedSnapshot.summary.revision } = options;
   const snapshot =
-    revision === taken.summary.revision ? taken : await deriveSnapshotAtRevision(taken, revision, signal);
+    revision === resolvedSnapshot.summary.revision ? resolvedSnapshot : await deriveSnapshotAtRevision(resolvedSnapshot, revision, signal);
   const summary = summaryWithoutInapplicableProof(snapshot);
-  found.summary = summary;
+  partialResult.summary = summary;
   requireCompatibleEtcd(summary, tools);
-  const reading = performance.now() - begun;
+  const readingMs = performance.now() - startedAt;
   const bytes = databaseBytes(snapshot);
   const place = await createDrillWorkspace(temporaryFolder, 2 * bytes + LOG_BYTES, warn, temporaryBytes);
   let etcd: ThrowawayEtcd | undefined;
@@ -224,7 +224,7 @@ async function runStages(
     const dataDir = path.join(place.folder, 'data');
     const name = generateMemberName();
     await runTimedStage('restore', () => restoreToFile(snapshot, file, { ...options, bumpRevision: 0 }));
-    found.stages.restore! += Math.round(reading);
+    partialResult.stages.restore! += Math.round(readingMs);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);
     await runTimedStage('data-dir', async () => {
       const choices = resolveRestoreOptions(snapshot, { name, bumpRevision: 0 });
@@ -235,26 +235,26 @@ async function runStages(
     rows = await readRestoredRows(database, place, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
     const { path: program } = tools.etcd;
-    const running = await runTimedStage('start', () =>
+    const runningEtcd = await runTimedStage('start', () =>
       startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, place, signal }),
     );
-    etcd = running;
+    etcd = runningEtcd;
     await runTimedStage('compare', async () => {
       try {
-        found.answer = await queryEtcdAtRevision(running, comparableRevision(summary), id);
+        partialResult.answer = await queryEtcdAtRevision(runningEtcd, comparableRevision(summary), id);
       } catch (error) {
-        throw await running.whyFailed(error);
+        throw await runningEtcd.whyFailed(error);
       }
-      found.confirmedBy = await verifyRestoredData(summary, found.answer, rows);
+      partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, rows);
     });
     await emitRestoreWarnings(snapshot, warn);
-    await verifyChangeLogAfter(taken, found, signal);
+    await verifyChangeLogAfter(resolvedSnapshot, partialResult, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
-        runProbe(probe, buildProbeEnvironment(running.endpoint, summary), place, signal),
+        runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), place, signal),
       );
-    if (found.confirmedBy === undefined && probe === undefined) throw unverifiableOpaqueSnapshotError(id);
-    found.confirmedBy ??= 'probe';
+    if (partialResult.confirmedBy === undefined && probe === undefined) throw unverifiableOpaqueSnapshotError(id);
+    partialResult.confirmedBy ??= 'probe';
   } finally {
     rows?.close();
     await etcd?.stop();
@@ -265,12 +265,12 @@ async function runStages(
 /** A drill holds the owner key, which no other service needs, so it also compares the change log with etcd's newest hash. */
 async function verifyChangeLogAfter(
   snapshot: OpenedSnapshot,
-  found: PartialResult,
+  partialResult: PartialResult,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const segments = await readSegmentsAfter(snapshot.cluster, snapshot.summary, signal);
   const result = await verifyChangeLog(snapshot, segments, { onlyNewest: true, signal });
-  if (result.status !== 'unverified') found.changeLog = result;
+  if (result.status !== 'unverified') partialResult.changeLog = result;
   if (result.status !== 'mismatch') return;
   throw new SnapshotOperationError(
     'drill.not-equal',
@@ -303,14 +303,14 @@ const HISTORY_BYTES = 256 * 1024 * 1024;
 function databaseBytes(snapshot: OpenedSnapshot): number {
   const { summary, map, whole = snapshot } = snapshot;
   if (summary.encoding === 'opaque') return summary.stream.bytes;
-  const own = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
+  const snapshotBytes = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
   // The chunks from the change log follow the snapshot's own.
-  const followed = map.rowChunks
+  const changeLogBytes = map.rowChunks
     .slice(whole.map.rowChunks.length)
     .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
   return (
-    own +
-    Math.min(followed, findLaterCompactRevision(snapshot) === undefined ? Infinity : own + HISTORY_BYTES)
+    snapshotBytes +
+    Math.min(changeLogBytes, findLaterCompactRevision(snapshot) === undefined ? Infinity : snapshotBytes + HISTORY_BYTES)
   );
 }
 
@@ -331,14 +331,14 @@ async function readRestoredRows(
   }
 }
 
-/** @param wanted the revision to query; expiring leases may have advanced etcd beyond it since it started */
+/** @param requestedRevision the revision to query; expiring leases may have advanced etcd beyond it since it started */
 async function queryEtcdAtRevision(
   { reader }: ThrowawayEtcd,
-  wanted: number | undefined,
+  requestedRevision: number | undefined,
   id: string,
 ): Promise<EtcdAnswer> {
   let answer = await reader.hashKV(0);
-  const revision = wanted ?? answer.revision;
+  const revision = requestedRevision ?? answer.revision;
   if (answer.revision < revision) {
     throw new SnapshotOperationError(
       'drill.not-equal',
@@ -359,8 +359,8 @@ async function queryEtcdAtRevision(
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
   const { alarms } = await readAlarmsAndAuthState(snapshot);
   for (const sentence of restoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
-  const doubt = await findNameAmbiguity(snapshot);
-  if (doubt !== undefined) warn?.(doubt);
+  const ambiguity = await findNameAmbiguity(snapshot);
+  if (ambiguity !== undefined) warn?.(ambiguity);
 }
 
 function buildProbeEnvironment(

@@ -81,8 +81,8 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
       };
     },
     async countKeys(revision) {
-      const all = { key: ZERO, range_end: ZERO, revision, count_only: true };
-      return Number((await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.kv.range(all, options))).count);
+      const countAllRequest = { key: ZERO, range_end: ZERO, revision, count_only: true };
+      return Number((await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.kv.range(countAllRequest, options))).count);
     },
     close: () => etcd.close(),
   };

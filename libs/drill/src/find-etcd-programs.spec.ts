@@ -10,8 +10,8 @@ describe('the programs of a drill', () => {
   });
   afterAll(() => scratch.remove());
 
-  const program = (name: string, says: string): string => {
-    const file = scratch.writeNamedFile(name, Buffer.from(`#!/bin/sh\necho '${says}'\n`));
+  const program = (name: string, output: string): string => {
+    const file = scratch.writeNamedFile(name, Buffer.from(`#!/bin/sh\necho '${output}'\n`));
     chmodSync(file, 0o755);
     return file;
   };
@@ -34,9 +34,9 @@ describe('the programs of a drill', () => {
   it.each([
     ['from another release', 'etcd Version: 3.6.1', 'drill.unfit-etcd', /are from different releases/],
     ['another program', 'postgres 18', 'drill.no-etcd', /does not identify itself as etcd/],
-  ])('are rejected if etcd is %s', async (_, says, code, message) => {
+  ])('are rejected if etcd is %s', async (_, output, code, message) => {
     const refused = { code, message: expect.stringMatching(message) as string };
-    await expect(find(says, '3.5.16')).rejects.toMatchObject(refused);
+    await expect(find(output, '3.5.16')).rejects.toMatchObject(refused);
   });
 
   it('are rejected if etcd does not exist', async () => {

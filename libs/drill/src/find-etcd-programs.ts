@@ -24,15 +24,15 @@ export interface DrillTools {
  * Finds etcd and its restore tool, and checks that they have the same minor version. A database restored by
  * an older tool can still list the members of the real cluster, and a newer etcd would contact them.
  *
- * @param given paths or names; a program that is not given is searched for on PATH
+ * @param givenPaths paths or names; a program that is not given is searched for on PATH
  * @throws SnapshotOperationError `drill.no-etcd`, `drill.unfit-etcd`, `restore.no-etcdutl`, `restore.etcdutl-failed`
  */
 export async function findDrillTools(
-  given: { readonly etcd?: string | undefined; readonly etcdutl?: string | undefined } = {},
+  givenPaths: { readonly etcd?: string | undefined; readonly etcdutl?: string | undefined } = {},
   signal?: AbortSignal,
 ): Promise<DrillTools> {
-  const etcd = await findEtcd(given.etcd, signal);
-  const restore = await findRestoreTool(given.etcdutl, signal);
+  const etcd = await findEtcd(givenPaths.etcd, signal);
+  const restore = await findRestoreTool(givenPaths.etcdutl, signal);
   if (compareMinors(parseMinorVersion(etcd.version)!, parseMinorVersion(restore.version)!) === 0)
     return { restore, etcd };
   throw new SnapshotOperationError(
@@ -48,8 +48,8 @@ export function requireCompatibleEtcd(
   { etcd }: DrillTools,
 ): void {
   const source = parseMinorVersion(version) ?? parseMinorVersion(storageVersion);
-  const own = parseMinorVersion(etcd.version)!;
-  if (source === undefined || compareMinors(source, own) <= 0) return;
+  const etcdVersion = parseMinorVersion(etcd.version)!;
+  if (source === undefined || compareMinors(source, etcdVersion) <= 0) return;
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
     `the snapshot is from etcd ${formatMinorVersion(source)}, but etcd ${etcd.version} (${etcd.path}) is older`,
@@ -58,12 +58,12 @@ export function requireCompatibleEtcd(
 }
 
 async function findEtcd(
-  given: string | undefined,
+  givenPath: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<DrillTools['etcd']> {
-  const path = await findProgram(given ?? 'etcd');
+  const path = await findProgram(givenPath ?? 'etcd');
   if (path === undefined) {
-    throw noEtcdError(given === undefined ? 'there is no etcd on PATH' : `there is no program ${given}`);
+    throw noEtcdError(givenPath === undefined ? 'there is no etcd on PATH' : `there is no program ${givenPath}`);
   }
   let versionOutput: string;
   try {

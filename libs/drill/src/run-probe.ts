@@ -41,9 +41,9 @@ export async function runProbe(
   });
   const group = child.pid === undefined ? undefined : -child.pid;
   if (group !== undefined) place.watch(group);
-  const signalGroup = (how: NodeJS.Signals): void => {
+  const signalGroup = (signalName: NodeJS.Signals): void => {
     try {
-      if (group !== undefined) process.kill(group, how);
+      if (group !== undefined) process.kill(group, signalName);
     } catch {
       // All processes of the group have already exited.
     }
@@ -54,20 +54,20 @@ export async function runProbe(
       output = (output + text).slice(-MAX_OUTPUT);
     });
   }
-  const stopped = new AbortController();
+  const stopController = new AbortController();
   const stop = (): void => {
-    stopped.abort();
+    stopController.abort();
     signalGroup('SIGTERM');
     setTimeout(() => signalGroup('SIGKILL'), GRACE_MS).unref();
   };
   const timer = setTimeout(stop, timeoutMs);
   signal?.addEventListener('abort', stop, { once: true });
   const closed = once(child, 'close').catch(() => undefined);
-  const how = await new Promise<string | undefined>((resolve) => {
+  const failure = await new Promise<string | undefined>((resolve) => {
     child.once('error', ({ message }) => resolve(`cannot be run (${message})`));
-    child.once('exit', (code, by) => {
+    child.once('exit', (code, exitSignal) => {
       if (code === 0) resolve(undefined);
-      else resolve(code === null ? `was ended by ${by}` : `ended with exit code ${code}`);
+      else resolve(code === null ? `was ended by ${exitSignal}` : `ended with exit code ${code}`);
     });
   });
   clearTimeout(timer);
@@ -77,11 +77,11 @@ export async function runProbe(
   await Promise.race([closed, sleep(GRACE_MS, undefined, { ref: false })]);
   if (group !== undefined) place.forget(group);
   signal?.throwIfAborted();
-  const isStopped = stopped.signal.aborted;
-  if (how === undefined && !isStopped) return;
+  const isStopped = stopController.signal.aborted;
+  if (failure === undefined && !isStopped) return;
   throw new SnapshotOperationError(
     'drill.probe-failed',
-    `the probe ${isStopped ? `did not finish within ${timeoutMs / 1000} s` : how}`,
+    `the probe ${isStopped ? `did not finish within ${timeoutMs / 1000} s` : failure}`,
     {
       advice: 'Check the output of the probe. The address of the restored etcd is in ETCDCTL_ENDPOINTS.',
       context: { output: output.trim() },

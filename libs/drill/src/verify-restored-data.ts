@@ -97,8 +97,8 @@ function verifyOpaqueSnapshot(summary: Facts, etcd: EtcdAnswer): ConfirmedBy | u
 
 async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): Promise<void> {
   for (const { member, memberId, revision, compactRevision, hash, equal } of summary.hashKV) {
-    const [ours] = await rows.hashes(revision, [compactRevision]);
-    if ((ours === hash) === equal) continue;
+    const [computedHash] = await rows.hashes(revision, [compactRevision]);
+    if ((computedHash === hash) === equal) continue;
     const verdict = equal ? 'the same data' : 'different data';
     throw inconsistentSnapshotError(
       summary,
@@ -106,16 +106,16 @@ async function requireRecordedAnswersMatch(summary: Facts, rows: RestoredRows): 
     );
   }
   if (summary.proof !== 'proven') return;
-  const isProven = summary.hashKV.some(({ source }) => source) && summary.hashKV.every(({ equal }) => equal);
-  if (!isProven)
+  const isVerified = summary.hashKV.some(({ source }) => source) && summary.hashKV.every(({ equal }) => equal);
+  if (!isVerified)
     throw inconsistentSnapshotError(
       summary,
       'its record claims that it is verified, but lacks the member hashes to support that',
     );
 }
 
-function inconsistentSnapshotError({ id }: Pick<Facts, 'id'>, how: string): SnapshotOperationError {
-  return new SnapshotOperationError('drill.not-equal', `snapshot ${id} is inconsistent: ${how}`, {
+function inconsistentSnapshotError({ id }: Pick<Facts, 'id'>, problem: string): SnapshotOperationError {
+  return new SnapshotOperationError('drill.not-equal', `snapshot ${id} is inconsistent: ${problem}`, {
     advice:
       'Use another snapshot, and run `etcd-kloset check --read-data`. The snapshot may have been forged with a stolen writer key.',
     context: { snapshot: id },
@@ -171,8 +171,8 @@ const OFF = Uint8Array.of(0);
 function findValueOffset(bucket: BoltBucket, key: string): number | undefined {
   for (const { page, position } of bucket.leaves()) {
     for (let i = 0; i < (page?.count ?? 0); i++) {
-      const found = Buffer.from(page!.key(i)).toString('latin1') === key && page!.value(i).length === 1;
-      if (found) return position + page!.keyEnd(i);
+      const hasKey = Buffer.from(page!.key(i)).toString('latin1') === key && page!.value(i).length === 1;
+      if (hasKey) return position + page!.keyEnd(i);
     }
   }
   return undefined;

@@ -53,16 +53,16 @@ export async function createDrillWorkspace(
   guard.on('error', () => undefined);
   guard.stdin.on('error', () => undefined);
   guard.unref();
-  const running = new Set<number>();
+  const runningPids = new Set<number>();
   const sendToGuard = (line: string): void => void guard.stdin.write(`${line}\n`);
   return {
     folder,
     watch(pid) {
-      running.add(pid);
-      sendToGuard([...running].join(' '));
+      runningPids.add(pid);
+      sendToGuard([...runningPids].join(' '));
     },
     forget(pid) {
-      if (running.delete(pid)) sendToGuard([...running].join(' '));
+      if (runningPids.delete(pid)) sendToGuard([...runningPids].join(' '));
     },
     async remove() {
       try {
@@ -95,14 +95,14 @@ async function makeFolder(
   }
 }
 
-async function requireFreeSpace(folder: string, needed: number, most: number): Promise<void> {
+async function requireFreeSpace(folder: string, neededBytes: number, maxBytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(folder);
-  const free = Math.min(bavail * bsize, most);
-  if (free >= needed) return;
+  const availableBytes = Math.min(bavail * bsize, maxBytes);
+  if (availableBytes >= neededBytes) return;
   const inMegabytes = (bytes: number): string => `${Math.ceil(bytes / 1e6).toLocaleString('en')} MB`;
   throw new SnapshotOperationError(
     'drill.no-space',
-    `${folder} has ${inMegabytes(free)} left, but the drill needs ${inMegabytes(needed)}`,
+    `${folder} has ${inMegabytes(availableBytes)} left, but the drill needs ${inMegabytes(neededBytes)}`,
     {
       advice:
         'Choose a folder on a larger disk with --temp-dir. For a service, raise limits.spoolBytes (spoolSize in the chart).',

@@ -33,10 +33,10 @@ export function describeRevisionAtTime(
 /** The warning for a snapshot that is used without the change log after it. */
 export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
   const remedy = isCommandLine ? 'add --time now' : 'choose the time "now"';
-  const newer = `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}`;
+  const newerChangesNote = `the change log has newer changes than this snapshot, up to ${formatWrite(newest)}`;
   return newest.unusable === undefined
-    ? `${newer}: ${remedy} to include them`
-    : `${newer}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
+    ? `${newerChangesNote}: ${remedy} to include them`
+    : `${newerChangesNote}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
 }
 
 /** The warning for a store whose newest backups are hidden by delete markers. */

@@ -37,31 +37,31 @@ export async function openNamedSnapshot(
   reference: string,
   clusterName: string | undefined,
   warn: (sentence: string) => void,
-  use: SnapshotUse = 'restore',
+  purpose: SnapshotUse = 'restore',
 ): Promise<OpenedSnapshot> {
-  const found = await findNamedSnapshot(store, ring, reference, clusterName);
-  const { cluster, id, doubt } = found;
+  const foundSnapshot = await findNamedSnapshot(store, ring, reference, clusterName);
+  const { cluster, id, doubt } = foundSnapshot;
   if (doubt !== undefined) warn(doubt);
   let snapshot: OpenedSnapshot;
   try {
-    snapshot = { cluster, ...(await resolveSnapshot(found, use !== 'restore')) };
+    snapshot = { cluster, ...(await resolveSnapshot(foundSnapshot, purpose !== 'restore')) };
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || !/^(object|seal)\./.test(error.code)) throw error;
-    const older = await findNewestReadable(cluster, id, (each) =>
+    const olderId = await findNewestReadable(cluster, id, (each) =>
       openSnapshot(store, ring, each, clusterName),
     );
-    const instead =
-      older === undefined
+    const alternative =
+      olderId === undefined
         ? 'This cluster has no older snapshot that can be read.'
-        : `The newest older snapshot that can be read is ${older}: use that id instead.`;
+        : `The newest older snapshot that can be read is ${olderId}: use that id instead.`;
     throw new KlosetStoreError(error.code, `the record of snapshot ${id} cannot be read: ${error.message}`, {
-      advice: `${instead} \`etcd-kloset check\` shows what else is damaged.`,
+      advice: `${alternative} \`etcd-kloset check\` shows what else is damaged.`,
       context: { ...error.context, snapshot: id },
       cause: error,
     });
   }
-  if (reference === 'latest' && use !== 'show') await requireUnambiguousName(snapshot);
-  if (reference === 'latest' && use.startsWith('restore')) await warnIfUnverified(snapshot, warn);
+  if (reference === 'latest' && purpose !== 'show') await requireUnambiguousName(snapshot);
+  if (reference === 'latest' && purpose.startsWith('restore')) await warnIfUnverified(snapshot, warn);
   return snapshot;
 }
 
@@ -75,30 +75,30 @@ export async function warnIfUnverified(
 ): Promise<void> {
   const { id, proof, revision, proofReason } = summary;
   if (proof === 'proven' || summary.source === 'file') return;
-  const proven = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', { before: id });
-  if (proven === undefined) return;
-  const ahead = revision - proven.revision;
+  const verifiedSnapshot = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', { before: id });
+  if (verifiedSnapshot === undefined) return;
+  const revisionsAhead = revision - verifiedSnapshot.revision;
   const member = summary.etcd.member ?? 'one member';
   const advice =
     proof === 'mismatch'
-      ? `Use ${proven.id}, unless you know that ${member} has the correct data`
-      : `Use ${id} after an outage: it has all the data that ${member} had. Use ${proven.id} if the data of ${member} may be corrupt`;
+      ? `Use ${verifiedSnapshot.id}, unless you know that ${member} has the correct data`
+      : `Use ${id} after an outage: it has all the data that ${member} had. Use ${verifiedSnapshot.id} if the data of ${member} may be corrupt`;
   warn(
     `the latest snapshot, ${id}, is unverified${proofReason === undefined ? '' : ` (${proofReason})`}. ` +
-      `The newest verified snapshot is ${proven.id} from ${formatTime(proven.time)}` +
-      `${ahead > 0 ? `, ${formatCount(ahead)} revisions earlier` : ''}. ${advice}`,
+      `The newest verified snapshot is ${verifiedSnapshot.id} from ${formatTime(verifiedSnapshot.time)}` +
+      `${revisionsAhead > 0 ? `, ${formatCount(revisionsAhead)} revisions earlier` : ''}. ${advice}`,
   );
 }
 
 async function findNewestReadable(
   cluster: Cluster,
   before: string,
-  open: (id: string) => Promise<unknown>,
+  openById: (id: string) => Promise<unknown>,
 ): Promise<string | undefined> {
   const { snapshots } = await listClusterObjects(cluster);
   for (const id of snapshots.filter((each) => each < before && !isBackdatedId(each)).reverse()) {
     try {
-      await open(id);
+      await openById(id);
       return id;
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;

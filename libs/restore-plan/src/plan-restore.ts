@@ -116,7 +116,7 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
   const { base } = point;
   const { summary } = base;
   const { revision = summary.revision } = point;
-  const whole = revision === summary.revision ? undefined : base;
+  const originalSnapshot = revision === summary.revision ? undefined : base;
   return {
     warnings: [
       ...point.warnings,
@@ -125,7 +125,7 @@ export function previewRestore(point: SelectedPoint): Pick<RestorePlan, 'warning
     ],
     notes: [
       ...point.notes,
-      ...restorePointNotes({ summary: { ...summary, revision }, whole }),
+      ...restorePointNotes({ summary: { ...summary, revision }, whole: originalSnapshot }),
       ...encryptionNotes(summary),
     ],
   };

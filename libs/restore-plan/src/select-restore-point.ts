@@ -71,7 +71,7 @@ export interface SelectedPoint {
  * @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason
  */
 export async function selectRestorePoint(
-  opened: { readonly store: Store; readonly ring: KeyRing },
+  openedStore: { readonly store: Store; readonly ring: KeyRing },
   request: RestoreRequest,
   signal?: AbortSignal,
 ): Promise<SelectedPoint> {
@@ -80,12 +80,12 @@ export async function selectRestorePoint(
   const isPointInTime = (time ?? request.revision) !== undefined;
   const resolved =
     time !== undefined || (isLatest && isPointInTime)
-      ? await resolveRestorePoint(opened, request, signal)
+      ? await resolveRestorePoint(openedStore, request, signal)
       : undefined;
   const warnings = [...(resolved?.warnings ?? [])];
   const base = await openNamedSnapshot(
-    opened.store,
-    opened.ring,
+    openedStore.store,
+    openedStore.ring,
     resolved?.snapshot ?? reference,
     cluster,
     (warning) => warnings.push(warning),

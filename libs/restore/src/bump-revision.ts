@@ -42,8 +42,8 @@ export function withScheduledCompaction(
   meta: readonly PlainBucketRow[],
   revision: number,
 ): readonly PlainBucketRow[] {
-  const others = meta.filter(({ key }) => !SCHEDULED.equals(key));
-  return [...others, { key: SCHEDULED, value: revisionKey(revision) }].sort((a, b) =>
+  const otherRows = meta.filter(({ key }) => !SCHEDULED.equals(key));
+  return [...otherRows, { key: SCHEDULED, value: revisionKey(revision) }].sort((a, b) =>
     Buffer.compare(a.key, b.key),
   );
 }

@@ -10,8 +10,8 @@ export const KUBERNETES_BUMP = 1_000_000_000;
  * writes that nothing recorded. It is a multiple of a billion, so members that are restored minutes apart get the same number.
  */
 export function computeSafeBump(revision: number, highestRevision: number): number {
-  const needed = highestRevision - revision + KUBERNETES_BUMP / 2;
-  return Math.max(1, Math.ceil(needed / KUBERNETES_BUMP)) * KUBERNETES_BUMP;
+  const neededBump = highestRevision - revision + KUBERNETES_BUMP / 2;
+  return Math.max(1, Math.ceil(neededBump / KUBERNETES_BUMP)) * KUBERNETES_BUMP;
 }
 
 /** The options of a restore that decide its bump. */

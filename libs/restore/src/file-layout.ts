@@ -42,42 +42,42 @@ interface FileLayout {
  * against the recorded status hash. Rows that match the tables' lengths and CRCs are therefore exactly the
  * backed-up ones.
  *
- * @param others all buckets except `key`, as they were backed up
+ * @param otherBuckets all buckets except `key`, as they were backed up
  * @param leases replacement rows for the bucket `lease`, or undefined to keep the backed-up ones
  * @param bumpRevision see `FileOptions`
  * @throws KlosetStoreError, SnapshotOperationError `restore.not-equal`, `restore.bad-bump`
  */
 export async function planFileLayout(
   snapshot: OpenedSnapshot,
-  others: readonly PlainBucket[],
+  otherBuckets: readonly PlainBucket[],
   leases: readonly PlainBucketRow[] | undefined,
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<FileLayout> {
   const { summary, map, below, whole, authRows } = snapshot;
   const sequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
-  const stored = [...others, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
+  const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence, rows: [] }].sort((a, b) =>
     Buffer.compare(a.name, b.name),
   );
   const planner = new BoltPlanner({ pageSize: summary.pageSize });
   const backedUp = new StatusHash();
-  const written = new StatusHash();
+  const writtenHash = new StatusHash();
   const buckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
   let total = 0;
   let last = 0;
   let bumped: number | undefined;
-  for (const bucket of stored) {
+  for (const bucket of sortedBuckets) {
     const { name } = bucket;
     let { rows } = bucket;
     planner.startBucket(name, bucket.sequence);
-    for (const status of [backedUp, written]) status.addBucket(name);
+    for (const status of [backedUp, writtenHash]) status.addBucket(name);
     if (isKeyBucket(name)) {
-      const planned = await totalKeyRows(map.rowChunks, loadTable, planner);
-      const found = whole === undefined ? planned : await totalKeyRows(whole.map.rowChunks, loadTable);
-      total = found.count;
-      backedUp.addRowByCrc(found.crc, found.bytes);
-      written.addRowByCrc(planned.crc, planned.bytes);
-      last = planned.lastMain;
+      const plannedTotals = await totalKeyRows(map.rowChunks, loadTable, planner);
+      const originalTotals = whole === undefined ? plannedTotals : await totalKeyRows(whole.map.rowChunks, loadTable);
+      total = originalTotals.count;
+      backedUp.addRowByCrc(originalTotals.crc, originalTotals.bytes);
+      writtenHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
+      last = plannedTotals.lastMain;
       // In a restore of one prefix, the last revision may belong to other keys, but clients have seen it.
       const end = below === undefined ? last : Math.max(last, summary.revision);
       if (bumpRevision !== 0) bumped = bumpedRevision(end, bumpRevision);
@@ -94,7 +94,7 @@ export async function planFileLayout(
     }
     for (const { key, value } of rows) {
       planner.addRow(key.length, value.length);
-      written.addRow(key, value);
+      writtenHash.addRow(key, value);
     }
     buckets.push({ name, rows });
   }
@@ -111,7 +111,7 @@ export async function planFileLayout(
   return {
     plan: planner.finish(),
     buckets,
-    statusHash: written.value(),
+    statusHash: writtenHash.value(),
     revision: Math.max(isWhole ? summary.revision : last, bumped ?? 0),
   };
 }
@@ -135,7 +135,7 @@ async function totalKeyRows(
   planner?: BoltPlanner,
 ): Promise<RowTotals> {
   const rows = new StatusHash();
-  const found = { count: 0, bytes: 0, lastMain: 0 };
+  const totals = { count: 0, bytes: 0, lastMain: 0 };
   for await (const { count, main, tombstone, length, crc } of iterateLiveRows(chunks, loadTable)) {
     for (let i = 0; i < count; i++) {
       const keySize = tombstone[i] === 1 ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
@@ -143,18 +143,18 @@ async function totalKeyRows(
       if (size < keySize) throw rowMismatchError('of its rows', i);
       planner?.addRow(keySize, size - keySize);
       rows.addRowByCrc(crc[i]!, size);
-      found.bytes += size;
-      found.count++;
-      found.lastMain = main[i]!;
+      totals.bytes += size;
+      totals.count++;
+      totals.lastMain = main[i]!;
     }
   }
-  return { ...found, crc: rows.value() };
+  return { ...totals, crc: rows.value() };
 }
 
-export function restoreMismatchError(snapshot: string, how: string): SnapshotOperationError {
+export function restoreMismatchError(snapshot: string, problem: string): SnapshotOperationError {
   return new SnapshotOperationError(
     'restore.not-equal',
-    `snapshot ${snapshot} does not match what was backed up: ${how}`,
+    `snapshot ${snapshot} does not match what was backed up: ${problem}`,
     {
       advice: 'Use another snapshot, and run `etcd-kloset check --read-data`.',
       context: { snapshot },

@@ -97,20 +97,20 @@ async function planFileFromRows(
   const { summary } = snapshot;
   // Start the hash now, so that its thread starts up while the layout is computed.
   const digest = work.startDigest(summary.stream.bytes);
-  const open = createChunkOpener(snapshot, work);
-  const others: PlainBucket[] = [];
+  const openChunk = createChunkOpener(snapshot, work);
+  const otherBuckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
-    const chunk = await open(digest);
-    others.push(...decodeBucketsPayload(chunk.index, chunk.values));
+    const chunk = await openChunk(digest);
+    otherBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
-  if (snapshot.loss !== undefined) others.push(...emptyBuckets(snapshot, others));
-  const ownLeases = others.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  if (snapshot.loss !== undefined) otherBuckets.push(...emptyBuckets(snapshot, otherBuckets));
+  const ownLeases = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
   const { rowChunks, leases } =
     snapshot.whole === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, ownLeases, loadTable);
   const map = { ...snapshot.map, rowChunks };
-  const laidOut = await planFileLayout({ ...snapshot, map }, others, leases?.rows, loadTable, bumpRevision);
+  const laidOut = await planFileLayout({ ...snapshot, map }, otherBuckets, leases?.rows, loadTable, bumpRevision);
   const { plan, buckets, statusHash, revision } = laidOut;
 
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
@@ -119,7 +119,7 @@ async function planFileFromRows(
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
       if (isKeyBucket(name)) {
-        const chunks = new RowChunks(map.rowChunks, open, decodeChunk, releaseChunk, snapshot.held);
+        const chunks = new RowChunks(map.rowChunks, openChunk, decodeChunk, releaseChunk, snapshot.held);
         for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
           for (let i = 0; i < block.count; i++) {
             const chunk = block.chunk[i]!;
@@ -153,8 +153,8 @@ async function planFileFromRows(
 }
 
 /** Returns an empty bucket for each lost one, because etcd does not start without its buckets. */
-function emptyBuckets({ summary }: OpenedSnapshot, others: readonly PlainBucket[]): PlainBucket[] {
-  const bucketNames = new Set(others.map(({ name }) => Buffer.from(name).toString('latin1')));
+function emptyBuckets({ summary }: OpenedSnapshot, otherBuckets: readonly PlainBucket[]): PlainBucket[] {
+  const bucketNames = new Set(otherBuckets.map(({ name }) => Buffer.from(name).toString('latin1')));
   return summary.buckets
     .map(({ name, sequence }) => ({
       name: Buffer.from(name, 'latin1'),
@@ -194,9 +194,9 @@ function writeAndVerifyRow(
   if (row >= rows.count || rows.size(row) !== size) return false;
   const keySize = rows.keySize(row);
   let isRight = false;
-  writer.writeRowInPlace(keySize, size - keySize, (out, at) => {
-    rows.write(row, out, at);
-    isRight = crc32c(out.subarray(at, at + size)) === crc;
+  writer.writeRowInPlace(keySize, size - keySize, (output, at) => {
+    rows.write(row, output, at);
+    isRight = crc32c(output.subarray(at, at + size)) === crc;
   });
   return isRight;
 }
@@ -214,11 +214,11 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
         const chunk = block.chunk[i]!;
         const row = block.index[i]!;
         const decoded = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-        const found = decoded[row];
-        if (found === undefined || found.number !== block.main[i] || found.number * BLOCK_SIZE !== position) {
+        const decodedRow = decoded[row];
+        if (decodedRow === undefined || decodedRow.number !== block.main[i] || decodedRow.number * BLOCK_SIZE !== position) {
           throw rowMismatchError(map.rowChunks[chunk]!.digest, row);
         }
-        const bytes = Buffer.from(found.bytes);
+        const bytes = Buffer.from(decodedRow.bytes);
         digest.update(bytes);
         position += bytes.length;
         chunks.markRowConsumed(chunk);
@@ -254,16 +254,16 @@ function* emitTrailer(digest: Hash): Generator<Buffer, RestoredDigest> {
  */
 class DigestedParts {
   readonly #digest: DigestedStream;
-  readonly #free: ArrayBuffer[] = [];
+  readonly #freeBuffers: ArrayBuffer[] = [];
   readonly #digesting: Promise<Uint8Array<ArrayBuffer>>[] = [];
-  readonly #held: ArrayBuffer[] = [];
+  readonly #buffersInUse: ArrayBuffer[] = [];
 
   constructor(digest: DigestedStream) {
     this.#digest = digest;
   }
 
   /** Returns a buffer for the next part. */
-  readonly nextBuffer = (): Uint8Array => new Uint8Array(this.#free.pop() ?? new ArrayBuffer(BATCH_BYTES));
+  readonly nextBuffer = (): Uint8Array => new Uint8Array(this.#freeBuffers.pop() ?? new ArrayBuffer(BATCH_BYTES));
 
   /** Adds the next part, which must be in a buffer from `nextBuffer`. */
   readonly add = (bytes: Uint8Array): void => {
@@ -278,12 +278,12 @@ class DigestedParts {
     return this.#digesting.length > this.#digest.lag;
   }
 
-  async *drain(most = this.#digest.lag): AsyncGenerator<Buffer> {
-    while (this.#digesting.length > most) {
+  async *drain(maxPending = this.#digest.lag): AsyncGenerator<Buffer> {
+    while (this.#digesting.length > maxPending) {
       const { buffer, byteOffset, length } = await this.#digesting.shift()!;
       yield Buffer.from(buffer, byteOffset, length);
-      this.#held.push(buffer);
-      if (this.#held.length >= MAX_PARTS_IN_FLIGHT) this.#free.push(this.#held.shift()!);
+      this.#buffersInUse.push(buffer);
+      if (this.#buffersInUse.length >= MAX_PARTS_IN_FLIGHT) this.#freeBuffers.push(this.#buffersInUse.shift()!);
     }
   }
 

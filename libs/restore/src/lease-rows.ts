@@ -38,7 +38,7 @@ export class KeyLeases {
   readonly #snapshotRows: readonly PlainBucketRow[];
   readonly #recordedTtls: ReadonlyMap<bigint, number> | undefined;
   readonly #inSnapshot: ReadonlySet<bigint>;
-  readonly #used = new Set<bigint>();
+  readonly #usedLeases = new Set<bigint>();
   /** For each key whose lease the snapshot does not have: that lease, and the key as text. */
   readonly #missing = new KeyMap<readonly [lease: bigint, key: string]>();
 
@@ -51,22 +51,22 @@ export class KeyLeases {
 
   /** Must be called for each row, in revision order. */
   recordKeyLease(key: Uint8Array, lease: bigint): void {
-    if (lease !== 0n) this.#used.add(lease);
+    if (lease !== 0n) this.#usedLeases.add(lease);
     if (lease === 0n || this.#inSnapshot.has(lease)) this.#missing.delete(key);
     else this.#missing.set(key, [lease, Buffer.from(key).toString('latin1')]);
   }
 
   /** @param onlyUsed leaves out the snapshot's leases that none of these keys used */
   buildLeaseRows(onlyUsed: boolean): LeaseRows {
-    const rows = this.#snapshotRows.filter(({ key }) => !onlyUsed || this.#used.has(decodeLeaseId(key)));
+    const rows = this.#snapshotRows.filter(({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)));
     const missing = Map.groupBy(this.#missing.values(), ([lease]) => lease);
     const guessed: GuessedLease[] = [];
     for (const [lease, entries] of missing) {
       const keys = entries.map(([, key]) => key);
-      const recorded = this.#recordedTtls?.get(lease);
+      const recordedTtl = this.#recordedTtls?.get(lease);
       const ttlSeconds =
-        recorded ?? (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
-      if (recorded === undefined)
+        recordedTtl ?? (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
+      if (recordedTtl === undefined)
         guessed.push({ id: lease.toString(16).padStart(16, '0'), ttlSeconds, keys });
       rows.push(leaseRow(lease, ttlSeconds));
     }

@@ -41,8 +41,8 @@ export async function openSnapshot(
   reference: string,
   clusterName?: string,
 ): Promise<OpenedSnapshot> {
-  const found = await findSnapshot(store, ring, reference, clusterName);
-  const snapshot = { cluster: found.cluster, ...(await resolveSnapshot(found)) };
+  const foundSnapshot = await findSnapshot(store, ring, reference, clusterName);
+  const snapshot = { cluster: foundSnapshot.cluster, ...(await resolveSnapshot(foundSnapshot)) };
   if (reference === 'latest') await requireUnambiguousName(snapshot);
   return snapshot;
 }
@@ -69,8 +69,8 @@ export async function requireUnambiguousName({
       },
     );
   }
-  const other = await ignoreObjectError(readSummary(cluster, insteadOf));
-  const before = other === undefined ? insteadOf : describeSnapshotOrigin(other);
+  const otherSummary = await ignoreObjectError(readSummary(cluster, insteadOf));
+  const before = otherSummary === undefined ? insteadOf : describeSnapshotOrigin(otherSummary);
   if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
@@ -82,10 +82,10 @@ export async function requireUnambiguousName({
     );
   }
   // A nearly empty snapshot is never offered first.
-  const choices = 10 * summary.rows.total < (other?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
+  const choices = 10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [insteadOf, id] : [id, insteadOf];
   // An imported file or an unreadable snapshot does not say which etcd it is from.
   const message =
-    other?.source === 'cluster'
+    otherSummary?.source === 'cluster'
       ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${before}`
       : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${before}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
@@ -151,7 +151,7 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
   if (revision >= from && revision <= to) return;
   const { id, cluster, encoding } = summary;
   const isBefore = revision < from;
-  const why =
+  const reason =
     encoding === 'opaque'
       ? 'its database could not be decoded, so only its last revision can be restored'
       : isBefore
@@ -159,7 +159,7 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
         : 'the snapshot was taken before that revision';
   throw new SnapshotOperationError(
     isBefore ? 'moment.compacted' : 'moment.ahead',
-    `snapshot ${id} does not hold revision ${revision}: ${why}`,
+    `snapshot ${id} does not hold revision ${revision}: ${reason}`,
     {
       advice:
         (from === to ? `It holds revision ${to}. ` : `It holds the revisions from ${from} to ${to}. `) +
@@ -205,7 +205,7 @@ export async function deriveSnapshotAtRevision(
   if (needsReplay(summary, revision)) return replayForRestore(snapshot, revision, signal);
   requireRevisionInSnapshot(summary, revision);
   if (revision === revisionRange(summary).to) return snapshot;
-  const uses = createEmptyLiveRowTrackers(map.rowChunks);
+  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
   let total = 0;
   let last = 0;
@@ -213,7 +213,7 @@ export async function deriveSnapshotAtRevision(
     await yieldIfDue();
     for (let i = 0; i < block.count; i++) {
       if (block.main[i]! > revision) break reading;
-      markLive(uses[block.chunk[i]!]!, block.index[i]!, block.length[i]!);
+      markLive(rowTrackers[block.chunk[i]!]!, block.index[i]!, block.length[i]!);
       last = block.main[i]!;
       total++;
     }
@@ -226,7 +226,7 @@ export async function deriveSnapshotAtRevision(
       revision: Math.max(last, summary.compactRevision),
       rows: { ...summary.rows, total },
     },
-    map: { ...map, rowChunks: uses.filter(({ rows }) => rows > 0).map(withLiveMap) },
+    map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
     whole: { summary, map },
     leaseTtls: await readLeaseTtlsBefore(snapshot, revision, signal),
   };
@@ -265,15 +265,15 @@ async function readLeaseTtlsBefore(
   revision: number,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlyMap<bigint, number>> {
-  const taken = Date.parse(summary.time);
-  const own: StoredSegment[] = [];
+  const takenAtMs = Date.parse(summary.time);
+  const ownSegments: StoredSegment[] = [];
   for await (const segment of readSegmentHeaders(
     cluster,
-    new Date(Math.max(1, taken - LEASE_LOOKBACK_MS)),
+    new Date(Math.max(1, takenAtMs - LEASE_LOOKBACK_MS)),
     signal,
   )) {
-    if (timeOfId(segment.id).getTime() > taken + SKEW_MS) break;
-    if (segment.etcdCluster === summary.etcd.clusterId) own.push(segment);
+    if (timeOfId(segment.id).getTime() > takenAtMs + SKEW_MS) break;
+    if (segment.etcdCluster === summary.etcd.clusterId) ownSegments.push(segment);
   }
-  return collectLeaseTtls(own, revision);
+  return collectLeaseTtls(ownSegments, revision);
 }

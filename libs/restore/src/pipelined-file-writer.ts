@@ -11,9 +11,9 @@ const FLUSH_BYTES = 32 * 1024 * 1024;
 export class PipelinedFileWriter {
   readonly #handle: FileHandle;
   #gathered: Buffer[] = [];
-  #writing: Promise<void> | undefined;
+  #pendingWrite: Promise<void> | undefined;
   #flushing: Promise<void> | undefined;
-  #begun = 0;
+  #bytesSubmitted = 0;
   #flushed = 0;
   /** The number of bytes added so far. */
   bytes = 0;
@@ -41,19 +41,19 @@ export class PipelinedFileWriter {
 
   /** Waits for the pending write and flush. @throws the first of their errors */
   async waitForPendingIo(): Promise<void> {
-    const results = await Promise.allSettled([this.#writing, this.#flushing]);
+    const results = await Promise.allSettled([this.#pendingWrite, this.#flushing]);
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
   /** Waits for the previous write, then starts writing the gathered parts. */
   async #write(): Promise<void> {
-    await this.#writing;
-    if (this.#begun - this.#flushed >= FLUSH_BYTES) await this.#flush();
-    this.#writing = writeAll(this.#handle, this.#gathered, this.#begun);
+    await this.#pendingWrite;
+    if (this.#bytesSubmitted - this.#flushed >= FLUSH_BYTES) await this.#flush();
+    this.#pendingWrite = writeAll(this.#handle, this.#gathered, this.#bytesSubmitted);
     // A failure is thrown when this promise is awaited before the next write.
-    this.#writing.catch(() => undefined);
+    this.#pendingWrite.catch(() => undefined);
     this.#gathered = [];
-    this.#begun = this.bytes;
+    this.#bytesSubmitted = this.bytes;
   }
 
   /**
@@ -62,7 +62,7 @@ export class PipelinedFileWriter {
    */
   async #flush(): Promise<void> {
     await this.#flushing;
-    this.#flushed = this.#begun;
+    this.#flushed = this.#bytesSubmitted;
     this.#flushing = this.#handle.datasync();
     this.#flushing.catch(() => undefined);
   }
@@ -70,20 +70,20 @@ export class PipelinedFileWriter {
 
 async function writeAll(handle: FileHandle, parts: readonly Buffer[], position: number): Promise<void> {
   let at = position;
-  for (let left = parts; left.length > 0;) {
-    const { bytesWritten } = await handle.writev(left, at);
+  for (let remainingParts = parts; remainingParts.length > 0;) {
+    const { bytesWritten } = await handle.writev(remainingParts, at);
     at += bytesWritten;
-    left = dropLeadingBytes(left, bytesWritten);
+    remainingParts = dropLeadingBytes(remainingParts, bytesWritten);
   }
 }
 
 /** Returns the parts without their first `bytes` bytes. */
 function dropLeadingBytes(parts: readonly Buffer[], bytes: number): readonly Buffer[] {
-  let [first, ...others] = parts;
-  let left = bytes;
-  while (first !== undefined && first.length <= left) {
-    left -= first.length;
-    [first, ...others] = others;
+  let [first, ...otherParts] = parts;
+  let bytesLeft = bytes;
+  while (first !== undefined && first.length <= bytesLeft) {
+    bytesLeft -= first.length;
+    [first, ...otherParts] = otherParts;
   }
-  return first === undefined ? [] : [first.subarray(left), ...others];
+  return first === undefined ? [] : [first.subarray(bytesLeft), ...otherParts];
 }

@@ -51,17 +51,17 @@ const MAX_KEYS_NAMED = 5;
 
 /** Names the keys whose lease got a default TTL. Locks are named first, and Kubernetes events last. */
 export function leaseWarning(leases: readonly GuessedLease[]): string {
-  const all = leases.flatMap(({ id, ttlSeconds, keys }) => keys.map((key) => ({ id, ttlSeconds, key })));
-  const named = all
+  const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) => keys.map((key) => ({ id, ttlSeconds, key })));
+  const namedKeys = leasedKeys
     .sort((a, b) => Number(a.key.includes('/events/')) - Number(b.key.includes('/events/')))
     .slice(0, MAX_KEYS_NAMED)
     .map(
       ({ id, ttlSeconds, key }) =>
         `${JSON.stringify(Buffer.from(key, 'latin1').toString())} (lease ${id}, ${ttlSeconds} s)`,
     );
-  const more = all.length > named.length ? ` and ${all.length - named.length} more` : '';
+  const remainderText = leasedKeys.length > namedKeys.length ? ` and ${leasedKeys.length - namedKeys.length} more` : '';
   return (
-    `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${named.join(', ')}${more}. ` +
+    `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${namedKeys.join(', ')}${remainderText}. ` +
     'etcd deletes them after that time unless a client renews the lease. To release a lock earlier, run `etcdctl lease revoke ID`'
   );
 }
@@ -137,22 +137,22 @@ function proofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']
  */
 export function alarmAndAuthWarnings(
   { alarms, authEnabled }: Pick<StoredState, 'alarms' | 'authEnabled'>,
-  what: 'snapshot' | 'member',
+  subject: 'snapshot' | 'member',
   isVerified = false,
 ): string[] {
   return [
-    ...alarmWarnings(alarms, what, isVerified),
+    ...alarmWarnings(alarms, subject, isVerified),
     ...(authEnabled
       ? [
-          `authentication is enabled in this ${what}: its users, roles and passwords are restored, including those that were changed since`,
+          `authentication is enabled in this ${subject}: its users, roles and passwords are restored, including those that were changed since`,
         ]
       : []),
   ];
 }
 
-function alarmWarnings(alarms: readonly StoredAlarm[], what: string, isVerified: boolean): string[] {
+function alarmWarnings(alarms: readonly StoredAlarm[], subject: string, isVerified: boolean): string[] {
   return alarms.map(({ memberId, alarm }) => {
-    const restored = `the ${what} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
+    const restored = `the ${subject} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
     if (alarm === 'NOSPACE') {
       return `${restored}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
     }
@@ -170,7 +170,7 @@ function alarmWarnings(alarms: readonly StoredAlarm[], what: string, isVerified:
 export function attachmentNotes({ attachments }: OpenedSnapshot['summary']): string[] {
   if (attachments.length === 0) return [];
   const names = attachments.map(({ name }) => name);
-  const some = names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '');
-  const what = names.length === 1 ? 'a file was attached' : `${names.length} files were attached`;
-  return [`${what} (${some}): --attachments DIR restores ${names.length === 1 ? 'it' : 'them'}`];
+  const shownNames = names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '');
+  const description = names.length === 1 ? 'a file was attached' : `${names.length} files were attached`;
+  return [`${description} (${shownNames}): --attachments DIR restores ${names.length === 1 ? 'it' : 'them'}`];
 }

@@ -127,11 +127,11 @@ function raiseMmapThreshold(): void {
  * @throws SnapshotOperationError `restore.output-exists`, `restore.output-failed`
  */
 export async function requireFreeOutput(file: string): Promise<void> {
-  const found = await stat(file).catch((error: unknown) => {
+  const stats = await stat(file).catch((error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw outputError(file, error);
   });
-  if (found !== undefined) throw outputExistsError(file);
+  if (stats !== undefined) throw outputExistsError(file);
 }
 
 /** The error codes of file systems without hard links. */

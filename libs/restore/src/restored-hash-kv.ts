@@ -88,7 +88,7 @@ async function gatherRows(
   const hashes = new RowChunks(
     map.rowChunks,
     createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
-    (opened) => opened.hashes,
+    (openedChunk) => openedChunk.hashes,
   );
   let lastMain = 0;
   for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {

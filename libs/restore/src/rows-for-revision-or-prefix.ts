@@ -71,11 +71,11 @@ export async function selectRowsAndLeasesToRestore(
   loadTable: LoadTable,
 ): Promise<DerivedState> {
   const { map, below, whole } = snapshot;
-  const prepared = preparedStates.get(map);
-  if (prepared !== undefined) return prepared;
+  const preparedState = preparedStates.get(map);
+  if (preparedState !== undefined) return preparedState;
   const upTo = findLaterCompactRevision(snapshot) ?? 0;
   const leases = new KeyLeases(ownLeases, snapshot.leaseTtls);
-  const uses = createEmptyLiveRowTrackers(map.rowChunks);
+  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
   const compacted = new LiveKeys(undefined, upTo === 0 ? 0 : whole?.summary.rows.total);
   let rowsBefore = 0;
@@ -86,17 +86,17 @@ export async function selectRowsAndLeasesToRestore(
     leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // An empty row without a key comes from a revision bump, and does not count.
     if (key === undefined && rows.valueSize(row) > 0) nameless++;
-    if (key === undefined || rows.main(row) > upTo) markLive(uses[chunk]!, row, 0);
+    if (key === undefined || rows.main(row) > upTo) markLive(rowTrackers[chunk]!, row, 0);
     else compacted.add(key, rows.main(row), rows.sub(row), rows.isTombstone(row), firsts[chunk]! + row);
   });
   let chunk = 0;
   for (const place of compacted.aliveGroups().sort()) {
     while (place >= (firsts[chunk + 1] ?? Infinity)) chunk++;
-    markLive(uses[chunk]!, place - firsts[chunk]!, 0);
+    markLive(rowTrackers[chunk]!, place - firsts[chunk]!, 0);
   }
   return {
     // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
-    rowChunks: nameless === 0 ? uses.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
+    rowChunks: nameless === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
     leases: leases.buildLeaseRows(below !== undefined),
   };
 }

@@ -53,18 +53,18 @@ export async function streamSnapshot(
   signal?: AbortSignal,
   { revision, partOf, ...options }: StreamOptions = {},
 ): Promise<SnapshotStream> {
-  const open = async (): Promise<OpenedSnapshot> => {
-    const found = await unlessAborted(openSnapshot(store, ring, reference, cluster), signal);
-    const whole = { ...found, cluster: abortableCluster(found.cluster, signal) };
-    const then = revision === undefined ? whole : await deriveSnapshotAtRevision(whole, revision, signal);
-    return partOf === undefined ? then : partOf(then);
+  const openRestorePoint = async (): Promise<OpenedSnapshot> => {
+    const storedSnapshot = await unlessAborted(openSnapshot(store, ring, reference, cluster), signal);
+    const baseSnapshot = { ...storedSnapshot, cluster: abortableCluster(storedSnapshot.cluster, signal) };
+    const restorePoint = revision === undefined ? baseSnapshot : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
+    return partOf === undefined ? restorePoint : partOf(restorePoint);
   };
-  return streamOpenedSnapshot(open, signal, options);
+  return streamOpenedSnapshot(openRestorePoint, signal, options);
 }
 
 /** As {@link streamSnapshot}, for a caller that opens the snapshot itself. */
 export async function streamOpenedSnapshot(
-  open: () => Promise<OpenedSnapshot>,
+  openRestorePoint: () => Promise<OpenedSnapshot>,
   signal?: AbortSignal,
   options: FileOptions = {},
 ): Promise<SnapshotStream> {
@@ -78,7 +78,7 @@ export async function streamOpenedSnapshot(
   signal?.addEventListener('abort', onAbort, { once: true });
   try {
     signal?.throwIfAborted();
-    const snapshot = await open();
+    const snapshot = await openRestorePoint();
     requireNoMismatch(await snapshot.verify?.(), snapshot.summary.revision);
     const restored = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
     return {

@@ -89,14 +89,14 @@ describe('spooling a snapshot for a slow receiver', () => {
   });
 
   it('keeps streaming directly until disk space becomes available', async () => {
-    let room = false;
-    const parts = open({ reserve: () => (room ? () => undefined : undefined) });
+    let hasSpace = false;
+    const parts = open({ reserve: () => (hasSpace ? () => undefined : undefined) });
     const before = [(await parts.next()).value as Uint8Array];
     wanted.abort();
     before.push((await parts.next()).value as Uint8Array);
     await turn();
     expect(made).toBe(2);
-    room = true;
+    hasSpace = true;
     before.push((await parts.next()).value as Uint8Array);
     await isSpooled.promise;
     expect((await rest(parts, before)).equals(WHOLE)).toBe(true);

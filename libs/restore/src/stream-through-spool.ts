@@ -55,11 +55,11 @@ export async function* streamThroughSpool(
     return step.value;
   };
   let spooling: Promise<Spooled> | undefined;
-  let free: (() => void) | undefined;
+  let releaseSpace: (() => void) | undefined;
   const startSpooling = (): void => {
     if (spooling !== undefined) return;
-    free = reserve(size - produced);
-    if (free === undefined) return;
+    releaseSpace = reserve(size - produced);
+    if (releaseSpace === undefined) return;
     spooling = spoolToFile(folder, next, onSpooled);
     // A failure is thrown later, when the receiver asks for the next part.
     spooling.catch(() => undefined);
@@ -83,7 +83,7 @@ export async function* streamThroughSpool(
     wanted.removeEventListener('abort', startSpooling);
     const fd = await spooling?.then((spooled) => spooled.fd).catch(() => undefined);
     if (fd !== undefined) await closeFile(fd);
-    free?.();
+    releaseSpace?.();
   }
 }
 
@@ -111,8 +111,8 @@ async function spoolToFile(folder: string, next: Next, onSpooled: () => void): P
 
 async function tryWrite(fd: number, part: Uint8Array, position: number): Promise<boolean> {
   try {
-    for (let done = 0; done < part.length;) {
-      done += (await writeFile(fd, part, done, part.length - done, position + done)).bytesWritten;
+    for (let writtenBytes = 0; writtenBytes < part.length;) {
+      writtenBytes += (await writeFile(fd, part, writtenBytes, part.length - writtenBytes, position + writtenBytes)).bytesWritten;
     }
     return true;
   } catch {

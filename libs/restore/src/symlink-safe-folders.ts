@@ -22,8 +22,8 @@ export async function withOpenFolder<T>(folder: string, work: (place: string) =>
   try {
     // Use the process id instead of `self`, so that child processes can use the path too. Only Linux has such
     // paths.
-    const held = `/proc/${process.pid}/fd/${handle.fd}`;
-    return await work(existsSync(held) ? held : folder);
+    const descriptorPath = `/proc/${process.pid}/fd/${handle.fd}`;
+    return await work(existsSync(descriptorPath) ? descriptorPath : folder);
   } finally {
     await handle.close();
   }
@@ -40,11 +40,11 @@ export async function chownContents(
   await withOpenFolder(folder, async (place) => {
     for (const name of await readdir(place)) {
       const each = path.join(place, name);
-      const found = await lstat(each);
+      const stats = await lstat(each);
       // Change the content first, so that the new owner cannot add anything to the folder while it is being
       // traversed.
-      if (found.isDirectory()) await chownContents(each, owner);
-      if (found.uid !== owner.uid || found.gid !== owner.gid) await lchown(each, owner.uid, owner.gid);
+      if (stats.isDirectory()) await chownContents(each, owner);
+      if (stats.uid !== owner.uid || stats.gid !== owner.gid) await lchown(each, owner.uid, owner.gid);
     }
   });
 }
@@ -58,8 +58,8 @@ export async function removeTree(place: string): Promise<void> {
     if (code === 'ENOENT') return;
     // For a folder, `unlink` fails with EISDIR on Linux and with EPERM elsewhere.
     if (code !== 'EISDIR' && code !== 'EPERM') throw error;
-    await withOpenFolder(place, async (held) => {
-      for (const name of await readdir(held)) await removeTree(path.join(held, name));
+    await withOpenFolder(place, async (descriptorPath) => {
+      for (const name of await readdir(descriptorPath)) await removeTree(path.join(descriptorPath, name));
     });
     await rmdir(place);
   }

@@ -44,13 +44,13 @@ export async function removeLeftovers(
   // A user may be able to traverse a folder without being able to list it.
   for (const name of (await readdir(folder).catch(() => [])).filter(isTemporary)) {
     const leftover = path.join(folder, name);
-    const found = await lstat(leftover).catch(() => undefined);
-    if (found === undefined) continue;
+    const stats = await lstat(leftover).catch(() => undefined);
+    if (stats === undefined) continue;
     const [, machine, pid, start] = SUFFIX.exec(name) ?? [];
     const isVisible = machine === identifyMachine();
     if (isVisible && identifyStart(Number(pid)) === start) continue;
     const isAbandoned =
-      found.uid === process.geteuid?.() && (isVisible || Date.now() - found.mtimeMs > MAX_AGE_MS);
+      stats.uid === process.geteuid?.() && (isVisible || Date.now() - stats.mtimeMs > MAX_AGE_MS);
     const isRemoved =
       isAbandoned &&
       (await removeTree(leftover).then(
@@ -112,9 +112,9 @@ function identifyStart(pid: number): string | undefined {
 }
 
 /** Only Linux has /proc. */
-function attempt(read: () => string): string {
+function attempt(readValue: () => string): string {
   try {
-    return read();
+    return readValue();
   } catch {
     return '';
   }

@@ -24,16 +24,16 @@ describe('createEventLoopYielder', () => {
   it('yields to the event loop, and throws once the signal is aborted', async () => {
     const controller = new AbortController();
     const yieldIfDue = createEventLoopYielder(controller.signal);
-    let turns = 0;
+    let iterations = 0;
     const loop = (async () => {
-      for (;;) if ((await yieldIfDue()) === undefined) turns++;
+      for (;;) if ((await yieldIfDue()) === undefined) iterations++;
     })();
     // This timer can fire only if the loop yields.
     setTimeout(() => {
       controller.abort(reason);
     }, 1);
     await expect(loop).rejects.toBe(reason);
-    expect(turns).toBeGreaterThan(0);
+    expect(iterations).toBeGreaterThan(0);
   });
 
   it('yields without a signal too', async () => {

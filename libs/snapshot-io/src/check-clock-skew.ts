@@ -17,9 +17,9 @@ const CLOCK_TOLERANCE_MS = 2 * STORE_RESOLUTION_MS;
  * @param receivedAt the host's time after the store answered
  */
 export function clockOffset(storeTime: Date, sentAt: number, receivedAt: number): number {
-  const [least, most] = [storeTime.getTime() - receivedAt, storeTime.getTime() - sentAt];
-  if (least > CLOCK_TOLERANCE_MS) return Math.ceil(most + STORE_RESOLUTION_MS);
-  return most < -CLOCK_TOLERANCE_MS ? Math.floor(least) : 0;
+  const [minSkew, maxSkew] = [storeTime.getTime() - receivedAt, storeTime.getTime() - sentAt];
+  if (minSkew > CLOCK_TOLERANCE_MS) return Math.ceil(maxSkew + STORE_RESOLUTION_MS);
+  return maxSkew < -CLOCK_TOLERANCE_MS ? Math.floor(minSkew) : 0;
 }
 
 /**
@@ -31,12 +31,12 @@ export async function requireSaneClock(
   now: () => Date,
 ): Promise<number> {
   const sentAt = now().getTime();
-  const theirs = await storage.now();
-  const skew = now().getTime() - theirs.getTime();
-  if (Math.abs(skew) <= MAX_CLOCK_SKEW_MS) return clockOffset(theirs, sentAt, theirs.getTime() + skew);
+  const storeTime = await storage.now();
+  const skew = now().getTime() - storeTime.getTime();
+  if (Math.abs(skew) <= MAX_CLOCK_SKEW_MS) return clockOffset(storeTime, sentAt, storeTime.getTime() + skew);
   throw new KlosetStoreError(
     'store.clock-skew',
-    `this machine's clock is ${formatRoughDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the store's (${theirs.toISOString()})`,
+    `this machine's clock is ${formatRoughDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the store's (${storeTime.toISOString()})`,
     {
       advice:
         'Synchronise the clock, for example with NTP. Snapshots are ordered by time, so retention depends on a correct clock.',

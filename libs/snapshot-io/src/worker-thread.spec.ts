@@ -15,14 +15,14 @@ const aad = stagingAad({ backup: 'b', attempt: 'a', sequence: 0, kind: 'chunk' }
 
 let scratch: ScratchFolder;
 let reader: WorkerThreads;
-let sealer: WorkerThreads;
+let encryptionThreads: WorkerThreads;
 beforeAll(() => {
   scratch = new ScratchFolder();
   reader = new WorkerThreads(1);
-  sealer = new WorkerThreads(1);
+  encryptionThreads = new WorkerThreads(1);
 });
 afterAll(async () => {
-  await Promise.all([reader.close(), sealer.close()]);
+  await Promise.all([reader.close(), encryptionThreads.close()]);
   scratch.remove();
 });
 
@@ -78,8 +78,8 @@ const opened = ({ digest, bytes }: MadeChunk): Promise<OpenedChunk> =>
     cluster,
     privateKeys: [[1, ring.dataPrivateKey(1)]],
   });
-const sealPacked = (bytes: Uint8Array, changes: { key?: Uint8Array; aad?: Uint8Array } = {}) =>
-  sealer.encryptPackedChunk({ bytes: Uint8Array.from(bytes), key, aad, target, level: 3, ...changes });
+const encryptPacked = (bytes: Uint8Array, changes: { key?: Uint8Array; aad?: Uint8Array } = {}) =>
+  encryptionThreads.encryptPackedChunk({ bytes: Uint8Array.from(bytes), key, aad, target, level: 3, ...changes });
 
 /** Builds the packed form of a three-byte chunk. The arguments override individual fields. */
 function packed({
@@ -95,7 +95,7 @@ function packed({
 
 describe('a chunk that one worker packs and another one encrypts', () => {
   it('may be packed as a single ordinary zstd frame, as other releases do', async () => {
-    const { index, values } = await opened(await sealPacked(encryptStaged(key, aad, [packed()])));
+    const { index, values } = await opened(await encryptPacked(encryptStaged(key, aad, [packed()])));
     expect([index, values].map((each) => Buffer.from(each).toString())).toEqual(['a', 'bc']);
   });
 
@@ -103,7 +103,7 @@ describe('a chunk that one worker packs and another one encrypts', () => {
     const chunk = job();
     const packed = await reader.packChunk({ chunk, key, aad });
     const size = packed.length;
-    const [two, one] = [await sealPacked(packed), await reader.makeChunk(chunk)];
+    const [two, one] = [await encryptPacked(packed), await reader.makeChunk(chunk)];
     expect(two.digest).toBe(hash('sha256', two.bytes));
     // A zstd frame header has several valid encodings.
     expect(Math.abs(two.bytes.length - one.bytes.length)).toBeLessThanOrEqual(4);
@@ -130,15 +130,15 @@ describe('a chunk that one worker packs and another one encrypts', () => {
     damaged[20]! ^= 1;
     const elsewhere = stagingAad({ backup: 'b', attempt: 'a', sequence: 1, kind: 'chunk' });
     const failures = [
-      sealPacked(packed, { key: stagingKey(ring, ring.clusterIdOf('test')) }),
-      sealPacked(packed, { aad: elsewhere }),
-      sealPacked(damaged),
-      sealPacked(new Uint8Array(0)),
+      encryptPacked(packed, { key: stagingKey(ring, ring.clusterIdOf('test')) }),
+      encryptPacked(packed, { aad: elsewhere }),
+      encryptPacked(damaged),
+      encryptPacked(new Uint8Array(0)),
     ];
     for (const failure of await Promise.allSettled(failures))
       expect(failure).toMatchObject({ status: 'rejected', reason: { code: 'staging.does-not-open' } });
-    expect((await sealPacked(packed)).digest).toHaveLength(64);
-    expect(sealer.failure).toBeUndefined();
+    expect((await encryptPacked(packed)).digest).toHaveLength(64);
+    expect(encryptionThreads.failure).toBeUndefined();
   });
 
   it.each([
@@ -150,7 +150,7 @@ describe('a chunk that one worker packs and another one encrypts', () => {
     ['fewer bytes than it declares', packed({ bytes: 4 })],
     ['no frame', packed({ frame: Buffer.from('no frame') })],
   ])('is rejected when it contains %s', async (_, plain) => {
-    await expect(sealPacked(encryptStaged(key, aad, [plain]))).rejects.toMatchObject({
+    await expect(encryptPacked(encryptStaged(key, aad, [plain]))).rejects.toMatchObject({
       code: 'staging.does-not-open',
       message: expect.stringContaining('not a chunk') as string,
     });

@@ -76,10 +76,10 @@ function handleMessage(message: ToThread): void {
       break;
     }
     case 'end': {
-      const found = scan?.finish(message.trailer, (revision) =>
+      const scanResult = scan?.finish(message.trailer, (revision) =>
         postToMainThread({ kind: 'revision', revision }),
       );
-      postToMainThread({ kind: 'scanned', result: { ...digest?.finish(message.trailer), ...found } });
+      postToMainThread({ kind: 'scanned', result: { ...digest?.finish(message.trailer), ...scanResult } });
       break;
     }
     case 'job': {
@@ -172,13 +172,13 @@ function readPayload(job: ChunkJob): PayloadSections {
 /** The rows of a leaf page are contiguous in the file, so each page takes one read. */
 function readRows({ spool, locations, lengths, crcs, tombstones }: RowsJob): PayloadSections {
   const bytes = allocateRows(lengths.reduce((sum, length) => sum + length, 0));
-  let filled = 0;
+  let filledBytes = 0;
   for (let i = 0; i < lengths.length;) {
     const start = locations[i]!;
     let length = 0;
     while (i < lengths.length && locations[i] === start + length) length += lengths[i++]!;
-    readFully(spool, bytes.subarray(filled, filled + length), start);
-    filled += length;
+    readFully(spool, bytes.subarray(filledBytes, filledBytes + length), start);
+    filledBytes += length;
   }
   requireCrc(
     bytes,
@@ -253,11 +253,11 @@ function finishPackedChunk({ bytes, key, aad, target, level }: SealPackedJob): E
       { index: split.plain, values: { frame: split.frame, length } },
       level,
     );
-  const plain = decompressFrame(frame, size);
+  const plaintext = decompressFrame(frame, size);
   return encryptPayload(
     target,
     kind,
-    { index: plain.subarray(0, indexEnd), values: plain.subarray(indexEnd) },
+    { index: plaintext.subarray(0, indexEnd), values: plaintext.subarray(indexEnd) },
     level,
   );
 }

@@ -38,12 +38,12 @@ export async function readAttachments(
   const { cluster, summary, loss } = snapshot;
   const threads = new WorkerThreads(1);
   try {
-    const open = createChunkOpener(snapshot, threads);
+    const openChunk = createChunkOpener(snapshot, threads);
     const files: AttachedFile[] = [];
-    let read = 0;
+    let bytesRead = 0;
     const chargeSizeLimit = (bytes: number): void => {
-      read += bytes;
-      if (read > MAX_ATTACHED_BYTES)
+      bytesRead += bytes;
+      if (bytesRead > MAX_ATTACHED_BYTES)
         throw badAttachmentError(
           `the attachments exceed the limit of ${MAX_ATTACHED_BYTES} bytes per snapshot`,
         );
@@ -55,9 +55,9 @@ export async function readAttachments(
       const parts: Uint8Array[] = [];
       for (const digest of chunks) {
         signal?.throwIfAborted();
-        const { index, values } = await open(digest);
-        const [block, ...more] = decodeBlocksPayload(index, values);
-        if (block === undefined || more.length > 0 || block.number !== parts.length)
+        const { index, values } = await openChunk(digest);
+        const [block, ...extraBlocks] = decodeBlocksPayload(index, values);
+        if (block === undefined || extraBlocks.length > 0 || block.number !== parts.length)
           throw rowMismatchError(digest, 0);
         chargeSizeLimit(block.bytes.length);
         parts.push(block.bytes);
@@ -68,9 +68,9 @@ export async function readAttachments(
           `the attachment ${JSON.stringify(name)} does not match its recorded size or checksum`,
         );
       }
-      const plain = encrypted === true ? decryptForOwner(cluster.ring, cluster.id, bytes, name) : bytes;
-      chargeSizeLimit(plain.length - bytes.length);
-      files.push({ name, mode: mode & 0o777, bytes: plain, wholePath, linkTo });
+      const plaintext = encrypted === true ? decryptForOwner(cluster.ring, cluster.id, bytes, name) : bytes;
+      chargeSizeLimit(plaintext.length - bytes.length);
+      files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath, linkTo });
     }
     return files;
   } finally {

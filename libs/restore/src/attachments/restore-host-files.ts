@@ -32,15 +32,15 @@ export async function compareAttachmentsWithHost(
   files: readonly AttachedFile[],
   root: string,
 ): Promise<HostFiles> {
-  const found: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
+  const hostFiles: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
   for (const file of files.filter(({ wholePath }) => wholePath === true)) {
     const onHost = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
-    if (onHost === 'elsewhere') found.elsewhere.push(file.name);
-    else if (onHost === 'nothing') found.missing.push(file);
-    else if (onHost !== 'no file' && onHost.equals(file.bytes)) found.present.push(file.name);
-    else found.different.push(file.name);
+    if (onHost === 'elsewhere') hostFiles.elsewhere.push(file.name);
+    else if (onHost === 'nothing') hostFiles.missing.push(file);
+    else if (onHost !== 'no file' && onHost.equals(file.bytes)) hostFiles.present.push(file.name);
+    else hostFiles.different.push(file.name);
   }
-  return found;
+  return hostFiles;
 }
 
 /** Whether a recovery may write this file: both the file and its link target must be in a preset location. */
@@ -85,19 +85,19 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
     if (linkTo !== undefined) requireSafeName(linkTo, 'beside');
   }
   const { missing } = await compareAttachmentsWithHost(files, root);
-  const written: string[] = [];
+  const writtenPaths: string[] = [];
   for (const file of [...missing.filter(isNotManifest), ...missing.filter((each) => !isNotManifest(each))]) {
     const folder = path.posix.dirname(file.name);
     try {
       await makeFolders(root, folder, files);
       if (await putFile(file, root, resolveHostPath({ root }, folder).here)) {
-        written.push(path.join(path.resolve(root), file.name));
+        writtenPaths.push(path.join(path.resolve(root), file.name));
       }
     } catch (error) {
       throw writeError(path.join(root, file.name), error);
     }
   }
-  return written;
+  return writtenPaths;
 }
 
 const isNotManifest = ({ name }: AttachedFile): boolean => !name.includes('/manifests/');
@@ -158,9 +158,9 @@ async function makeFolders(root: string, folder: string, files: readonly Attache
  * other users can reach certificates or files that are added later.
  */
 function folderMode(folder: string, files: readonly AttachedFile[]): number {
-  const below = files.filter(({ name }) => name.startsWith(`${folder}/`));
-  const hasFiles = below.some(({ name }) => !name.slice(folder.length + 1).includes('/'));
-  return hasFiles && below.every(({ mode }) => (mode & 0o004) === 0) ? 0o700 : 0o755;
+  const filesInFolder = files.filter(({ name }) => name.startsWith(`${folder}/`));
+  const hasFiles = filesInFolder.some(({ name }) => !name.slice(folder.length + 1).includes('/'));
+  return hasFiles && filesInFolder.every(({ mode }) => (mode & 0o004) === 0) ? 0o700 : 0o755;
 }
 
 function writeError(file: string, error: unknown): unknown {

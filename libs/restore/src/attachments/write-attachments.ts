@@ -16,9 +16,9 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
     const parts = name.split('/');
     for (let depth = 0; depth <= parts.length; depth++) {
       const at = path.join(root, ...parts.slice(0, depth));
-      const found = await classifyPath(at, depth === 0);
-      if (found === 'nothing') break;
-      if (depth === parts.length || found !== 'folder') {
+      const pathKind = await classifyPath(at, depth === 0);
+      if (pathKind === 'nothing') break;
+      if (depth === parts.length || pathKind !== 'folder') {
         throw new SnapshotOperationError(
           'restore.attachment-exists',
           `${at} already exists and was not changed`,
@@ -41,17 +41,17 @@ export async function requireNoConflicts(files: readonly AttachedFile[], folder:
 export async function writeAttachments(files: readonly AttachedFile[], folder: string): Promise<string[]> {
   await requireNoConflicts(files, folder);
   const root = path.resolve(folder);
-  const made: CreatedPath[] = [];
+  const createdPaths: CreatedPath[] = [];
   try {
-    await makeFolder(root, root, made);
+    await makeFolder(root, root, createdPaths);
     // The target folder itself may be a symbolic link.
-    const real = await realpath(root);
-    for (const file of files) await writeNestedFile(real, root, file.name.split('/'), file, made);
+    const realRoot = await realpath(root);
+    for (const file of files) await writeNestedFile(realRoot, root, file.name.split('/'), file, createdPaths);
   } catch (error) {
-    await removeCreated(made);
+    await removeCreated(createdPaths);
     throw writeError(root, error);
   }
-  return made.filter(({ isFolder }) => !isFolder).map(({ path: file }) => file);
+  return createdPaths.filter(({ isFolder }) => !isFolder).map(({ path: file }) => file);
 }
 
 interface CreatedPath {
@@ -59,31 +59,31 @@ interface CreatedPath {
   readonly isFolder: boolean;
 }
 
-/** @param shown the folder's path as the user gave it */
+/** @param displayPath the folder's path as the user gave it */
 async function writeNestedFile(
   folder: string,
-  shown: string,
-  [name, ...below]: readonly string[],
+  displayPath: string,
+  [name, ...remainingNames]: readonly string[],
   file: AttachedFile,
-  made: CreatedPath[],
+  createdPaths: CreatedPath[],
 ): Promise<void> {
-  await withOpenFolder(folder, async (held) => {
-    const [place, at] = [path.join(held, name!), path.join(shown, name!)];
-    if (below.length === 0) return writeFile(place, at, file, made);
-    await makeFolder(place, at, made);
-    return writeNestedFile(place, at, below, file, made);
+  await withOpenFolder(folder, async (descriptorPath) => {
+    const [place, at] = [path.join(descriptorPath, name!), path.join(displayPath, name!)];
+    if (remainingNames.length === 0) return writeFile(place, at, file, createdPaths);
+    await makeFolder(place, at, createdPaths);
+    return writeNestedFile(place, at, remainingNames, file, createdPaths);
   });
 }
 
 async function writeFile(
   file: string,
-  shown: string,
+  displayPath: string,
   { bytes, mode }: AttachedFile,
-  made: CreatedPath[],
+  createdPaths: CreatedPath[],
 ): Promise<void> {
   // With O_EXCL, `open` does not follow a symbolic link in the last path component.
   const handle = await open(file, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o600);
-  made.push({ path: shown, isFolder: false });
+  createdPaths.push({ path: displayPath, isFolder: false });
   try {
     await handle.writeFile(bytes);
     await handle.chmod(mode);
@@ -93,18 +93,18 @@ async function writeFile(
   }
 }
 
-async function makeFolder(folder: string, shown: string, made: CreatedPath[]): Promise<void> {
+async function makeFolder(folder: string, displayPath: string, createdPaths: CreatedPath[]): Promise<void> {
   try {
     await mkdir(folder, { mode: 0o700 });
-    made.push({ path: shown, isFolder: true });
+    createdPaths.push({ path: displayPath, isFolder: true });
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'EEXIST') throw error;
   }
 }
 
-async function removeCreated(made: readonly CreatedPath[]): Promise<void> {
-  for (const { path: at, isFolder } of [...made].reverse()) {
+async function removeCreated(createdPaths: readonly CreatedPath[]): Promise<void> {
+  for (const { path: at, isFolder } of [...createdPaths].reverse()) {
     // Ignore failures: the original error, which names the folder, is about to be thrown.
     await (isFolder ? rmdir(at) : unlink(at)).catch(() => undefined);
   }
@@ -113,8 +113,8 @@ async function removeCreated(made: readonly CreatedPath[]): Promise<void> {
 /** Follows a symbolic link only for the target folder itself, not for anything inside it. */
 async function classifyPath(at: string, isRoot: boolean): Promise<'nothing' | 'folder' | 'else'> {
   try {
-    const found = await lstat(isRoot ? `${at}/` : at);
-    return found.isDirectory() ? 'folder' : 'else';
+    const stats = await lstat(isRoot ? `${at}/` : at);
+    return stats.isDirectory() ? 'folder' : 'else';
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'nothing';
     throw writeError(at, error);

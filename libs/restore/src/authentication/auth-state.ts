@@ -68,8 +68,8 @@ export function isRejectedUser({ code, context, failures }: EtcdError): boolean 
 }
 
 /** Whether a database has the users, roles and passwords that the live cluster enforces now. */
-export function hasLiveUsers(stored: AuthState | undefined, live: LiveAuthState): boolean {
-  return stored?.enabled === true && stored.revision === live.revision;
+export function hasLiveUsers(storedState: AuthState | undefined, live: LiveAuthState): boolean {
+  return storedState?.enabled === true && storedState.revision === live.revision;
 }
 
 /**

@@ -53,18 +53,18 @@ export async function planAuthentication(
   snapshot: OpenedSnapshot,
   { users, destination, live }: AuthenticationRequest,
 ): Promise<AuthenticationPlan> {
-  const common = { live: live.status, needsBackup: false };
+  const sharedFields = { live: live.status, needsBackup: false };
   if (users === 'none') {
     const warnings = [
       'authentication is turned off, so every client that can connect can read and write all keys',
     ];
-    return { ...common, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
+    return { ...sharedFields, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
   }
   const base = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
   const isTurnedOff = live.status === 'disabled' && live.users.length > 0;
-  const newer = isTurnedOff ? undefined : await findNewerUsers(destination, base.id);
-  const stored = newer?.state?.enabled === true ? newer : base;
-  const source = users === 'current' && base.state !== undefined ? stored : base;
+  const newerUsers = isTurnedOff ? undefined : await findNewerUsers(destination, base.id);
+  const usersSource = newerUsers?.state?.enabled === true ? newerUsers : base;
+  const source = users === 'current' && base.state !== undefined ? usersSource : base;
   const needsBackup = users === 'current' && live.status === 'enabled' && !hasLiveUsers(source.state, live);
   const keepsLive = users === 'current' && live.status === 'enabled';
   const enabled = keepsLive || source.state?.enabled;
@@ -72,11 +72,11 @@ export async function planAuthentication(
   const warnings = [
     ...(users === 'current'
       ? warnAboutOmittedUsers(listUsers(base), liveUsers ?? listUsers(source))
-      : warnAboutRevertedUsers(base, liveUsers ?? listUsers(stored))),
+      : warnAboutRevertedUsers(base, liveUsers ?? listUsers(usersSource))),
     ...warnAboutSetting(live, enabled, source),
   ];
   return {
-    ...common,
+    ...sharedFields,
     enabled,
     needsBackup,
     usersFrom: source === base ? undefined : source.id,
@@ -85,7 +85,7 @@ export async function planAuthentication(
       : describeSource(source),
     warnings,
     refusal:
-      enabled === false && (live.status === 'enabled' || stored.state?.enabled === true)
+      enabled === false && (live.status === 'enabled' || usersSource.state?.enabled === true)
         ? `Authentication is enabled in the cluster, but not in the snapshot ${base.id}, so the restore would turn it off.`
         : undefined,
   };
@@ -93,8 +93,8 @@ export async function planAuthentication(
 
 /** Finds the newest snapshot after the base snapshot that has any users. */
 async function findNewerUsers(cluster: Cluster, baseId: string): Promise<Source | undefined> {
-  const newer = (await listClusterObjects(cluster)).snapshots.filter((id) => id > baseId);
-  for (const id of newer.slice(-MAX_SEARCHED).reverse()) {
+  const newerIds = (await listClusterObjects(cluster)).snapshots.filter((id) => id > baseId);
+  for (const id of newerIds.slice(-MAX_SEARCHED).reverse()) {
     try {
       const { buckets } = await readSummary(cluster, id);
       if (!buckets.some(({ name, rows }) => name === 'authUsers' && rows > 0)) continue;
@@ -130,12 +130,12 @@ function warnAboutOmittedUsers(inBase: readonly string[], restored: readonly str
 
 function warnAboutRevertedUsers(base: Source, current: readonly string[]): string[] {
   if (base.state?.enabled !== true) return [];
-  const lost = current.filter((name) => !listUsers(base).includes(name));
+  const lostUsers = current.filter((name) => !listUsers(base).includes(name));
   return [
     'users, roles and passwords that were changed or deleted after the snapshot return, so clients and backups need the passwords of that time',
-    ...(lost.length === 0
+    ...(lostUsers.length === 0
       ? []
-      : [`these users are newer than the snapshot, and are removed: ${formatNames(lost)}`]),
+      : [`these users are newer than the snapshot, and are removed: ${formatNames(lostUsers)}`]),
   ];
 }
 
@@ -144,6 +144,6 @@ function listUsers({ state }: Source): string[] {
 }
 
 function formatNames(names: readonly string[]): string {
-  const named = names.slice(0, MAX_NAMED).map((name) => JSON.stringify(name.slice(0, 100)));
-  return named.join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
+  const quotedNames = names.slice(0, MAX_NAMED).map((name) => JSON.stringify(name.slice(0, 100)));
+  return quotedNames.join(', ') + (names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '');
 }

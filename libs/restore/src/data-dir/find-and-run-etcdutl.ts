@@ -22,14 +22,14 @@ const ETCDUTL_ONLY = { major: 3, minor: 6 };
 /**
  * Finds the restore program and determines its version and features.
  *
- * @param given a path or a name. By default PATH is searched for etcdutl, then for etcdctl.
+ * @param givenPath a path or a name. By default PATH is searched for etcdutl, then for etcdctl.
  * @throws SnapshotOperationError `restore.no-etcdutl`, `restore.etcdutl-failed`
  */
-export async function findRestoreTool(given: string | undefined, signal?: AbortSignal): Promise<RestoreTool> {
-  if (given !== undefined) {
-    const found = await findProgram(given);
-    if (found === undefined) throw noToolError(`there is no program ${given}`);
-    return detectToolVersion(found, signal);
+export async function findRestoreTool(givenPath: string | undefined, signal?: AbortSignal): Promise<RestoreTool> {
+  if (givenPath !== undefined) {
+    const programPath = await findProgram(givenPath);
+    if (programPath === undefined) throw noToolError(`there is no program ${givenPath}`);
+    return detectToolVersion(programPath, signal);
   }
   const etcdutl = await findOnPath('etcdutl');
   if (etcdutl !== undefined) return detectToolVersion(etcdutl, signal);
@@ -60,9 +60,9 @@ async function detectToolVersion(file: string, signal: AbortSignal | undefined):
 }
 
 /** Finds an executable file by its path, or by its name on PATH. */
-export async function findProgram(given: string): Promise<string | undefined> {
-  if (!given.includes('/')) return findOnPath(given);
-  const file = path.resolve(given);
+export async function findProgram(givenPath: string): Promise<string | undefined> {
+  if (!givenPath.includes('/')) return findOnPath(givenPath);
+  const file = path.resolve(givenPath);
   return (await isExecutableFile(file)) ? file : undefined;
 }
 
@@ -143,16 +143,16 @@ export async function runTool(
         output[name] = (output[name] + text).slice(-MAX_OUTPUT);
       });
     }
-    const how = await new Promise<string | undefined>((resolve, reject) => {
+    const failure = await new Promise<string | undefined>((resolve, reject) => {
       child.on('error', (cause) => reject(toolFailedError(file, 'cannot be run', '', cause)));
-      child.on('close', (code, ended) => {
+      child.on('close', (code, exitSignal) => {
         if (code === 0) resolve(undefined);
-        else resolve(code === null ? `was ended by ${ended}` : `ended with exit code ${code}`);
+        else resolve(code === null ? `was ended by ${exitSignal}` : `ended with exit code ${code}`);
       });
     });
     signal?.throwIfAborted();
-    if (how !== undefined)
-      throw toolFailedError(`${file} ${args.slice(0, 2).join(' ')}`, how, extractErrorLine(output));
+    if (failure !== undefined)
+      throw toolFailedError(`${file} ${args.slice(0, 2).join(' ')}`, failure, extractErrorLine(output));
     return output;
   } finally {
     signal?.removeEventListener('abort', stop);
@@ -164,8 +164,8 @@ export async function runTool(
  * variable.
  */
 function toolEnvironment(): NodeJS.ProcessEnv {
-  const others = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
-  return { ...Object.fromEntries(others), ETCDCTL_API: '3' };
+  const otherVariables = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
+  return { ...Object.fromEntries(otherVariables), ETCDCTL_API: '3' };
 }
 
 /** Extracts the error from a tool's output: the last `Error:` line, or else the last line. */
@@ -174,13 +174,13 @@ function extractErrorLine({ stdout, stderr }: { stdout: string; stderr: string }
   return lines.findLast((line) => line.startsWith('Error: ')) ?? lines.at(-1) ?? '';
 }
 
-function toolFailedError(what: string, how: string, words: string, cause?: unknown): SnapshotOperationError {
-  const full = /no space left on device/i.test(words);
+function toolFailedError(problem: string, details: string, words: string, cause?: unknown): SnapshotOperationError {
+  const isDiskFull = /no space left on device/i.test(words);
   return new SnapshotOperationError(
-    full ? 'restore.output-full' : 'restore.etcdutl-failed',
-    `${what} ${how}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`,
+    isDiskFull ? 'restore.output-full' : 'restore.etcdutl-failed',
+    `${problem} ${details}${words === '' ? '' : `: ${words.slice(0, 1000)}`}`,
     {
-      advice: full
+      advice: isDiskFull
         ? 'Free some disk space: a restore needs space for both the snapshot file and the data directory.'
         : 'See the error message of the tool. Its partial output was removed.',
       cause,

@@ -27,8 +27,8 @@ export function parseInitialCluster(text: string): InitialCluster {
 /** @throws SnapshotOperationError `restore.bad-member` */
 export function parsePeerUrls(text: string): string[] {
   const urls = text.split(',').map((url) => url.trim());
-  const wrong = urls.find((url) => !isPeerUrl(url));
-  if (wrong !== undefined) throw badMemberError(`${JSON.stringify(wrong)} is not a valid peer URL`);
+  const invalidUrl = urls.find((url) => !isPeerUrl(url));
+  if (invalidUrl !== undefined) throw badMemberError(`${JSON.stringify(invalidUrl)} is not a valid peer URL`);
   return urls;
 }
 

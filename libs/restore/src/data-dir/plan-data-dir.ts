@@ -98,9 +98,9 @@ export async function planFileRestore(
   options: DataDirOptions & Pick<RestoreChoices, 'initialClusterToken' | 'bumpRevision'>,
 ): Promise<FileRestorePlan> {
   const { initialClusterToken, bumpRevision } = options;
-  const found = await findFoldersAndTool(options);
-  if (bumpRevision > 0 && !found.tool.canBumpRevision) throw cannotBumpError(found.tool, false);
-  return { ...found, ...resolveMember(options), initialClusterToken, bumpRevision };
+  const foldersAndTool = await findFoldersAndTool(options);
+  if (bumpRevision > 0 && !foldersAndTool.tool.canBumpRevision) throw cannotBumpError(foldersAndTool.tool, false);
+  return { ...foldersAndTool, ...resolveMember(options), initialClusterToken, bumpRevision };
 }
 
 async function findFoldersAndTool(
@@ -126,12 +126,12 @@ export function requireCompatibleTool(
     parseMinorVersion(clusterVersion) ??
     parseMinorVersion(etcd.version) ??
     parseMinorVersion(etcd.storageVersion);
-  const own = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, own) <= 0) return;
-  if (compareMinors(own, READS_CLUSTER_VERSION) < 0) return;
+  const toolVersion = parseMinorVersion(version)!;
+  if (source === undefined || compareMinors(source, toolVersion) <= 0) return;
+  if (compareMinors(toolVersion, READS_CLUSTER_VERSION) < 0) return;
   throw new SnapshotOperationError(
     'restore.etcdutl-too-old',
-    `the snapshot is from etcd ${formatMinorVersion(source)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(own)} ` +
+    `the snapshot is from etcd ${formatMinorVersion(source)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(toolVersion)} ` +
       'does not start on the data of a newer release',
     {
       advice: `Use etcdutl and etcd ${formatMinorVersion(source)}, and specify that etcdutl with --etcdutl.`,
@@ -143,12 +143,12 @@ function cannotBumpError(
   { program, version, path: file }: RestoreTool,
   ofKubernetes: boolean,
 ): SnapshotOperationError {
-  const why = ofKubernetes
+  const consequence = ofKubernetes
     ? ' Without a bump, Kubernetes clients would see the revision go backwards and keep using stale caches.'
     : '';
   return new SnapshotOperationError(
     'restore.etcdutl-too-old',
-    `${program} ${version} (${file}) cannot bump the revision.${why}`,
+    `${program} ${version} (${file}) cannot bump the revision.${consequence}`,
     {
       advice:
         'Use etcdutl 3.5.10 or later (etcdctl 3.4.27 or later for etcd 3.4). To restore without a bump, pass --bump-revision 0; ' +
@@ -211,15 +211,15 @@ function resolveMember(
       `--initial-cluster has several members: use --name to say which one this is (${names})`,
     );
   }
-  const own = name ?? [...initialCluster.keys()][0]!;
-  const urls = initialCluster.get(own);
-  if (urls === undefined) throw badMemberError(`there is no ${JSON.stringify(own)} in --initial-cluster`);
+  const memberName = name ?? [...initialCluster.keys()][0]!;
+  const urls = initialCluster.get(memberName);
+  if (urls === undefined) throw badMemberError(`there is no ${JSON.stringify(memberName)} in --initial-cluster`);
   if (peerUrls !== undefined && [...peerUrls].sort().join() !== [...urls].sort().join()) {
     throw badMemberError(
-      `--initial-advertise-peer-urls is ${peerUrls.join(',')}, but --initial-cluster has ${urls.join(',')} for ${own}`,
+      `--initial-advertise-peer-urls is ${peerUrls.join(',')}, but --initial-cluster has ${urls.join(',')} for ${memberName}`,
     );
   }
-  return { name: own, initialCluster, peerUrls: urls };
+  return { name: memberName, initialCluster, peerUrls: urls };
 }
 
 function resolveBump(
@@ -336,8 +336,8 @@ function sourceEtcdVersion({ etcd }: Summary) {
 
 function newerSnapshotWarnings(summary: Summary, { program, version }: RestoreTool): string[] {
   const source = sourceEtcdVersion(summary);
-  const own = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, own) <= 0) return [];
+  const toolVersion = parseMinorVersion(version)!;
+  if (source === undefined || compareMinors(source, toolVersion) <= 0) return [];
   return [
     `the snapshot is from etcd ${formatMinorVersion(source)}, newer than this ${program} (${version}), which may not fully ` +
       `support it: use etcdutl ${formatMinorVersion(source)}`,
@@ -346,10 +346,10 @@ function newerSnapshotWarnings(summary: Summary, { program, version }: RestoreTo
 
 function olderSnapshotNotes(summary: Summary, { program, version }: RestoreTool): string[] {
   const source = sourceEtcdVersion(summary);
-  const own = parseMinorVersion(version)!;
-  if (source === undefined || compareMinors(source, own) >= 0) return [];
+  const toolVersion = parseMinorVersion(version)!;
+  if (source === undefined || compareMinors(source, toolVersion) >= 0) return [];
   return [
-    `the snapshot is from etcd ${formatMinorVersion(source)}, but this ${program} is ${version}: start etcd ${formatMinorVersion(own)} on the result, ` +
+    `the snapshot is from etcd ${formatMinorVersion(source)}, but this ${program} is ${version}: start etcd ${formatMinorVersion(toolVersion)} on the result, ` +
       `or restore with ${source.minor <= 4 ? 'etcdctl' : 'etcdutl'} ${formatMinorVersion(source)} for etcd ${formatMinorVersion(source)}`,
   ];
 }

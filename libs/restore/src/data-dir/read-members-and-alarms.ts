@@ -61,10 +61,10 @@ export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, n
 }
 
 export async function readSmallBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
-  const open = createChunkOpener(snapshot, mainThreadWork);
+  const openChunk = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
-    const { index, values } = await open(digest);
+    const { index, values } = await openChunk(digest);
     buckets.push(...decodeBucketsPayload(index, values));
   }
   return buckets;

@@ -69,14 +69,14 @@ export async function restoreFileToDataDir(
   };
   try {
     observer.note?.(`${tool.program} ${tool.version} is creating the data directory`);
-    const apart = walDir?.within === undefined ? walDir : undefined;
+    const separateWalDir = walDir?.within === undefined ? walDir : undefined;
     const stage = await trackForCleanup(createStagingFolder(dataDir));
-    const logStage = apart === undefined ? stage : await trackForCleanup(createStagingFolder(apart));
+    const logStage = separateWalDir === undefined ? stage : await trackForCleanup(createStagingFolder(separateWalDir));
     await withOpenFolder(stage, (place) =>
       withOpenFolder(logStage, async (logPlace) => {
         const staged = path.join(place, 'data');
-        const within = walDir?.within && path.join(staged, walDir.within);
-        const log = apart === undefined ? within : path.join(logPlace, 'wal');
+        const nestedWalDir = walDir?.within && path.join(staged, walDir.within);
+        const log = separateWalDir === undefined ? nestedWalDir : path.join(logPlace, 'wal');
         const args = [
           ...restoreArguments(plan, file, staged, log),
           ...(hasChecksum ? [] : ['--skip-hash-check']),
@@ -84,9 +84,9 @@ export async function restoreFileToDataDir(
         await runTool(tool.path, args, observer.signal);
         // Install the log first, because an etcd that finds a database without one would start a new log.
         const takeLogBack =
-          apart === undefined || log === undefined ? undefined : await moveStagedIntoTarget(apart, log);
+          separateWalDir === undefined || log === undefined ? undefined : await moveStagedIntoTarget(separateWalDir, log);
         try {
-          await moveStagedIntoTarget(dataDir, staged, apart?.path);
+          await moveStagedIntoTarget(dataDir, staged, separateWalDir?.path);
         } catch (error) {
           await takeLogBack?.();
           throw error;

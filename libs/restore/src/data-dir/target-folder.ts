@@ -32,29 +32,29 @@ function isIgnorableEntry(entry: string): boolean {
 /**
  * Checks that a folder is empty or can be created.
  *
- * @param what its name in error messages, such as `data directory`
- * @param beside a subfolder that is ignored, because the restore fills it separately
+ * @param description its name in error messages, such as `data directory`
+ * @param siblingPath a subfolder that is ignored, because the restore fills it separately
  * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`
  */
 export async function resolveTargetFolder(
-  given: string,
-  what: string,
-  beside?: string,
+  givenPath: string,
+  description: string,
+  siblingPath?: string,
 ): Promise<TargetFolder> {
-  const folder = path.resolve(given);
-  const apart = beside && (await resolveRealPath(beside));
+  const folder = path.resolve(givenPath);
+  const realSiblingPath = siblingPath && (await resolveRealPath(siblingPath));
   try {
     const { uid, gid } = await stat(folder);
     // Keep a symbolic link to an empty folder, and fill its target.
-    const real = await realpath(folder);
-    const entries = (await readdir(real)).filter((entry) => path.join(real, entry) !== apart);
-    if (entries.every(isIgnorableEntry)) return { path: real, exists: true, owner: { uid, gid } };
+    const realFolder = await realpath(folder);
+    const entries = (await readdir(realFolder)).filter((entry) => path.join(realFolder, entry) !== realSiblingPath);
+    if (entries.every(isIgnorableEntry)) return { path: realFolder, exists: true, owner: { uid, gid } };
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    if (code === 'ENOENT') return requireParent(folder, what);
+    if (code === 'ENOENT') return requireParent(folder, description);
     throw new SnapshotOperationError(
       'restore.data-dir-failed',
-      `${folder} cannot be used as a ${what} (${code})`,
+      `${folder} cannot be used as a ${description} (${code})`,
       {
         advice: 'Specify a new or empty folder.',
         cause,
@@ -64,23 +64,23 @@ export async function resolveTargetFolder(
   throw new SnapshotOperationError(
     'restore.data-dir-not-empty',
     `the folder ${folder} is not empty and was not changed`,
-    { advice: `Move the old ${what} aside (do not delete it yet), or specify another folder.` },
+    { advice: `Move the old ${description} aside (do not delete it yet), or specify another folder.` },
   );
 }
 
 /** Resolves symbolic links in a path whose last components may not exist yet. */
 async function resolveRealPath(place: string): Promise<string> {
-  const whole = path.resolve(place);
-  const parent = path.dirname(whole);
+  const absolutePath = path.resolve(place);
+  const parent = path.dirname(absolutePath);
   try {
-    return await realpath(whole);
+    return await realpath(absolutePath);
   } catch (error) {
-    if (parent === whole || (error as NodeJS.ErrnoException).code !== 'ENOENT') return whole;
-    return path.join(await resolveRealPath(parent), path.basename(whole));
+    if (parent === absolutePath || (error as NodeJS.ErrnoException).code !== 'ENOENT') return absolutePath;
+    return path.join(await resolveRealPath(parent), path.basename(absolutePath));
   }
 }
 
-async function requireParent(folder: string, what: string): Promise<TargetFolder> {
+async function requireParent(folder: string, description: string): Promise<TargetFolder> {
   if ((await lstat(folder).catch(() => undefined)) !== undefined) {
     throw new SnapshotOperationError('restore.data-dir-failed', `${folder} is a dangling symbolic link`, {
       advice: 'Create the folder that it points to, or specify another one.',
@@ -92,7 +92,7 @@ async function requireParent(folder: string, what: string): Promise<TargetFolder
   } catch (cause) {
     throw new SnapshotOperationError(
       'restore.data-dir-failed',
-      `the parent folder ${parent} of the ${what} does not exist`,
+      `the parent folder ${parent} of the ${description} does not exist`,
       {
         advice: 'Create it first, or specify another folder.',
         cause,
@@ -100,7 +100,7 @@ async function requireParent(folder: string, what: string): Promise<TargetFolder
     );
   }
   throw new SnapshotOperationError('restore.data-dir-failed', `${parent} is not a folder`, {
-    advice: `Specify another ${what}.`,
+    advice: `Specify another ${description}.`,
   });
 }
 
@@ -118,23 +118,23 @@ export interface WalFolder extends TargetFolder {
  *
  * @throws SnapshotOperationError `restore.data-dir-not-empty`, `restore.data-dir-failed`
  */
-export async function resolveWalFolder(given: string, dataDir: TargetFolder): Promise<WalFolder> {
+export async function resolveWalFolder(givenPath: string, dataDir: TargetFolder): Promise<WalFolder> {
   const { owner } = dataDir;
-  const place = await resolveRealPath(given);
-  const within = path.relative(await resolveRealPath(dataDir.path), place);
-  if (within === '') {
+  const place = await resolveRealPath(givenPath);
+  const relativePath = path.relative(await resolveRealPath(dataDir.path), place);
+  if (relativePath === '') {
     throw new SnapshotOperationError(
       'restore.data-dir-failed',
       `the write-ahead log cannot be directly in the data directory ${dataDir.path}`,
       { advice: 'Specify a subfolder or a folder elsewhere, or omit --wal-dir.' },
     );
   }
-  const isWithin = within !== '..' && !within.startsWith(`..${path.sep}`);
+  const isWithin = relativePath !== '..' && !relativePath.startsWith(`..${path.sep}`);
   // An existing folder may be a mount point, so it is filled separately.
   const isThere = (await stat(place).catch(() => undefined)) !== undefined;
-  if (isWithin && !isThere) return { path: place, exists: false, owner, within };
-  const found = await resolveTargetFolder(given, 'WAL directory');
-  return found.exists ? found : { ...found, owner };
+  if (isWithin && !isThere) return { path: place, exists: false, owner, within: relativePath };
+  const walFolder = await resolveTargetFolder(givenPath, 'WAL directory');
+  return walFolder.exists ? walFolder : { ...walFolder, owner };
 }
 
 /**
@@ -157,12 +157,12 @@ export async function createWorkFolder(
   { path: folder, exists }: TargetFolder,
   bytes: number,
 ): Promise<string> {
-  const beside = path.dirname(folder);
-  if (!exists) return createPrivateFolder(beside);
-  const room = await freeBytes(beside);
-  if (room < bytes && room < (await freeBytes(folder))) return createPrivateFolder(folder);
+  const parentFolder = path.dirname(folder);
+  if (!exists) return createPrivateFolder(parentFolder);
+  const parentFreeBytes = await freeBytes(parentFolder);
+  if (parentFreeBytes < bytes && parentFreeBytes < (await freeBytes(folder))) return createPrivateFolder(folder);
   try {
-    return await createPrivateFolder(beside);
+    return await createPrivateFolder(parentFolder);
   } catch (error) {
     if (!(error instanceof SnapshotOperationError)) throw error;
     return createPrivateFolder(folder);
@@ -213,7 +213,7 @@ export async function removeLeftoverFolders(
 export async function moveStagedIntoTarget(
   to: TargetFolder,
   staged: string,
-  beside?: string,
+  siblingPath?: string,
 ): Promise<() => Promise<void>> {
   const { path: folder, exists, owner } = to;
   if (owner !== undefined) await chownStaged(owner, staged, to);
@@ -221,20 +221,20 @@ export async function moveStagedIntoTarget(
   const names = exists
     ? (await readdir(staged)).sort((a, b) => installOrder(a) - installOrder(b))
     : undefined;
-  const placed: string[] = [];
+  const movedPaths: string[] = [];
   const undo = async (): Promise<void> => {
-    for (const each of placed) await removeTree(each);
+    for (const each of movedPaths) await removeTree(each);
   };
   try {
     if (names === undefined) {
       await rename(staged, folder);
-      placed.push(folder);
+      movedPaths.push(folder);
     } else {
-      await resolveTargetFolder(folder, 'data directory', beside);
+      await resolveTargetFolder(folder, 'data directory', siblingPath);
       for (const name of names) {
         const target = path.join(folder, name);
         await rename(path.join(staged, name), target);
-        placed.push(target);
+        movedPaths.push(target);
       }
     }
   } catch (cause) {

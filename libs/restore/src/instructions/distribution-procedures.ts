@@ -61,8 +61,8 @@ export async function buildDistributionProcedure(
   }
 }
 
-const HERE = 'this server';
-const OTHERS = 'every other server';
+const THIS_SERVER = 'this server';
+const OTHER_SERVERS = 'every other server';
 
 /**
  * K3s and RKE2 restore with a server flag, and the server then exits. The other servers rejoin without their
@@ -80,22 +80,22 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
   const folder = `${database}/snapshots`;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
   const dataDir = path.posix.dirname(server);
-  const own = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
-  const clusterResetStep = (...more: readonly string[]): HandoverStep => ({
-    title: more.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
+  const dataDirFlags = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
+  const clusterResetStep = (...extraArguments: readonly string[]): HandoverStep => ({
+    title: extraArguments.length === 0 ? 'Reset the cluster to this server' : 'Restore the snapshot',
     on: 'first',
-    where: HERE,
-    command: shellCommand([program, 'server', ...own, '--cluster-reset', ...more]),
+    where: THIS_SERVER,
+    command: shellCommand([program, 'server', ...dataDirFlags, '--cluster-reset', ...extraArguments]),
     why: `${name} makes this server the only member, reports that it can be restarted without the flag, and exits. It refuses to run while its configuration has a 'server:' line, so remove that line temporarily.`,
   });
   // etcd and the API server are part of the K3s process. In RKE2 they are pods, which survive when its unit
   // stops.
   const stopping = isK3s
     ? 'systemctl stop k3s'
-    : shellCommand([...(own.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]), 'rke2-killall.sh']);
-  const stop = ([HERE, OTHERS] as const).map((where): HandoverStep => ({
-    title: where === HERE ? 'Stop the server' : 'Stop the other servers',
-    on: where === HERE ? 'first' : 'others',
+    : shellCommand([...(dataDirFlags.length === 0 ? [] : ['env', `RKE2_DATA_DIR=${dataDir}`]), 'rke2-killall.sh']);
+  const stop = ([THIS_SERVER, OTHER_SERVERS] as const).map((where): HandoverStep => ({
+    title: where === THIS_SERVER ? 'Stop the server' : 'Stop the other servers',
+    on: where === THIS_SERVER ? 'first' : 'others',
     where,
     command: stopping,
     why: `A server that keeps running with the old data would conflict with the restored one.${
@@ -108,21 +108,21 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
     {
       title: 'Start the server',
       on: 'first',
-      where: HERE,
+      where: THIS_SERVER,
       command: `systemctl start ${service}`,
       why: 'The cluster now runs with one server. If it has no other servers, the recovery is complete.',
     },
     {
       title: 'Move the old data aside',
       on: 'others',
-      where: OTHERS,
+      where: OTHER_SERVERS,
       command: shellCommand(['mv', database, `${database}.before-${id}`]),
       why: 'A server can join as a new member only without its old data. Never do this on the server that was restored.',
     },
     {
       title: 'Point the other servers at the restored one',
       on: 'others',
-      where: OTHERS,
+      where: OTHER_SERVERS,
       command: joinCommand(
         program,
         `server: https://${reachableAddress(member) ?? 'RESTORED'}:${isK3s ? 6443 : 9345}`,
@@ -136,7 +136,7 @@ function rancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): H
     {
       title: 'Start the other servers',
       on: 'others',
-      where: OTHERS,
+      where: OTHER_SERVERS,
       command: `systemctl start ${service}`,
       why: 'Start them one at a time. Each copies the data when it joins.',
     },
@@ -178,7 +178,7 @@ export function reachableAddress({ peerUrls }: Pick<HostMember, 'peerUrls'>): st
 }
 
 const RECOVERY = 'this host, the recovery host';
-const ALL = 'every control-plane host, this one too';
+const ALL_HOSTS = 'every control-plane host, this one too';
 const OTHER_HOSTS = 'every other control-plane host';
 const OC = 'wherever oc works';
 
@@ -252,7 +252,7 @@ function openshiftCommands(folder: string): HandoverStep[] {
     {
       title: 'Stop etcd',
       on: 'all',
-      where: ALL,
+      where: ALL_HOSTS,
       command: `sudo -E ${SCRIPTS}/disable-etcd.sh`,
       why: 'Members that keep running would conflict with the restored one. Open a session to each host first, because the API becomes unavailable.',
     },
@@ -280,13 +280,13 @@ function openshiftCommands(folder: string): HandoverStep[] {
  * documentation.
  */
 function olderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
-  const aside = `/root/before-${id}`;
+  const backupFolder = `/root/before-${id}`;
   return [
     {
       title: 'Stop etcd and the API server',
       on: 'others',
       where: OTHER_HOSTS,
-      command: `sudo mkdir -p ${aside} && sudo mv /etc/kubernetes/manifests/etcd-pod.yaml /etc/kubernetes/manifests/kube-apiserver-pod.yaml ${aside}`,
+      command: `sudo mkdir -p ${backupFolder} && sudo mv /etc/kubernetes/manifests/etcd-pod.yaml /etc/kubernetes/manifests/kube-apiserver-pod.yaml ${backupFolder}`,
       why: 'Members that keep running would conflict with the restored one. Open a session to each host first, because the API becomes unavailable.',
     },
     {
@@ -307,7 +307,7 @@ function olderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
     {
       title: 'Restart the kubelet',
       on: 'all',
-      where: ALL,
+      where: ALL_HOSTS,
       command: 'sudo systemctl restart kubelet.service',
       why: "Then follow 'Restoring to a previous cluster state' for your release, from the certificate signing requests (oc get csr) to the end. Those steps redeploy etcd and the control plane.",
     },
@@ -321,7 +321,7 @@ const WORKSTATION = 'where talosctl works';
  * bootstrapped.
  */
 function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
-  const [one = 'ONE_NODE'] = nodes;
+  const [firstNode = 'ONE_NODE'] = nodes;
   const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}.db`;
   return {
     folder: '.',
@@ -335,7 +335,7 @@ function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]):
         title: 'Restore the snapshot',
         on: 'elsewhere',
         where: WORKSTATION,
-        command: `talosctl -n ${one} bootstrap --recover-from=./${file}`,
+        command: `talosctl -n ${firstNode} bootstrap --recover-from=./${file}`,
         why: 'Run this for one control-plane node only. The others join it automatically.',
       },
     ],
@@ -345,7 +345,7 @@ function talosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]):
         title: 'Recover from the newest copy',
         on: 'elsewhere',
         where: WORKSTATION,
-        command: `talosctl -n ${one} bootstrap --recover-from=./NODE.db --recover-skip-hash-check`,
+        command: `talosctl -n ${firstNode} bootstrap --recover-from=./NODE.db --recover-skip-hash-check`,
         why: 'Use the newest of the copied databases. Unlike a snapshot, it has no trailing checksum.',
       },
     ],

@@ -63,14 +63,14 @@ export async function listRecoveryProcedures(
   const hosts = listRecoveryHosts(summary, choices.host);
   const commands = buildCommands(summary, store, choices);
   const isInPlace = distribution === 'kubeadm' || distribution === 'etcd';
-  const ready = preparationSteps(
+  const preparation = preparationSteps(
     store,
     commands,
     isInPlace ? 'all' : distribution === 'talos' ? 'elsewhere' : 'first',
   );
   const procedures = isInPlace
-    ? inPlaceProcedures(distribution, commands, ready, hosts)
-    : await distributionProcedures(summary, distribution, commands, ready, hosts);
+    ? inPlaceProcedures(distribution, commands, preparation, hosts)
+    : await distributionProcedures(summary, distribution, commands, preparation, hosts);
   const { storeName } = choices;
   const declarative = storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
@@ -89,7 +89,7 @@ type Way = Omit<RecoveryProcedure, 'steps'> & { readonly steps: readonly Step[] 
 type Commands = ReturnType<typeof buildCommands>;
 
 /** Lists the known voters, starting with the one to restore first. */
-function listRecoveryHosts({ etcd }: SnapshotSummary, chosen: string | undefined): RecoveryHost[] {
+function listRecoveryHosts({ etcd }: SnapshotSummary, chosenHost: string | undefined): RecoveryHost[] {
   const hosts = etcd.members
     .filter(({ learner }) => !learner)
     .map(({ id, name, peerUrls }) => ({
@@ -99,9 +99,9 @@ function listRecoveryHosts({ etcd }: SnapshotSummary, chosen: string | undefined
       peerUrls,
     }));
   const first =
-    chosen === undefined
+    chosenHost === undefined
       ? (hosts.find(({ id }) => id === etcd.memberId) ?? hosts[0])
-      : (hosts.find(({ name, address }) => name === chosen || address === chosen) ?? newHost(chosen));
+      : (hosts.find(({ name, address }) => name === chosenHost || address === chosenHost) ?? newHost(chosenHost));
   return first === undefined ? [] : [first, ...hosts.filter((host) => host !== first)];
 }
 
@@ -128,16 +128,16 @@ function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription
   const { reference = id } = choices;
   const inStore = storeDescriptionArguments(store);
   const ofCluster = [...inStore, '--cluster', cluster];
-  const then = restorePointArguments(choices);
+  const pointArguments = restorePointArguments(choices);
   const formatCommand = (...words: readonly string[]): string => shellCommand(['etcd-kloset', ...words]);
   return {
     snapshots: formatCommand('snapshots', ...ofCluster),
-    recover: (...more: readonly string[]) =>
-      formatCommand('recover', reference, ...more, ...ofCluster, ...then),
+    recover: (...extraArguments: readonly string[]) =>
+      formatCommand('recover', reference, ...extraArguments, ...ofCluster, ...pointArguments),
     goOnFromMember: formatCommand('recover', '--from-member', ...ofCluster),
     follow: formatCommand('recover', ...inStore, '--recovery-plan', 'etcd-recovery-plan.txt'),
-    restore: (...more: readonly string[]) =>
-      formatCommand('restore', reference, ...ofCluster, ...then, ...more),
+    restore: (...extraArguments: readonly string[]) =>
+      formatCommand('restore', reference, ...ofCluster, ...pointArguments, ...extraArguments),
   };
 }
 
@@ -168,10 +168,10 @@ function preparationSteps(store: StoreDescription, { snapshots }: Commands, on: 
 function inPlaceProcedures(
   distribution: 'kubeadm' | 'etcd',
   commands: Commands,
-  ready: readonly Step[],
+  preparation: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Way[] {
-  const others: Step = {
+  const otherHostsStep: Step = {
     title: 'Recover the other hosts',
     on: 'others',
     command: commands.follow,
@@ -185,14 +185,14 @@ function inPlaceProcedures(
       title: 'From this snapshot',
       when: 'The hosts still exist, but etcd is down or contains bad data.',
       steps: [
-        ...ready,
+        ...preparation,
         {
           title: 'Recover the first host',
           on: 'first',
           command: commands.recover(),
           next: `The command shows each step, and asks before it does anything. ${undo}`,
         },
-        others,
+        otherHostsStep,
         ...end,
       ],
     },
@@ -201,7 +201,7 @@ function inPlaceProcedures(
       title: 'All hosts at once, over SSH',
       when: 'Your workstation reaches the hosts with ssh. The key and the credentials stay on the workstation.',
       steps: [
-        ...ready.map((step): Step => ({ ...step, on: 'elsewhere' })),
+        ...preparation.map((step): Step => ({ ...step, on: 'elsewhere' })),
         {
           title: 'Recover all hosts',
           on: 'elsewhere',
@@ -215,7 +215,7 @@ function inPlaceProcedures(
       title: 'Most hosts are gone',
       when: 'First stop etcd and the API server on all other hosts, and make sure that none restarts with its old disk. Otherwise two clusters would accept writes.',
       steps: [
-        ...ready.map((step): Step => ({ ...step, on: 'first' })),
+        ...preparation.map((step): Step => ({ ...step, on: 'first' })),
         {
           title: 'Create a cluster with only this host',
           on: 'first',
@@ -230,29 +230,29 @@ function inPlaceProcedures(
       title: 'A member can still be read',
       when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
       steps: [
-        ...ready,
+        ...preparation,
         {
           title: 'Recover from the data of that member',
           on: 'first',
           command: commands.goOnFromMember,
           next: `Run this on the host of that member. Its data is first stored as a snapshot. ${undo}`,
         },
-        others,
+        otherHostsStep,
         ...end,
       ],
     },
-    ...(distribution === 'etcd' ? [dataDirProcedure(commands, ready, hosts)] : []),
+    ...(distribution === 'etcd' ? [dataDirProcedure(commands, preparation, hosts)] : []),
   ];
 }
 
 /** The procedure for an etcd that is started by neither a systemd unit nor a static pod. */
-function dataDirProcedure(commands: Commands, ready: readonly Step[], hosts: readonly RecoveryHost[]): Way {
+function dataDirProcedure(commands: Commands, preparation: readonly Step[], hosts: readonly RecoveryHost[]): Way {
   return {
     name: 'folder',
     title: 'Into a data directory',
     when: 'You want to start etcd on the snapshot yourself.',
     steps: [
-      ...ready,
+      ...preparation,
       {
         title: 'Create the data directory',
         on: 'first',
@@ -278,7 +278,7 @@ async function distributionProcedures(
   summary: SnapshotSummary,
   distribution: Exclude<RecoveredDistribution, 'kubeadm' | 'etcd'>,
   commands: Commands,
-  ready: readonly Step[],
+  preparation: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
   const [first] = hosts;
@@ -324,7 +324,7 @@ async function distributionProcedures(
       name: 'snapshot',
       title: 'From this snapshot',
       when: 'etcd is down or contains bad data.',
-      steps: [...ready, ...steps.slice(0, at), write, ...steps.slice(at), ...end],
+      steps: [...preparation, ...steps.slice(0, at), write, ...steps.slice(at), ...end],
     },
     {
       name: 'member',

@@ -37,23 +37,23 @@ export function estimateThaw(
   prices: PriceList | undefined,
   now = new Date(),
 ): ThawEstimate {
-  const frozen = plan.cold.filter(({ state }) => state === 'frozen');
-  const { bytes } = totalAmount(frozen);
-  const times = frozen.map(({ storageClass }) => typicalRetrievalTime(storageClass, parameters.tier, bytes));
+  const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
+  const { bytes } = totalAmount(frozenChunks);
+  const times = frozenChunks.map(({ storageClass }) => typicalRetrievalTime(storageClass, parameters.tier, bytes));
   const refusedBy = new Set(
-    frozen.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
+    frozenChunks.flatMap(({ storageClass }, i) => (times[i] === 'none' ? [storageClass!] : [])),
   );
-  const known = times.filter((time) => time !== undefined && time !== 'none');
-  const usual = known.length === times.length ? slowestTime(known) : undefined;
-  const asked = chunksToRequest(plan, parameters.tier, now);
+  const knownTimes = times.filter((time) => time !== undefined && time !== 'none');
+  const usualTime = knownTimes.length === times.length ? slowestTime(knownTimes) : undefined;
+  const requestedChunks = chunksToRequest(plan, parameters.tier, now);
   return {
     ...parameters,
     refusedBy: [...refusedBy].sort(),
-    requests: asked.length,
+    requests: requestedChunks.length,
     bytes,
-    usual,
+    usual: usualTime,
     cost:
-      refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, asked, parameters, prices),
+      refusedBy.size > 0 || prices === undefined ? undefined : computeCost(plan, requestedChunks, parameters, prices),
   };
 }
 
@@ -63,7 +63,7 @@ export function chunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()
     const time = state === 'thawed' ? undefined : typicalRetrievalTime(storageClass, tier);
     return time === undefined || time === 'none' ? 0 : time.mostMs;
   });
-  const waitMs = waits.reduce((most, wait) => Math.max(most, wait), 0);
+  const waitMs = waits.reduce((longestWait, wait) => Math.max(longestWait, wait), 0);
   return plan.cold.filter(
     (chunk) =>
       chunk.state === 'frozen' ||
@@ -100,27 +100,27 @@ const DAYS_OF_MONTH = 30;
 /** @returns undefined if the list lacks a required price, because a partial sum would mislead */
 function computeCost(
   plan: ThawPlan,
-  asked: readonly ColdChunk[],
+  requestedChunks: readonly ColdChunk[],
   { tier, days }: ThawParameters,
   list: PriceList,
 ): ThawCost | undefined {
   let requests = 0;
   let retrieval = 0;
-  for (const { storageClass, size, state } of asked) {
+  for (const { storageClass, size, state } of requestedChunks) {
     const price = list.thaw[storageClass ?? '']?.[tier];
     if (price === undefined) return undefined;
     requests += price.per1000Requests / 1000;
     // Extending a thawed copy does not retrieve it again.
     if (state === 'frozen') retrieval += (price.perGb * size) / GB;
   }
-  let reading = 0;
+  let readingCost = 0;
   for (const [storageClass, { bytes }] of plan.hotClasses) {
-    reading += ((list.read[storageClass] ?? 0) * bytes) / GB;
+    readingCost += ((list.read[storageClass] ?? 0) * bytes) / GB;
   }
-  const copies = ((totalAmount(asked).bytes / GB) * list.copyGbMonth * days) / DAYS_OF_MONTH;
+  const copies = ((totalAmount(requestedChunks).bytes / GB) * list.copyGbMonth * days) / DAYS_OF_MONTH;
   const { currency, source, asOf } = list;
-  const total = requests + retrieval + copies + reading;
-  return { currency, requests, retrieval, copies, reading, total, prices: { source, asOf } };
+  const total = requests + retrieval + copies + readingCost;
+  return { currency, requests, retrieval, copies, reading: readingCost, total, prices: { source, asOf } };
 }
 
 /** The range of typical durations. */
@@ -141,7 +141,7 @@ const HOUR = 60 * MINUTE;
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/restoring-objects-retrieval-options.html
  * @see https://learn.microsoft.com/azure/storage/blobs/archive-rehydrate-overview
  */
-const USUAL: Readonly<
+const USUAL_TIMES: Readonly<
   Record<string, Readonly<Partial<Record<ThawTier, UsualTime & { readonly bytesAnHour?: number }>>>>
 > = {
   GLACIER: {
@@ -172,10 +172,10 @@ function typicalRetrievalTime(
   tier: ThawTier,
   bytes = 0,
 ): UsualTime | 'none' | undefined {
-  if (storageClass === undefined || !Object.hasOwn(USUAL, storageClass)) return undefined;
-  const usual = USUAL[storageClass]![tier];
-  if (usual === undefined) return 'none';
-  const { leastMs, mostMs, bytesAnHour = Infinity } = usual;
+  if (storageClass === undefined || !Object.hasOwn(USUAL_TIMES, storageClass)) return undefined;
+  const usualTime = USUAL_TIMES[storageClass]![tier];
+  if (usualTime === undefined) return 'none';
+  const { leastMs, mostMs, bytesAnHour = Infinity } = usualTime;
   return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesAnHour) * HOUR) };
 }
 
@@ -297,8 +297,8 @@ function isPrice(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value) && value >= 0;
 }
 
-function badPriceListError(why: string, cause?: unknown): SnapshotOperationError {
-  return new SnapshotOperationError('thaw.bad-prices', `The price list cannot be used: ${why}.`, {
+function badPriceListError(reason: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('thaw.bad-prices', `The price list cannot be used: ${reason}.`, {
     advice: 'See docs/stores/cold.md for its format.',
     cause,
   });

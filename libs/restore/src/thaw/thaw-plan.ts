@@ -48,19 +48,19 @@ export function chunksOfSnapshot(
   { summary, map, loss }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss'>,
   { database, attachments }: WantedParts,
 ): WantedChunks {
-  const wanted = new Map<string, number | undefined>();
+  const wantedChunks = new Map<string, number | undefined>();
   if (database) {
-    for (const { digest, objectSize } of map.rowChunks) wanted.set(digest, objectSize);
-    for (const { digest, size } of map.bucketChunks) wanted.set(digest, size);
+    for (const { digest, objectSize } of map.rowChunks) wantedChunks.set(digest, objectSize);
+    for (const { digest, size } of map.bucketChunks) wantedChunks.set(digest, size);
   }
   // The map does not list the chunks of attachments.
   if (attachments) {
     const intactFiles = summary.attachments.filter(({ name }) => loss?.files.includes(name) !== true);
     for (const digest of intactFiles.flatMap(({ chunks }) => chunks)) {
-      if (!wanted.has(digest)) wanted.set(digest, undefined);
+      if (!wantedChunks.has(digest)) wantedChunks.set(digest, undefined);
     }
   }
-  return wanted;
+  return wantedChunks;
 }
 
 /** A number of objects and their total size. */
@@ -112,60 +112,60 @@ export const STATUS_REQUESTS = { atOnce: 16 };
  * class. It reads and thaws nothing, and needs no key. A storage without cold classes gets no request. For a
  * chunk that was deleted, or overwritten with another size, it checks an older version.
  *
- * @param wanted `all` selects every chunk of the cluster
+ * @param wantedChunks `all` selects every chunk of the cluster
  * @throws StorageError; the signal's reason
  */
 export async function planThaw(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
-  wanted: WantedChunks | 'all',
+  wantedChunks: WantedChunks | 'all',
   { signal }: RequestOptions = {},
 ): Promise<ThawPlan> {
   const { storage } = store;
   const { cold } = storage;
   const isListed =
-    wanted === 'all' || (wanted.size > 0 && (cold !== undefined || [...wanted.values()].includes(undefined)));
-  const listed = new Map<string, ObjectInfo>();
+    wantedChunks === 'all' || (wantedChunks.size > 0 && (cold !== undefined || [...wantedChunks.values()].includes(undefined)));
+  const listedObjects = new Map<string, ObjectInfo>();
   if (isListed) {
     for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))
-      listed.set(info.name, info);
+      listedObjects.set(info.name, info);
   }
-  const named = new Map(
-    wanted === 'all'
-      ? Array.from(listed.keys(), (name) => [name, undefined] as const)
-      : Array.from(wanted, ([digest, size]) => [chunkName(id, digest), size] as const),
+  const sizesByName = new Map(
+    wantedChunks === 'all'
+      ? Array.from(listedObjects.keys(), (name) => [name, undefined] as const)
+      : Array.from(wantedChunks, ([digest, size]) => [chunkName(id, digest), size] as const),
   );
 
-  const lost: string[] = [];
+  const lostNames: string[] = [];
   const hot: Sized[] = [];
   const doubtful: Pick<ColdChunk, 'name' | 'version' | 'size'>[] = [];
-  for (const [name, wantedSize] of named) {
-    const info = listed.get(name);
+  for (const [name, wantedSize] of sizesByName) {
+    const info = listedObjects.get(name);
     const size = wantedSize ?? info?.size;
-    if (size === undefined || (isListed && info?.size !== size)) lost.push(name);
+    if (size === undefined || (isListed && info?.size !== size)) lostNames.push(name);
     else if (cold === undefined || cold.isReadable(info?.storageClass))
       hot.push({ size, storageClass: info?.storageClass });
     else doubtful.push({ name, size });
   }
-  const absent: string[] = [];
-  await forEachConcurrently(lost, STATUS_REQUESTS, async (name) => {
-    const older = cold && (await findOriginalVersion(storage, name, named.get(name), signal));
-    if (older === undefined) absent.push(name);
-    else doubtful.push({ name, version: older.version, size: older.size });
+  const absentNames: string[] = [];
+  await forEachConcurrently(lostNames, STATUS_REQUESTS, async (name) => {
+    const originalVersion = cold && (await findOriginalVersion(storage, name, sizesByName.get(name), signal));
+    if (originalVersion === undefined) absentNames.push(name);
+    else doubtful.push({ name, version: originalVersion.version, size: originalVersion.size });
   });
-  const found: ColdChunk[] = [];
+  const coldChunks: ColdChunk[] = [];
   await forEachConcurrently(doubtful, STATUS_REQUESTS, async (chunk) => {
     const now = await fetchChunkState(cold!, chunk, signal);
-    if (now === undefined) absent.push(chunk.name);
+    if (now === undefined) absentNames.push(chunk.name);
     else if (now === 'hot') hot.push({ size: chunk.size, storageClass: undefined });
-    else found.push(now);
+    else coldChunks.push(now);
   });
   return {
     url: storage.url,
     made: new Date(),
     hot: totalAmount(hot),
     hotClasses: sumByClass(hot),
-    ...summarizeColdChunks(found),
-    absent: absent.sort(),
+    ...summarizeColdChunks(coldChunks),
+    absent: absentNames.sort(),
   };
 }
 
@@ -210,8 +210,8 @@ async function findOriginalVersion(
 function summarizeColdChunks(
   cold: readonly ColdChunk[],
 ): Pick<ThawPlan, 'cold' | 'frozen' | 'thawing' | 'thawed'> {
-  const filterByState = (wanted: ColdChunk['state']): readonly ColdChunk[] =>
-    cold.filter(({ state }) => state === wanted);
+  const filterByState = (requiredState: ColdChunk['state']): readonly ColdChunk[] =>
+    cold.filter(({ state }) => state === requiredState);
   const ends = filterByState('thawed').flatMap(({ until }) => (until === undefined ? [] : [until.getTime()]));
   return {
     cold: [...cold].sort((a, b) => (a.name < b.name ? -1 : 1)),
@@ -233,13 +233,13 @@ function sumByClass(chunks: readonly Sized[]): Map<string, Amount> {
   const sums = new Map<string, Amount>();
   for (const { size, storageClass } of chunks) {
     if (storageClass === undefined) continue;
-    const { objects, bytes } = sums.get(storageClass) ?? NOTHING;
+    const { objects, bytes } = sums.get(storageClass) ?? ZERO_AMOUNT;
     sums.set(storageClass, { objects: objects + 1, bytes: bytes + size });
   }
   return sums;
 }
 
-const NOTHING: Amount = { objects: 0, bytes: 0 };
+const ZERO_AMOUNT: Amount = { objects: 0, bytes: 0 };
 
 export function totalAmount(chunks: Iterable<{ readonly size: number }>): Amount {
   let objects = 0;
@@ -272,7 +272,7 @@ export function staysThawedThroughRestore(
 export function mergePlans(plans: readonly ThawPlan[], url: string): ThawPlan {
   const hotClasses = new Map<string, Amount>();
   for (const [storageClass, amount] of plans.flatMap((plan) => [...plan.hotClasses])) {
-    hotClasses.set(storageClass, addAmounts([hotClasses.get(storageClass) ?? NOTHING, amount]));
+    hotClasses.set(storageClass, addAmounts([hotClasses.get(storageClass) ?? ZERO_AMOUNT, amount]));
   }
   const ends = plans.flatMap(({ thawed }) => (thawed.until === undefined ? [] : [thawed.until.getTime()]));
   return {

@@ -300,8 +300,8 @@ it('thaws the original chunk if it exists, and otherwise its replacement object'
   try {
     const { id, needs } = await putSnapshot(test, '2026-11-24T19:00:00.000Z', 2);
     const [lost, left, table] = needs.map(({ digest, size }) => ({ digest, size }));
-    const says = { kind: 'chunk', chunk: left, table, rows: 1, plainBytes: 9, firstMain: 1, firstSub: 0 };
-    await putMarker(test.cluster, 'replaced', lost!.digest, says, new Date());
+    const entry = { kind: 'chunk', chunk: left, table, rows: 1, plainBytes: 9, firstMain: 1, firstSub: 0 };
+    await putMarker(test.cluster, 'replaced', lost!.digest, entry, new Date());
     const { storage } = withSimulatedColdStorage(test.storage, () => 'GLACIER');
     const cold = { ...test.cluster, store: { ...test.cluster.store, storage } };
     expect([...(await chunksToRead(cold, id)).keys()]).toEqual([lost!.digest, left!.digest]);

@@ -21,7 +21,7 @@ interface ThawOptions {
    */
   readonly again?: boolean | undefined;
   /** Called after each request. */
-  readonly progress?: ((asked: number, of: number) => void) | undefined;
+  readonly progress?: ((requestedCount: number, total: number) => void) | undefined;
 }
 
 /**
@@ -54,14 +54,14 @@ async function requestThaw(
   { signal, progress }: ThawOptions,
 ): Promise<AskedThaw> {
   const counts = { asked: 0, underWay: 0, readable: 0 };
-  let done = 0;
+  let requestedCount = 0;
   await forEachConcurrently(chunks, STATUS_REQUESTS, async ({ name, version }) => {
     signal?.throwIfAborted();
     const answer = await cold.thaw(name, parameters, { signal, version });
     if (answer === 'asked') counts.asked++;
     else if (answer === 'under-way') counts.underWay++;
     else counts.readable++;
-    progress?.(++done, chunks.length);
+    progress?.(++requestedCount, chunks.length);
   });
   return counts;
 }
@@ -79,10 +79,10 @@ export function requireThawable(plan: ThawPlan, parameters: ThawParameters): voi
 /** Avoids paying for the retrieval of a snapshot that cannot be restored. */
 function requireNoMissingChunks({ absent }: ThawPlan): void {
   if (absent.length === 0) return;
-  const more = absent.length > 3 ? ', …' : '';
+  const ellipsis = absent.length > 3 ? ', …' : '';
   throw new SnapshotOperationError(
     'thaw.absent',
-    `No retrieval was requested: ${absent.length} of the chunks are missing from the store or have the wrong size: ${absent.slice(0, 3).join(', ')}${more}.`,
+    `No retrieval was requested: ${absent.length} of the chunks are missing from the store or have the wrong size: ${absent.slice(0, 3).join(', ')}${ellipsis}.`,
     {
       advice:
         'Choose another snapshot; `etcd-kloset check` shows which ones are complete. If the bucket has versioning but you may not list versions, ask a user who may to recover the deleted objects.',
@@ -125,11 +125,11 @@ export async function waitUntilThawed(
   if (cold === undefined) return;
   const { signal, progress, firstPauseMs = 2000, longestPauseMs = 600_000 } = options;
   const { objects, bytes: expected } = totalAmount(plan.cold);
-  let ready: ColdChunk[] = plan.cold.filter(({ state }) => state === 'thawed');
-  let waiting: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
+  let readyChunks: ColdChunk[] = plan.cold.filter(({ state }) => state === 'thawed');
+  let waitingChunks: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
   const reportProgress = (): void => {
-    const done = totalAmount(ready);
-    progress?.({ stage: 'thaw', objects: done.objects, of: objects, bytes: done.bytes, expected });
+    const readyAmount = totalAmount(readyChunks);
+    progress?.({ stage: 'thaw', objects: readyAmount.objects, of: objects, bytes: readyAmount.bytes, expected });
   };
   reportProgress();
   for (let pause = firstPauseMs; ; pause = Math.min(longestPauseMs, pause * 1.5)) {
@@ -139,28 +139,28 @@ export async function waitUntilThawed(
 
   /** @returns whether all chunks are readable and will stay so */
   async function pollOnce(): Promise<boolean> {
-    const refreshed = new Map(waiting.map((chunk) => [chunk.name, chunk]));
-    await refreshChunkRetrievalStates(cold!, waiting, signal, (now) => {
+    const refreshed = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
+    await refreshChunkRetrievalStates(cold!, waitingChunks, signal, (now) => {
       refreshed.set(now.name, now);
       if (now.state !== 'thawed') return;
       refreshed.delete(now.name);
-      ready.push(now);
+      readyChunks.push(now);
       reportProgress();
-    }).finally(() => (waiting = [...refreshed.values()]));
-    const going = chunksToRequestAgain([...ready, ...waiting]);
-    await requestThaw(cold!, going, parameters, { signal });
-    if (waiting.length > 0) return false;
+    }).finally(() => (waitingChunks = [...refreshed.values()]));
+    const expiringChunks = chunksToRequestAgain([...readyChunks, ...waitingChunks]);
+    await requestThaw(cold!, expiringChunks, parameters, { signal });
+    if (waitingChunks.length > 0) return false;
     // The expiring copies have been extended. Accept whatever expiry the server now reports, since nothing
     // more can be done.
-    ready = ready.filter((chunk) => !going.includes(chunk));
-    waiting = going;
-    await refreshChunkRetrievalStates(cold!, going, signal, (now) => {
+    readyChunks = readyChunks.filter((chunk) => !expiringChunks.includes(chunk));
+    waitingChunks = expiringChunks;
+    await refreshChunkRetrievalStates(cold!, expiringChunks, signal, (now) => {
       if (now.state !== 'thawed') return;
-      waiting = waiting.filter(({ name }) => name !== now.name);
-      ready.push({ ...now, until: undefined });
+      waitingChunks = waitingChunks.filter(({ name }) => name !== now.name);
+      readyChunks.push({ ...now, until: undefined });
     });
-    if (going.length > 0) reportProgress();
-    return waiting.length === 0;
+    if (expiringChunks.length > 0) reportProgress();
+    return waitingChunks.length === 0;
   }
 }
 
@@ -178,19 +178,19 @@ async function ignoringOutages(round: () => Promise<boolean>): Promise<boolean> 
 }
 
 /**
- * @param found receives each chunk's current state; a chunk that has become hot is reported as thawed without
+ * @param onChunk receives each chunk's current state; a chunk that has become hot is reported as thawed without
  * expiry
  */
 async function refreshChunkRetrievalStates(
   cold: ColdObjects,
   chunks: readonly ColdChunk[],
   signal: AbortSignal | undefined,
-  found: (chunk: ColdChunk) => void,
+  onChunk: (chunk: ColdChunk) => void,
 ): Promise<void> {
   await forEachConcurrently(chunks, STATUS_REQUESTS, async (chunk) => {
     const now = await fetchChunkState(cold, chunk, signal);
     if (now === undefined) throw chunkDeletedError(chunk.name);
-    found(now === 'hot' ? { ...chunk, state: 'thawed', until: undefined } : now);
+    onChunk(now === 'hot' ? { ...chunk, state: 'thawed', until: undefined } : now);
   });
 }
 

@@ -15,10 +15,10 @@ export class ArchiveFiles {
   readonly #names: Set<string>;
   #freeBytes: number;
 
-  /** @param others the snapshot's other attachments */
-  constructor(others: readonly AttachmentFile[]) {
-    this.#names = new Set(others.map(({ name }) => name));
-    this.#freeBytes = others.reduce((free, { bytes }) => free - bytes.length, MAX_ATTACHED_BYTES);
+  /** @param otherFiles the snapshot's other attachments */
+  constructor(otherFiles: readonly AttachmentFile[]) {
+    this.#names = new Set(otherFiles.map(({ name }) => name));
+    this.#freeBytes = otherFiles.reduce((freeBytes, { bytes }) => freeBytes - bytes.length, MAX_ATTACHED_BYTES);
   }
 
   /** Reads `parts` only if the file can be attached. */

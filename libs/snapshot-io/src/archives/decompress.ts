@@ -123,9 +123,9 @@ export async function* translateUnpackingErrors<Part>(
 /** Returns the first bytes of a stream, and a stream that starts from the beginning again. */
 export async function peekFirstBytes(
   parts: Parts,
-  wanted: number,
+  byteCount: number,
 ): Promise<{ readonly head: Buffer; readonly parts: Parts }> {
-  const { head } = await consumeFirstBytes(parts, wanted);
+  const { head } = await consumeFirstBytes(parts, byteCount);
   async function* replayHeadAndRest(): Parts {
     try {
       yield head;
@@ -140,29 +140,29 @@ export async function peekFirstBytes(
 /** Returns the first bytes of a stream, or all of a shorter one, and closes the stream. */
 export async function readFirstBytesAndClose(
   parts: AsyncGenerator<Uint8Array, void, undefined>,
-  wanted: number,
+  byteCount: number,
 ): Promise<Buffer> {
-  const { head } = await consumeFirstBytes(parts, wanted);
+  const { head } = await consumeFirstBytes(parts, byteCount);
   await parts.return();
   return head;
 }
 
 /**
- * Consumes at least `wanted` bytes of a stream, unless it ends earlier. The rest remains readable from
+ * Consumes at least `byteCount` bytes of a stream, unless it ends earlier. The rest remains readable from
  * `parts`.
  */
 export async function consumeFirstBytes(
   parts: AsyncGenerator<Uint8Array, void, undefined>,
-  wanted: number,
+  byteCount: number,
 ): Promise<{ readonly head: Buffer; readonly hasEnded: boolean }> {
-  const taken: Buffer[] = [];
+  const takenParts: Buffer[] = [];
   let bytes = 0;
-  while (bytes < wanted) {
+  while (bytes < byteCount) {
     const step = await parts.next();
-    if (step.done === true) return { head: Buffer.concat(taken), hasEnded: true };
+    if (step.done === true) return { head: Buffer.concat(takenParts), hasEnded: true };
     // Copy the part, because it is valid only until the next one is requested.
-    taken.push(Buffer.from(step.value));
+    takenParts.push(Buffer.from(step.value));
     bytes += step.value.length;
   }
-  return { head: Buffer.concat(taken), hasEnded: false };
+  return { head: Buffer.concat(takenParts), hasEnded: false };
 }

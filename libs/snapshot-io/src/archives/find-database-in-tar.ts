@@ -13,11 +13,11 @@ import { type ArchiveEntry } from './find-database-in-zip.ts';
 
 /**
  * Reads a tar archive in one pass, so that it can come from a pipe. This function reads up to the first database.
- * The entry's `parts` read that database and then the rest of the archive. All other files go to `others`.
+ * The entry's `parts` read that database and then the rest of the archive. All other files go to `otherFiles`.
  *
  * @throws PackedError, NotOneSnapshot
  */
-export async function findDatabaseInTar(archive: Parts, others: ArchiveFiles): Promise<ArchiveEntry> {
+export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles): Promise<ArchiveEntry> {
   const extractor = extract();
   // An error of either stream reaches whichever entry is being read.
   pipeline(toReadable(archive), extractor as never, () => undefined);
@@ -35,24 +35,24 @@ export async function findDatabaseInTar(archive: Parts, others: ArchiveFiles): P
       if (names.push(header.name) > MAX_ENTRIES)
         throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
       if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
-      if (header.type === 'file') await others.add(header.name, header.size, parts);
-      else others.recordSkippedFile(header.name, 'not a regular file');
+      if (header.type === 'file') await otherFiles.add(header.name, header.size, parts);
+      else otherFiles.recordSkippedFile(header.name, 'not a regular file');
       // The next entry comes only when this one has been read to its end.
       while ((await parts.next()).done !== true);
     }
     return undefined;
   }
 
-  const found = await nextDatabase();
-  if (found === undefined)
+  const database = await nextDatabase();
+  if (database === undefined)
     throw new NotOneSnapshot(`none of the files in it is a database: ${formatNames(names)}`);
-  const { name, mtime, size } = found.header;
+  const { name, mtime, size } = database.header;
   return {
     name,
     kept: mtime,
     size,
     async *parts() {
-      yield* found.parts;
+      yield* database.parts;
       const second = await nextDatabase();
       if (second !== undefined)
         throw new NotOneSnapshot(`there are several databases in it: ${name}, ${second.header.name}`);

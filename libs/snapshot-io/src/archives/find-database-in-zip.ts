@@ -22,37 +22,37 @@ export interface ArchiveEntry {
 
 /**
  * Finds the single database in a zip archive by its content. k3s archives contain nothing else, and RKE adds
- * its cluster state. All other files go to `others`.
+ * its cluster state. All other files go to `otherFiles`.
  *
  * @throws PackedError, NotOneSnapshot
  */
-export async function findDatabaseInZip(handle: FileHandle, others: ArchiveFiles): Promise<ArchiveEntry> {
+export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveFiles): Promise<ArchiveEntry> {
   // Load yauzl lazily, because no service needs it.
   const { default: yauzl } = await import('yauzl');
   const { zip, entries } = await translateZipErrors(async () => {
     // Skip yauzl's validation of names. `ArchiveFiles` checks a name before it is used as a path.
-    const opened = await yauzl.fromFdPromise(handle.fd, { autoClose: false, decodeStrings: false });
-    return { zip: opened, entries: await listZipEntries(opened) };
+    const zipFile = await yauzl.fromFdPromise(handle.fd, { autoClose: false, decodeStrings: false });
+    return { zip: zipFile, entries: await listZipEntries(zipFile) };
   });
-  const found: Entry[] = [];
+  const databaseEntries: Entry[] = [];
   for (const entry of entries) {
     if (
       inspectDatabaseHead(await readFirstBytesAndClose(readZipEntry(zip, entry), HEAD_BYTES)).is !==
       'something-else'
     )
-      found.push(entry);
+      databaseEntries.push(entry);
   }
-  const [entry, ...more] = found;
-  if (entry === undefined || more.length > 0) {
-    const names = (entry === undefined ? entries : found).map(entryName);
+  const [entry, ...extraEntries] = databaseEntries;
+  if (entry === undefined || extraEntries.length > 0) {
+    const names = (entry === undefined ? entries : databaseEntries).map(entryName);
     throw new NotOneSnapshot(
       entry === undefined
         ? `none of the files in it is a database: ${formatNames(names)}`
-        : `there are ${found.length} databases in it: ${formatNames(names)}`,
+        : `there are ${databaseEntries.length} databases in it: ${formatNames(names)}`,
     );
   }
-  for (const other of entries)
-    if (other !== entry) await others.add(entryName(other), other.uncompressedSize, readZipEntry(zip, other));
+  for (const otherEntry of entries)
+    if (otherEntry !== entry) await otherFiles.add(entryName(otherEntry), otherEntry.uncompressedSize, readZipEntry(zip, otherEntry));
   return {
     name: entryName(entry),
     // A zip time without a zone is in the creator's local time, which is normally UTC on a server.

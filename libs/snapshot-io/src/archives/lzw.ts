@@ -38,23 +38,23 @@ class LzwDecoder {
   readonly #prefix = new Uint16Array(LONGEST);
   readonly #suffix = new Uint8Array(LONGEST);
   readonly #lengths = new Uint16Array(LONGEST).fill(1);
-  #out = Buffer.allocUnsafe(PART_BYTES);
-  #filled = 0;
+  #output = Buffer.allocUnsafe(PART_BYTES);
+  #filledBytes = 0;
   #width = FIRST_WIDTH;
   #next = END;
   #last = NONE;
   #bits = 0;
-  #held = 0;
+  #bitCount = 0;
 
   /** Whether the next string may not fit. */
   get isFull(): boolean {
-    return this.#filled > PART_BYTES - LONGEST;
+    return this.#filledBytes > PART_BYTES - LONGEST;
   }
 
   flush(): Buffer {
-    const part = this.#out.subarray(0, this.#filled);
-    this.#out = Buffer.allocUnsafe(PART_BYTES);
-    this.#filled = 0;
+    const part = this.#output.subarray(0, this.#filledBytes);
+    this.#output = Buffer.allocUnsafe(PART_BYTES);
+    this.#filledBytes = 0;
     return part;
   }
 
@@ -66,22 +66,22 @@ class LzwDecoder {
     const prefix = this.#prefix;
     const suffix = this.#suffix;
     const lengths = this.#lengths;
-    const out = this.#out;
-    let filled = this.#filled;
+    const output = this.#output;
+    let filledBytes = this.#filledBytes;
     let width = this.#width;
     let next = this.#next;
     let last = this.#last;
     let bits = this.#bits;
-    let held = this.#held;
+    let bitCount = this.#bitCount;
     let at = from;
-    while (at < bytes.length && filled <= PART_BYTES - LONGEST) {
-      bits |= bytes[at++]! << held;
-      held += 8;
+    while (at < bytes.length && filledBytes <= PART_BYTES - LONGEST) {
+      bits |= bytes[at++]! << bitCount;
+      bitCount += 8;
       // A code is wider than a byte, so each byte completes at most one code.
-      if (held < width) continue;
+      if (bitCount < width) continue;
       const code = bits & ((1 << width) - 1);
       bits >>>= width;
-      held -= width;
+      bitCount -= width;
       if (code === CLEAR) {
         width = FIRST_WIDTH;
         next = END;
@@ -96,22 +96,22 @@ class LzwDecoder {
       // first byte.
       const isNew = code === next && last !== NONE;
       // Once the table is full, its last code is an ordinary entry.
-      const known = next === LONGEST - 1 ? next : next - 1;
-      if (!isNew && code > known) throw new LzwError(`the code ${code} is not in the table`);
+      const highestKnownCode = next === LONGEST - 1 ? next : next - 1;
+      if (!isNew && code > highestKnownCode) throw new LzwError(`the code ${code} is not in the table`);
       const length = isNew ? lengths[last]! + 1 : lengths[code]!;
-      let to = filled + length;
+      let to = filledBytes + length;
       let string = code;
       if (isNew) {
         to--;
         string = last;
       }
       while (string >= LITERALS) {
-        out[--to] = suffix[string]!;
+        output[--to] = suffix[string]!;
         string = prefix[string]!;
       }
-      out[--to] = string;
-      filled += length;
-      if (isNew) out[filled - 1] = string;
+      output[--to] = string;
+      filledBytes += length;
+      if (isNew) output[filledBytes - 1] = string;
       if (last !== NONE) {
         prefix[next] = last;
         suffix[next] = string;
@@ -128,12 +128,12 @@ class LzwDecoder {
         }
       }
     }
-    this.#filled = filled;
+    this.#filledBytes = filledBytes;
     this.#width = width;
     this.#next = next;
     this.#last = last;
     this.#bits = bits;
-    this.#held = held;
+    this.#bitCount = bitCount;
     return at;
   }
 }

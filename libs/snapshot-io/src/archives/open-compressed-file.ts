@@ -64,22 +64,22 @@ export async function openPackedFile(
   const source = input === undefined ? await openFile(file) : wrapStream(input);
   try {
     const { regular, close } = source;
-    const others = new ArchiveFiles(attached);
-    const common = { file, modified: regular?.modified, others, close };
+    const otherFiles = new ArchiveFiles(attached);
+    const sharedFields = { file, modified: regular?.modified, others: otherFiles, close };
     const { head, parts: raw } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
     const packing = await detectPacking(head);
     if (packing === 'zip') {
       if (regular === undefined) throw zipFromPipeError(file);
-      const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, others);
-      return { ...common, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
+      const { name, parts, ...entry } = await findDatabaseInZip(regular.handle, otherFiles);
+      return { ...sharedFields, ...entry, packing, entry: name, parts: () => withImportErrors(file, parts()) };
     }
-    const plain = await peekFirstBytes(decompressParts(raw, packing), TAR_HEAD_BYTES);
-    if (plain.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
+    const decompressed = await peekFirstBytes(decompressParts(raw, packing), TAR_HEAD_BYTES);
+    if (decompressed.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
       const { findDatabaseInTar: findInTar } = await import('./find-database-in-tar.ts');
-      const { name, parts, ...entry } = await findInTar(plain.parts, others);
+      const { name, parts, ...entry } = await findInTar(decompressed.parts, otherFiles);
       return {
-        ...common,
+        ...sharedFields,
         ...entry,
         packing: 'tar',
         entry: name,
@@ -87,11 +87,11 @@ export async function openPackedFile(
       };
     }
     return {
-      ...common,
+      ...sharedFields,
       packing,
       kept: packing === 'gzip' ? readGzipTime(head) : undefined,
       size: packing === 'none' ? regular?.size : undefined,
-      parts: () => withImportErrors(file, plain.parts),
+      parts: () => withImportErrors(file, decompressed.parts),
     };
   } catch (error) {
     await source.close();
@@ -216,9 +216,9 @@ export function notADatabaseError(file: string, head: Uint8Array, reason: string
       },
     );
   }
-  const [, is, unpack] = OTHER_FORMATS.find(([signature]) => start.startsWith(signature)) ?? [];
-  if (is === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
-  return new SnapshotOperationError('import.bad-file', `${file} is ${is}, which import cannot read`, {
+  const [, formatName, unpack] = OTHER_FORMATS.find(([signature]) => start.startsWith(signature)) ?? [];
+  if (formatName === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
+  return new SnapshotOperationError('import.bad-file', `${file} is ${formatName}, which import cannot read`, {
     advice: `Pipe it in: ${unpack!} | etcd-kloset import - --time TIME`,
   });
 }

@@ -18,18 +18,18 @@ export async function writeTar(
   addFiles: (add: (file: TarFile) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const archive = pack();
-  const writing = (async () => {
+  const pendingWrite = (async () => {
     for await (const part of archive) await write(part as Uint8Array);
   })();
   // Its failure is thrown by `add`, or at the end.
-  writing.catch(() => undefined);
+  pendingWrite.catch(() => undefined);
   async function add({ bytes, ...header }: TarFile): Promise<void> {
     const failure = await new Promise((resolve) => {
       if (archive.destroying) resolve(new Error('The archive is closed.'));
       else archive.entry(header, bytes, resolve);
     });
     if (!(failure instanceof Error)) return;
-    await writing;
+    await pendingWrite;
     throw failure;
   }
   try {
@@ -39,5 +39,5 @@ export async function writeTar(
     throw error;
   }
   archive.finalize();
-  await writing;
+  await pendingWrite;
 }

@@ -21,7 +21,7 @@ export interface AttachmentFile {
 
 /** The total size limit. Attachments are meant for configuration and keys, not for data. */
 export const MAX_ATTACHED_BYTES = 64 * 1024 * 1024;
-const SHOWN = 3;
+const MAX_FILES_SHOWN = 3;
 
 /** @throws SnapshotOperationError `backup.bad-attachment`, which names the largest files */
 export function requireWithinSizeLimit(
@@ -29,7 +29,7 @@ export function requireWithinSizeLimit(
 ): void {
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   if (bytes <= MAX_ATTACHED_BYTES) return;
-  const largest = [...files].sort((a, b) => b.size - a.size).slice(0, SHOWN);
+  const largest = [...files].sort((a, b) => b.size - a.size).slice(0, MAX_FILES_SHOWN);
   throw badAttachmentError(
     `the attachments exceed the limit of ${MAX_ATTACHED_BYTES} bytes per snapshot; the largest: ` +
       largest.map(({ name, size }) => `${name} (${size})`).join(', '),

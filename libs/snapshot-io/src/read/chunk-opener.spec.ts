@@ -36,13 +36,13 @@ describe('createChunkOpener', () => {
     const { id } = clusterFor();
     // Both section headers declare the largest possible size.
     const chunk = Buffer.alloc(2000, 0xff);
-    const [sound, damaged] = [hash('sha256', chunk, 'hex'), 'b'.repeat(64)];
-    for (const digest of [sound, damaged]) await storage.put(chunkName(id, digest), chunk);
+    const [intactDigest, damaged] = [hash('sha256', chunk, 'hex'), 'b'.repeat(64)];
+    for (const digest of [intactDigest, damaged]) await storage.put(chunkName(id, digest), chunk);
     const open = createChunkOpener(
       { cluster: clusterFor(), map: { tables: [], rowChunks: [], bucketChunks: [] } },
       threads,
     );
-    await expect(open(sound)).rejects.toMatchObject({
+    await expect(open(intactDigest)).rejects.toMatchObject({
       code: 'object.too-large',
       message: expect.stringContaining(`decompresses to ${2 * (2 ** 32 - 1)} bytes`) as string,
     });

@@ -66,8 +66,8 @@ export interface ChunkWork extends Pick<WorkerThreads, 'openChunk'> {
  */
 export const mainThreadWork: ChunkWork = {
   openChunk: async (job: OpenJob): Promise<OpenedChunk> => {
-    const found = await subtle.digest('SHA-256', job.bytes);
-    const chunk = verifyAndOpenChunk(job, Buffer.from(found).toString('hex'));
+    const actualDigest = await subtle.digest('SHA-256', job.bytes);
+    const chunk = verifyAndOpenChunk(job, Buffer.from(actualDigest).toString('hex'));
     const { index, values } = await chunk.sections();
     return { kind: chunk.kind, index: toTransferable(index), values: toTransferable(values) };
   },
@@ -106,7 +106,7 @@ export async function withHashingThread<T>(restore: (work: ChunkWork) => Promise
 }
 
 /** How many chunks are prefetched. Small chunks are prefetched further, to hide the latency of the store. */
-const AHEAD = { least: 2, most: 16, bytes: 8 * 1024 * 1024 };
+const READ_AHEAD = { least: 2, most: 16, bytes: 8 * 1024 * 1024 };
 
 /**
  * Supplies decoded chunks for reading rows in revision order. It prefetches a few chunks and releases each
@@ -114,30 +114,30 @@ const AHEAD = { least: 2, most: 16, bytes: 8 * 1024 * 1024 };
  */
 export class RowChunks<Opened, Decoded> {
   readonly #chunks: readonly RowChunk[];
-  readonly #open: (digest: string) => Promise<Opened>;
+  readonly #openChunk: (digest: string) => Promise<Opened>;
   readonly #decode: (chunk: Opened) => Decoded;
   readonly #release: (chunk: Opened) => void;
   /** Chunk indexes, sorted by first revision. */
   readonly #order: readonly number[];
   readonly #opening = new Map<number, Promise<Opened>>();
-  readonly #opened = new Map<number, Opened>();
+  readonly #openedChunks = new Map<number, Opened>();
   readonly #decoded = new Map<number, Decoded>();
-  readonly #left: Uint32Array;
+  readonly #rowsLeft: Uint32Array;
   #next = 0;
 
   /**
    * @param release called for each chunk that this object opened, after its last live row
-   * @param held chunks that are already decoded, by digest
+   * @param decodedChunks chunks that are already decoded, by digest
    */
   constructor(
     chunks: readonly RowChunk[],
-    open: (digest: string) => Promise<Opened>,
+    openChunk: (digest: string) => Promise<Opened>,
     decode: (chunk: Opened) => Decoded,
     release: (chunk: Opened) => void = () => undefined,
-    held?: ReadonlyMap<string, Decoded>,
+    decodedChunks?: ReadonlyMap<string, Decoded>,
   ) {
     this.#chunks = chunks;
-    this.#open = open;
+    this.#openChunk = openChunk;
     this.#decode = decode;
     this.#release = release;
     this.#order = chunks
@@ -145,9 +145,9 @@ export class RowChunks<Opened, Decoded> {
       .sort(
         (a, b) => chunks[a]!.firstMain - chunks[b]!.firstMain || chunks[a]!.firstSub - chunks[b]!.firstSub,
       );
-    this.#left = Uint32Array.from(chunks, ({ live, rows }) => (live === undefined ? rows : countBits(live)));
+    this.#rowsLeft = Uint32Array.from(chunks, ({ live, rows }) => (live === undefined ? rows : countBits(live)));
     for (const [chunk, { digest }] of chunks.entries())
-      if (held?.has(digest) === true) this.#decoded.set(chunk, held.get(digest)!);
+      if (decodedChunks?.has(digest) === true) this.#decoded.set(chunk, decodedChunks.get(digest)!);
     this.#openAhead();
   }
 
@@ -157,11 +157,11 @@ export class RowChunks<Opened, Decoded> {
   }
 
   async load(chunk: number): Promise<Decoded> {
-    const opening = this.#opening.get(chunk) ?? this.#open(this.#chunks[chunk]!.digest);
-    const opened = await opening;
-    const decoded = this.#decode(opened);
+    const opening = this.#opening.get(chunk) ?? this.#openChunk(this.#chunks[chunk]!.digest);
+    const openedChunk = await opening;
+    const decoded = this.#decode(openedChunk);
     this.#opening.delete(chunk);
-    this.#opened.set(chunk, opened);
+    this.#openedChunks.set(chunk, openedChunk);
     this.#decoded.set(chunk, decoded);
     this.#openAhead();
     return decoded;
@@ -169,23 +169,23 @@ export class RowChunks<Opened, Decoded> {
 
   /** The caller must call this once for each row that it has consumed. */
   markRowConsumed(chunk: number): void {
-    if (--this.#left[chunk]! > 0 || !this.#opened.has(chunk)) return;
+    if (--this.#rowsLeft[chunk]! > 0 || !this.#openedChunks.has(chunk)) return;
     this.#decoded.delete(chunk);
-    this.#release(this.#opened.get(chunk)!);
-    this.#opened.delete(chunk);
+    this.#release(this.#openedChunks.get(chunk)!);
+    this.#openedChunks.delete(chunk);
   }
 
   #isReadAheadFull(): boolean {
     const { size } = this.#opening;
     const bytes = [...this.#opening.keys()].reduce((sum, chunk) => sum + this.#chunks[chunk]!.plainBytes, 0);
-    return size >= AHEAD.most || (size >= AHEAD.least && bytes >= AHEAD.bytes);
+    return size >= READ_AHEAD.most || (size >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes);
   }
 
   #openAhead(): void {
     while (this.#next < this.#order.length && !this.#isReadAheadFull()) {
       const chunk = this.#order[this.#next++]!;
-      if (this.#decoded.has(chunk) || this.#left[chunk] === 0) continue;
-      const opening = this.#open(this.#chunks[chunk]!.digest);
+      if (this.#decoded.has(chunk) || this.#rowsLeft[chunk] === 0) continue;
+      const opening = this.#openChunk(this.#chunks[chunk]!.digest);
       // A failure is thrown later, when the chunk's first row is needed.
       opening.catch(() => undefined);
       this.#opening.set(chunk, opening);

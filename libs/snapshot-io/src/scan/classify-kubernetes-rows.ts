@@ -41,7 +41,7 @@ const FOREIGN = 0;
  */
 const MAX_ENCRYPTIONS = 1000;
 
-const OTHER = { provider: 'other', key: '', resource: '' };
+const OTHER_CLASS = { provider: 'other', key: '', resource: '' };
 
 /** Limits how many API servers with different prefixes are recognised in one etcd. */
 const MAX_PREFIXES = 256;
@@ -75,22 +75,22 @@ export class KubernetesRows {
     // An API server's prefix always starts with a slash, even if its --etcd-prefix option does not.
     if (bytes[keyStart] !== SLASH || keyStart === keyEnd) return FOREIGN;
     const fields = this.#fields;
-    const known = this.#matchPrefix(bytes, keyStart, keyEnd);
-    if (known === undefined && !mayBeKubernetesValue(bytes, keyEnd, end)) return this.#undecided;
-    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields)) return known?.plainClass ?? this.#undecided;
-    const found = known ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
-    if (found === undefined) return this.#undecided;
-    if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return found.plainClass;
-    const path = { start: keyStart + found.bytes.length, end: keyEnd };
-    return this.#encryptedRowClass(found.text, parseEncryptionPrefix(bytes, path, valueSpan(fields)));
+    const knownPrefix = this.#matchPrefix(bytes, keyStart, keyEnd);
+    if (knownPrefix === undefined && !mayBeKubernetesValue(bytes, keyEnd, end)) return this.#undecided;
+    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields)) return knownPrefix?.plainClass ?? this.#undecided;
+    const matchedPrefix = knownPrefix ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
+    if (matchedPrefix === undefined) return this.#undecided;
+    if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return matchedPrefix.plainClass;
+    const path = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };
+    return this.#encryptedRowClass(matchedPrefix.text, parseEncryptionPrefix(bytes, path, valueSpan(fields)));
   }
 
   /**
    * Whether rows of this class must be classified again, because more prefixes have been discovered since.
    */
   needsReclassification(number: number): boolean {
-    const found = this.classes[number]!;
-    return found.prefix === undefined && found.knownPrefixes < this.#prefixes.length;
+    const rowClass = this.classes[number]!;
+    return rowClass.prefix === undefined && rowClass.knownPrefixes < this.#prefixes.length;
   }
 
   #matchPrefix(bytes: Uint8Array, start: number, end: number): Prefix | undefined {
@@ -119,9 +119,9 @@ export class KubernetesRows {
   }
 
   #encryptedRowClass(prefix: string, found: EncryptedValues): number {
-    const known = this.#encryptions.get(encryptionClassKey(prefix, found));
-    if (known !== undefined) return known;
-    const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? found : OTHER;
+    const knownClass = this.#encryptions.get(encryptionClassKey(prefix, found));
+    if (knownClass !== undefined) return knownClass;
+    const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? found : OTHER_CLASS;
     const name = encryptionClassKey(prefix, encryption);
     const number = this.#encryptions.get(name) ?? this.classes.push({ prefix, encryption }) - 1;
     this.#encryptions.set(name, number);
@@ -273,9 +273,9 @@ interface Span {
   readonly end: number;
 }
 
-export function startsWith(bytes: Uint8Array, start: number, end: number, wanted: Uint8Array): boolean {
-  if (end - start < wanted.length) return false;
-  for (let i = 0; i < wanted.length; i++) if (bytes[start + i] !== wanted[i]) return false;
+export function startsWith(bytes: Uint8Array, start: number, end: number, prefix: Uint8Array): boolean {
+  if (end - start < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (bytes[start + i] !== prefix[i]) return false;
   return true;
 }
 

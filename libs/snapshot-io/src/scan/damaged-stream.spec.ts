@@ -126,9 +126,9 @@ describe('scanning a corrupt file', () => {
         if (!(error instanceof BoltError)) throw error;
         walks = false;
       }
-      const sound = expectRefusedOrCorrect(damaged);
-      if (!walks) expect(sound).toBe(false);
-      if (!sound) refused++;
+      const isIntact = expectRefusedOrCorrect(damaged);
+      if (!walks) expect(isIntact).toBe(false);
+      if (!isIntact) refused++;
     }
     expect(refused).toBeGreaterThan(pages / 4);
   });
@@ -138,7 +138,7 @@ describe('a spool file that differs from the stream', () => {
   const file = buildEtcdFile(generateWrites(60, 2 * KIB));
 
   it('is detected on every read, so wrong bytes never reach the result', () => {
-    const sound = JSON.stringify(scanInSlices(scratch, file).analysis, jsonReplacer);
+    const intactAnalysis = JSON.stringify(scanInSlices(scratch, file).analysis, jsonReplacer);
     let refused = 0;
     for (let page = 0; page < file.length / 4096; page++) {
       const spooled = Buffer.from(file);
@@ -148,7 +148,7 @@ describe('a spool file that differs from the stream', () => {
       try {
         const { analysis } = stream.finish(false, () => undefined);
         // A file that is not decoded is verified later, against the SHA-256 of the stream.
-        if (analysis.decoded) expect(JSON.stringify(analysis, jsonReplacer)).toBe(sound);
+        if (analysis.decoded) expect(JSON.stringify(analysis, jsonReplacer)).toBe(intactAnalysis);
         else refused++;
       } catch (error) {
         expect(error).toMatchObject({ code: 'backup.spool-failed' });

@@ -62,7 +62,7 @@ export class PageScanner {
   #rows = new Uint32Array(1 << 16);
   #overflow = new Uint32Array(1 << 16);
   /** A leaf whose overflow pages have not all arrived. */
-  #open: { id: number; pagesLeft: number; overflow: number; start: number; held: Buffer[] } | undefined;
+  #openPage: { id: number; pagesLeft: number; overflow: number; start: number; held: Buffer[] } | undefined;
 
   constructor(digester: RowDigester, log: RowLog) {
     this.#digester = digester;
@@ -82,21 +82,21 @@ export class PageScanner {
     for (let at = 0; at + size <= bytes.length; at += size) {
       const id = (position + at) / size;
       const header = readPageHeader(bytes, at);
-      const known = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
-      if (this.#open !== undefined && !known) {
-        if (--this.#open.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, at + size);
+      const isTreePage = header.id === id && (header.flags === LEAF_PAGE || header.flags === BRANCH_PAGE);
+      if (this.#openPage !== undefined && !isTreePage) {
+        if (--this.#openPage.pagesLeft === 0) this.#finishOpenPage(bytes, openAt, at + size);
         continue;
       }
       // A valid page header inside the open leaf's overflow means that the leaf was freed and its pages
       // reused.
-      this.#open = undefined;
+      this.#openPage = undefined;
       const page = bytes.subarray(at, at + size);
       const mayBeLong = (1 + header.overflow) * size <= MAX_LEAF_BYTES;
-      if (!known || header.flags !== LEAF_PAGE || header.count === 0 || !mayBeLong) {
+      if (!isTreePage || header.flags !== LEAF_PAGE || header.count === 0 || !mayBeLong) {
         this.sums.add(page, position + at);
       } else if (header.overflow === 0) this.#digestPage(page, id, 0, position + at);
       else {
-        this.#open = {
+        this.#openPage = {
           id,
           pagesLeft: header.overflow,
           overflow: header.overflow,
@@ -106,7 +106,7 @@ export class PageScanner {
         openAt = at;
       }
     }
-    this.#open?.held.push(Buffer.from(bytes.subarray(openAt)));
+    this.#openPage?.held.push(Buffer.from(bytes.subarray(openAt)));
   }
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
@@ -126,8 +126,8 @@ export class PageScanner {
   }
 
   #finishOpenPage(bytes: Uint8Array, from: number, to: number): void {
-    const { id, overflow, start, held } = this.#open!;
-    this.#open = undefined;
+    const { id, overflow, start, held } = this.#openPage!;
+    this.#openPage = undefined;
     const page =
       held.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...held, bytes.subarray(0, to)]);
     this.#digestPage(page, id, overflow, start);
@@ -146,10 +146,10 @@ export class PageScanner {
 
   #recordLeaf(id: number, firstRow: number, rows: number, overflow: number): void {
     if (id >= this.#firstRow.length) {
-      const grow = (old: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
-        const grown = new Uint32Array(Math.max(id + 1, old.length * 2));
-        grown.set(old);
-        return grown;
+      const grow = (oldArray: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
+        const grownArray = new Uint32Array(Math.max(id + 1, oldArray.length * 2));
+        grownArray.set(oldArray);
+        return grownArray;
       };
       this.#firstRow = grow(this.#firstRow);
       this.#rows = grow(this.#rows);
@@ -173,8 +173,8 @@ function tryParseLeaf(page: Uint8Array, id: number): LeafPage | undefined {
   }
 }
 
-/** Writes the 16-byte keyed hash of `bytes[start, end)` to `out` at `offset`. */
-type HashRow = (bytes: Uint8Array, start: number, end: number, out: Buffer, offset: number) => void;
+/** Writes the 16-byte keyed hash of `bytes[start, end)` to `output` at `offset`. */
+type HashRow = (bytes: Uint8Array, start: number, end: number, output: Buffer, offset: number) => void;
 
 /** Turns the rows of a leaf of the `key` bucket into entries of a row log. */
 export class RowDigester {
@@ -262,9 +262,9 @@ class StreamSums {
   add(pages: Uint8Array, position: number): void {
     const end = Math.ceil((position + pages.length) / UNIT);
     if (end > this.#sums.length) {
-      const grown = new Uint32Array(Math.max(end, this.#sums.length * 2));
-      grown.set(this.#sums);
-      this.#sums = grown;
+      const grownArray = new Uint32Array(Math.max(end, this.#sums.length * 2));
+      grownArray.set(this.#sums);
+      this.#sums = grownArray;
     }
     for (let at = 0; at + UNIT <= pages.length; at += UNIT)
       this.#sums[(position + at) / UNIT] = crc32c(pages.subarray(at, at + UNIT));

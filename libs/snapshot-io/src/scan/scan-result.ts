@@ -89,24 +89,24 @@ export interface StreamSums {
 export class TrailerAwareHash {
   readonly #digest = createHash('sha256');
   /** The last bytes received, which are the trailer if the stream ends here. */
-  #held = Buffer.alloc(0);
+  #tail = Buffer.alloc(0);
 
   push(bytes: Uint8Array): void {
-    const keep = Math.min(TRAILER_BYTES, bytes.length + this.#held.length);
+    const keep = Math.min(TRAILER_BYTES, bytes.length + this.#tail.length);
     if (bytes.length >= keep) {
-      this.#digest.update(this.#held).update(bytes.subarray(0, bytes.length - keep));
-      this.#held = Buffer.from(bytes.subarray(bytes.length - keep));
+      this.#digest.update(this.#tail).update(bytes.subarray(0, bytes.length - keep));
+      this.#tail = Buffer.from(bytes.subarray(bytes.length - keep));
     } else {
-      const joined = Buffer.concat([this.#held, bytes]);
-      this.#digest.update(joined.subarray(0, joined.length - keep));
-      this.#held = joined.subarray(joined.length - keep);
+      const joinedBytes = Buffer.concat([this.#tail, bytes]);
+      this.#digest.update(joinedBytes.subarray(0, joinedBytes.length - keep));
+      this.#tail = joinedBytes.subarray(joinedBytes.length - keep);
     }
   }
 
   finish(hasTrailer: boolean): StreamSums {
     const trailer =
-      hasTrailer && this.#held.length === TRAILER_BYTES ? this.#held.toString('hex') : undefined;
-    if (trailer === undefined) this.#digest.update(this.#held);
+      hasTrailer && this.#tail.length === TRAILER_BYTES ? this.#tail.toString('hex') : undefined;
+    if (trailer === undefined) this.#digest.update(this.#tail);
     return { sha256: this.#digest.digest('hex'), trailer };
   }
 }

@@ -185,19 +185,19 @@ describe('pages that are not part of the tree', () => {
         const { file, from, to } = withFreePages(live);
         for (const { at, what } of all) {
           const page = from + Math.floor(at * (to - from));
-          const room = file.subarray(page * pageSize, to * pageSize);
+          const pages = file.subarray(page * pageSize, to * pageSize);
           const main = 1 + Math.floor(next() * 500);
           const old = (size: number): Write[] => [{ main, key: 'old', value: Buffer.alloc(size, 'o') }];
           if (what === 'leaf')
-            staleLeaf(page, [...old(10), { main: main + 1, key: 'old', value: undefined }]).copy(room);
+            staleLeaf(page, [...old(10), { main: main + 1, key: 'old', value: undefined }]).copy(pages);
           // A later iteration may overwrite its last pages, or the pages in use may cut it short.
-          else if (what === 'long') staleLeaf(page, old(7 * pageSize)).copy(room);
+          else if (what === 'long') staleLeaf(page, old(7 * pageSize)).copy(pages);
           else if (what === 'beyond')
             writePageHeader(file, page, pageSize, { flags: LEAF, count: 1, overflow: 400 });
           else if (what === 'branch')
             writePageHeader(file, page, pageSize, { flags: 1, count: 3, overflow: 1 });
-          else if (what === 'stranger') staleLeaf(page + 1, old(10)).copy(room);
-          else for (let i = 0; i < pageSize; i++) room[i] = Math.floor(next() * 256);
+          else if (what === 'stranger') staleLeaf(page + 1, old(10)).copy(pages);
+          else for (let i = 0; i < pageSize; i++) pages[i] = Math.floor(next() * 256);
         }
         const { analysis } = scanInSlices(scratch, file, small ? [2 * 64 * KIB, 64 * KIB] : undefined);
         expectMatchesPlainWalk(analysis, file);
@@ -240,7 +240,7 @@ describe('rows that are not in etcd’s canonical encoding', () => {
     const file = buildBboltFile({ ...others, key: rows });
     return { file, analysis: scanInSlices(scratch, file).analysis };
   };
-  const sound = encodeRow({ main: 7, key: 'a', value: 'b' });
+  const intactRow = encodeRow({ main: 7, key: 'a', value: 'b' });
 
   it('are decoded if they consist of a revision and any valid protobuf message', () => {
     const odd: Row = [
@@ -248,24 +248,24 @@ describe('rows that are not in etcd’s canonical encoding', () => {
       Buffer.of(0x20, 1, 0x0a, 1, 0x61, 0x38, 5),
     ];
     const empty: Row = [encodeRow({ main: 9, key: 'a', value: 'b' })[0], Buffer.alloc(0)];
-    const { analysis, file } = analyze([sound, odd, empty]);
+    const { analysis, file } = analyze([intactRow, odd, empty]);
     expectMatchesPlainWalk(analysis, file);
     const [first, second, third] = listScannedRows(requireDecoded(analysis), file);
     expect(second!.keyHash).toBe(first!.keyHash);
     expect(third!.keyHash).not.toBe(first!.keyHash);
   });
 
-  const largest = Buffer.from(sound[0]);
+  const largest = Buffer.from(intactRow[0]);
   largest.writeBigUInt64BE(2n ** 53n);
-  const longSub = Buffer.from(sound[0]);
+  const longSub = Buffer.from(intactRow[0]);
   longSub.writeBigUInt64BE(2n ** 32n, 9);
   const dead = encodeRow({ main: 7, key: 'a', value: undefined });
   it.each<[string, Row[]]>([
-    ['a key that is not a revision', [[Buffer.from('key'), sound[1]]]],
-    ['a value that is not a protobuf message', [[sound[0], Buffer.of(0x0b)]]],
-    ['a revision past 2^53', [sound, [largest, sound[1]]]],
-    ['a sub revision past 2^32', [[longSub, sound[1]]]],
-    ['a put and a tombstone of one revision', [sound, dead]],
+    ['a key that is not a revision', [[Buffer.from('key'), intactRow[1]]]],
+    ['a value that is not a protobuf message', [[intactRow[0], Buffer.of(0x0b)]]],
+    ['a revision past 2^53', [intactRow, [largest, intactRow[1]]]],
+    ['a sub revision past 2^32', [[longSub, intactRow[1]]]],
+    ['a put and a tombstone of one revision', [intactRow, dead]],
   ])('make the file undecodable: %s', (_, rows) => {
     const { analysis } = analyze(rows);
     expect(analysis).toMatchObject({

@@ -161,7 +161,7 @@ function decodeBuckets(
 ): Analysis {
   const runs = new RowRuns(log);
   const buckets: BucketCount[] = [];
-  const others: OtherBucket[] = [];
+  const otherBuckets: OtherBucket[] = [];
   const hash = new StatusHash();
   let tally: Tally | undefined;
   let budget = MAX_OTHER_BYTES;
@@ -174,17 +174,17 @@ function decodeBuckets(
       hash.addRows(runs);
       buckets.push({ name, sequence: bucket.sequence, rows: runs.count, bytes: tally.bytes });
     } else {
-      const other = readSmallBucket(bucket, budget);
-      for (const { key, value } of other.rows) hash.addRow(key, value);
-      const bytes = other.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+      const smallBucket = readSmallBucket(bucket, budget);
+      for (const { key, value } of smallBucket.rows) hash.addRow(key, value);
+      const bytes = smallBucket.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
       budget -= bytes;
-      others.push(other);
-      buckets.push({ name, sequence: bucket.sequence, rows: other.rows.length, bytes });
+      otherBuckets.push(smallBucket);
+      buckets.push({ name, sequence: bucket.sequence, rows: smallBucket.rows.length, bytes });
     }
   }
   if (tally === undefined)
     throw new NotAnEtcdDatabase('the file has no bucket "key", so it is not an etcd database');
-  const meta = others.find(({ name }) => Buffer.from(name).toString('latin1') === META_BUCKET);
+  const meta = otherBuckets.find(({ name }) => Buffer.from(name).toString('latin1') === META_BUCKET);
   const compactRevision = readCompactRevision(meta);
   return {
     decoded: true,
@@ -193,7 +193,7 @@ function decodeBuckets(
     compactRevision,
     statusHash: hash.value(),
     buckets,
-    others,
+    others: otherBuckets,
     log: log.toShared(),
     runs: runs.toShared(),
     kubernetes: summarizeKubernetesData(tally.classes, runs, digester, source),
@@ -217,10 +217,10 @@ function collectLeafRowRuns(
   const keys = new Uint8Array(2 * TOMBSTONE_KEY_SIZE);
   for (const leaf of bucket.leaves((id) => scanner.findRecordedLeaf(id)?.overflow)) {
     if (leaf.page === undefined) {
-      const known = scanner.findRecordedLeaf(leaf.id)!;
+      const recordedLeaf = scanner.findRecordedLeaf(leaf.id)!;
       if (leaf.lowerBound !== undefined || leaf.upperBound !== undefined) {
-        log.readInto(known.firstRow, 1, ends, 0);
-        log.readInto(known.firstRow + known.rows - 1, 1, ends, ROW_BYTES);
+        log.readInto(recordedLeaf.firstRow, 1, ends, 0);
+        log.readInto(recordedLeaf.firstRow + recordedLeaf.rows - 1, 1, ends, ROW_BYTES);
         const first = encodeRevisionKey(batch, 0, keys);
         requireKeysWithinBounds(
           leaf.id,
@@ -230,7 +230,7 @@ function collectLeafRowRuns(
           leaf.upperBound,
         );
       }
-      runs.add(known.firstRow, known.rows);
+      runs.add(recordedLeaf.firstRow, recordedLeaf.rows);
       continue;
     }
     if (leaf.page.count === 0) continue;

@@ -34,12 +34,12 @@ export function summarizeKubernetesData(
   const prefixes = new Set<string>();
   const byKey = new Map<string, { provider: string; key: string; resources: string[]; values: number }>();
   for (const [number, count] of final.entries()) {
-    const found = kubernetes.classes[number]!;
-    if (found.prefix === undefined || count === 0) continue;
+    const rowClass = kubernetes.classes[number]!;
+    if (rowClass.prefix === undefined || count === 0) continue;
     keys += count;
-    prefixes.add(found.prefix === '/' ? '/' : found.prefix.slice(0, -1));
-    if (found.encryption === undefined) continue;
-    const { provider, key, resource } = found.encryption;
+    prefixes.add(rowClass.prefix === '/' ? '/' : rowClass.prefix.slice(0, -1));
+    if (rowClass.encryption === undefined) continue;
+    const { provider, key, resource } = rowClass.encryption;
     const id = JSON.stringify([provider, key]);
     const entry = byKey.get(id) ?? { provider, key, resources: [], values: 0 };
     byKey.set(id, entry);

@@ -10,17 +10,17 @@ export function decryptAndDecompressChunk(job: OpenJob): OpenedChunk {
 /**
  * Verifies a chunk's digest. Its sections are decrypted and decompressed on demand.
  *
- * @param found the hex SHA-256 of its bytes, if the caller has already computed it
+ * @param actualDigest the hex SHA-256 of its bytes, if the caller has already computed it
  * @throws KlosetStoreError
  */
 export function verifyAndOpenChunk(
   { bytes, digest, name, store, cluster, privateKeys }: OpenJob,
-  found?: string,
+  actualDigest?: string,
 ): OpenChunk {
-  requireDigest(bytes, digest, name, found);
+  requireDigest(bytes, digest, name, actualDigest);
   const findPrivateKey = (epoch: number): Uint8Array => {
-    const found = privateKeys.find(([each]) => each === epoch);
-    if (found === undefined) {
+    const keyEntry = privateKeys.find(([each]) => each === epoch);
+    if (keyEntry === undefined) {
       throw new KlosetStoreError(
         'key.epoch',
         `${name} is encrypted for key epoch ${epoch}, which the given key does not include.`,
@@ -29,7 +29,7 @@ export function verifyAndOpenChunk(
         },
       );
     }
-    return found[1];
+    return keyEntry[1];
   };
   return openChunk(bytes, findPrivateKey, { store, cluster }, name);
 }
@@ -40,6 +40,6 @@ export function verifyAndOpenChunk(
  */
 export function toTransferable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const { buffer, byteOffset, byteLength } = bytes;
-  const own = buffer instanceof ArrayBuffer && byteOffset === 0 && byteLength > buffer.byteLength / 2;
-  return own ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
+  const ownsBuffer = buffer instanceof ArrayBuffer && byteOffset === 0 && byteLength > buffer.byteLength / 2;
+  return ownsBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
 }

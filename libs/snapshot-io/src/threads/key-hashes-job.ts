@@ -10,10 +10,10 @@ import { type KeyHashes, type KeyHashesJob } from './thread-messages.ts';
  * @throws KlosetStoreError
  */
 export function hashChunkKeys({ chunk, seed }: KeyHashesJob): KeyHashes {
-  const opened = verifyAndOpenChunk(chunk);
-  const index = opened.index();
+  const openedChunk = verifyAndOpenChunk(chunk);
+  const index = openedChunk.index();
   let rows = decodeRowsPayload(index, undefined);
-  if (hasRawRows(rows)) rows = decodeRowsPayload(index, opened.values());
+  if (hasRawRows(rows)) rows = decodeRowsPayload(index, openedChunk.values());
   const hasher = createKeyHasher(seed);
   const hashes = new Uint32Array(rows.count * 2);
   for (let row = 0; row < rows.count; row++) {
@@ -40,7 +40,7 @@ const NO_KEY = new Uint8Array(0);
 function readRawRowKey(rows: DecodedRows, row: number): Uint8Array {
   if (rows.valueSize(row) === 0) return NO_KEY;
   const value = rows.value(row);
-  const found = { keyStart: 0, keyEnd: 0 };
+  const keyBounds = { keyStart: 0, keyEnd: 0 };
   // A decoded snapshot contains only valid KeyValue messages, so the fallback should never apply.
-  return findUserKey(value, 0, value.length, found) ? value.subarray(found.keyStart, found.keyEnd) : NO_KEY;
+  return findUserKey(value, 0, value.length, keyBounds) ? value.subarray(keyBounds.keyStart, keyBounds.keyEnd) : NO_KEY;
 }

@@ -16,17 +16,17 @@ export interface PortableError {
 }
 
 export function serializeError(error: unknown): PortableError {
-  const plain = error instanceof Error ? error : new Error(JSON.stringify(error));
-  const ours = isKlosetError(plain) ? plain : undefined;
-  const { code } = plain as { code?: unknown };
+  const baseError = error instanceof Error ? error : new Error(JSON.stringify(error));
+  const klosetError = isKlosetError(baseError) ? baseError : undefined;
+  const { code } = baseError as { code?: unknown };
   return {
-    kind: plain instanceof KlosetStoreError ? 'store' : ours === undefined ? 'other' : 'ours',
-    message: plain.message,
-    stack: plain.stack,
+    kind: baseError instanceof KlosetStoreError ? 'store' : klosetError === undefined ? 'other' : 'ours',
+    message: baseError.message,
+    stack: baseError.stack,
     code: typeof code === 'string' ? code : undefined,
-    advice: ours?.advice,
-    retryable: ours?.retryable ?? false,
-    context: ours?.context ?? {},
+    advice: klosetError?.advice,
+    retryable: klosetError?.retryable ?? false,
+    context: klosetError?.context ?? {},
   };
 }
 

@@ -65,20 +65,20 @@ export function encryptStaged(
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv('aes-256-gcm', key, nonce, { authTagLength: TAG_BYTES });
   cipher.setAAD(aad);
-  const sealed = new Uint8Array(parts.reduce((sum, { length }) => sum + length, STAGED_OVERHEAD));
-  sealed[0] = VERSION;
-  sealed.set(nonce, 1);
+  const ciphertext = new Uint8Array(parts.reduce((sum, { length }) => sum + length, STAGED_OVERHEAD));
+  ciphertext[0] = VERSION;
+  ciphertext.set(nonce, 1);
   let at = HEAD_BYTES;
   for (const part of parts) {
     for (let from = 0; from < part.length; from += SLICE_BYTES) {
       const slice = cipher.update(part.subarray(from, from + SLICE_BYTES));
-      sealed.set(slice, at);
+      ciphertext.set(slice, at);
       at += slice.length;
     }
   }
   cipher.final();
-  sealed.set(cipher.getAuthTag(), at);
-  return sealed;
+  ciphertext.set(cipher.getAuthTag(), at);
+  return ciphertext;
 }
 
 /**
@@ -90,26 +90,26 @@ export function encryptStaged(
 export function decryptStaged(
   key: Uint8Array,
   aad: Uint8Array,
-  sealed: Uint8Array,
+  ciphertext: Uint8Array,
   allocate: (bytes: number) => Uint8Array = (bytes) => Buffer.allocUnsafeSlow(bytes),
 ): Uint8Array {
-  if (sealed.length < STAGED_OVERHEAD || sealed[0] !== VERSION) throw decryptionError();
-  const end = sealed.length - TAG_BYTES;
-  const decipher = createDecipheriv('aes-256-gcm', key, sealed.subarray(1, HEAD_BYTES), {
+  if (ciphertext.length < STAGED_OVERHEAD || ciphertext[0] !== VERSION) throw decryptionError();
+  const end = ciphertext.length - TAG_BYTES;
+  const decipher = createDecipheriv('aes-256-gcm', key, ciphertext.subarray(1, HEAD_BYTES), {
     authTagLength: TAG_BYTES,
   });
   decipher.setAAD(aad);
-  decipher.setAuthTag(sealed.subarray(end));
-  const plain = allocate(end - HEAD_BYTES);
+  decipher.setAuthTag(ciphertext.subarray(end));
+  const plaintext = allocate(end - HEAD_BYTES);
   for (let at = HEAD_BYTES; at < end; at += SLICE_BYTES) {
-    plain.set(decipher.update(sealed.subarray(at, Math.min(end, at + SLICE_BYTES))), at - HEAD_BYTES);
+    plaintext.set(decipher.update(ciphertext.subarray(at, Math.min(end, at + SLICE_BYTES))), at - HEAD_BYTES);
   }
   try {
     decipher.final();
   } catch (cause) {
     throw decryptionError(cause);
   }
-  return plain;
+  return plaintext;
 }
 
 function decryptionError(cause?: unknown): SnapshotOperationError {

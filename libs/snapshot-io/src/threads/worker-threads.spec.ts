@@ -160,11 +160,11 @@ describe('worker threads', () => {
 
   it('fail only the faulty job and complete the others', async () => {
     const made = await threads.makeChunk(rowsJob());
-    const rotten = Uint8Array.from(made.bytes);
-    rotten[rotten.length - 1]! ^= 1;
+    const corruptBytes = Uint8Array.from(made.bytes);
+    corruptBytes[corruptBytes.length - 1]! ^= 1;
     const jobs = [
       threads.openChunk(openJob(made)),
-      threads.openChunk(openJob(made, { bytes: rotten })),
+      threads.openChunk(openJob(made, { bytes: corruptBytes })),
       threads.openChunk(openJob(made)),
       threads.makeChunk({ ...rowsJob(), spool: 9999 }),
       threads.openChunk(openJob(made, { cluster: ring.clusterIdOf('test') })),

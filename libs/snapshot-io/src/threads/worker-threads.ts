@@ -29,7 +29,7 @@ interface Thread {
   jobs: number;
 }
 
-interface Waiting {
+interface PendingJob {
   readonly resolve: (result: JobResult) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -61,20 +61,20 @@ export interface DigestedStream {
  */
 export class WorkerThreads {
   readonly most: number;
-  readonly #enough: number;
+  readonly #jobsPerThread: number;
   readonly #threads: Thread[] = [];
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #pendingJobs = new Map<number, PendingJob>();
   readonly #queue: (() => void)[] = [];
   #nextId = 0;
   #failure: Error | undefined;
 
   /**
-   * @param most the maximum number of threads
-   * @param enough how many jobs a thread gets before another is started; a start takes longer than one chunk
+   * @param maxThreads the maximum number of threads
+   * @param jobsPerThread how many jobs a thread gets before another is started; a start takes longer than one chunk
    */
-  constructor(most: number, enough = JOBS_PER_THREAD) {
-    this.most = most;
-    this.#enough = enough;
+  constructor(maxThreads: number, jobsPerThread = JOBS_PER_THREAD) {
+    this.most = maxThreads;
+    this.#jobsPerThread = jobsPerThread;
   }
 
   /**
@@ -185,26 +185,26 @@ export class WorkerThreads {
   async #sendJobToThread(thread: Thread, job: ThreadJob, transfer: ArrayBuffer[] = []): Promise<JobResult> {
     if (this.#failure !== undefined) throw this.#failure;
     const id = this.#nextId++;
-    const answered = new Promise<JobResult>((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
+    const answer = new Promise<JobResult>((resolve, reject) => {
+      this.#pendingJobs.set(id, { resolve, reject });
     });
     thread.jobs++;
     try {
       thread.worker.postMessage({ kind: 'job', id, job } satisfies ToThread, transfer);
-      return await answered;
+      return await answer;
     } finally {
-      this.#waiting.delete(id);
+      this.#pendingJobs.delete(id);
       thread.jobs--;
       this.#queue.shift()?.();
     }
   }
 
   #pickThread(): Thread | undefined {
-    const [first, ...others] = this.#threads;
-    const least = others.reduce((a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b), first);
-    if (least !== undefined && least.jobs < this.#enough) return least;
+    const [first, ...otherThreads] = this.#threads;
+    const idlestThread = otherThreads.reduce((a, b) => (a !== undefined && b.jobs >= a.jobs ? a : b), first);
+    if (idlestThread !== undefined && idlestThread.jobs < this.#jobsPerThread) return idlestThread;
     if (this.#threads.length < this.most) return this.#startThread('chunks');
-    return least !== undefined && least.jobs < JOBS_PER_THREAD ? least : undefined;
+    return idlestThread !== undefined && idlestThread.jobs < JOBS_PER_THREAD ? idlestThread : undefined;
   }
 
   #startThread(
@@ -217,8 +217,8 @@ export class WorkerThreads {
     this.#threads.push(thread);
     const fail = (error: Error): void => {
       const failure = (this.#failure ??= error);
-      for (const { reject } of this.#waiting.values()) reject(failure);
-      this.#waiting.clear();
+      for (const { reject } of this.#pendingJobs.values()) reject(failure);
+      this.#pendingJobs.clear();
       for (const wake of this.#queue.splice(0)) wake();
       onFailure(failure);
     };
@@ -236,10 +236,10 @@ export class WorkerThreads {
     return thread;
   }
 
-  #takePendingJob(id: number): Waiting | undefined {
-    const waiting = this.#waiting.get(id);
-    this.#waiting.delete(id);
-    return waiting;
+  #takePendingJob(id: number): PendingJob | undefined {
+    const pendingJob = this.#pendingJobs.get(id);
+    this.#pendingJobs.delete(id);
+    return pendingJob;
   }
 }
 
